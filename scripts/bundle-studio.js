@@ -35,14 +35,18 @@ const TYPED_URL = /(?<=new URL\('\.[^']*\.)ts(?=')/g;
 export async function bundleStudio(code, withoutTypes) {
   const extension = code === join(ROOT, 'src') ? '.ts' : '.js';
   const fileOf = (name) => (name.startsWith('src/') ? join(code, name.slice(4) + extension) : join(ROOT, `${name}.ts`));
-  const { PUBLIC_MODULES, addressOf } = await import(pathToFileURL(fileOf('src/cli/studio/addresses')).href);
+  const { PUBLIC_MODULES, modulePathOf } = await import(pathToFileURL(fileOf('src/cli/studio/addresses')).href);
   const { COLOURS } = await import(pathToFileURL(fileOf('src/kernel/html/colours')).href);
   const nameOf = (address) => address.replace(/\.js$/, '');
-  const facades = [...Object.values(PUBLIC_MODULES).map(nameOf), ...catalogueModules()];
   const build = await rollup({
     input: Object.fromEntries([
       ...[...PAGE_ENTRIES, QUESTIONS].map((name) => [name, fileOf(name)]),
-      ...facades.map((name) => [name, fileOf(name) + FACADE]),
+      ...catalogueModules().map((name) => [name, fileOf(name) + FACADE]),
+      // These come last, because some replace a module of the catalogue at its address.
+      ...Object.entries(PUBLIC_MODULES).map(([id, address]) => [
+        nameOf(address),
+        fileOf(nameOf(modulePathOf(id))) + FACADE,
+      ]),
     ]),
     preserveEntrySignatures: 'allow-extension',
     treeshake: false,
@@ -57,8 +61,8 @@ export async function bundleStudio(code, withoutTypes) {
         resolveId(id, importer) {
           if (id.endsWith(FACADE)) return id;
           if (importer === undefined || importer.endsWith(FACADE) || id.startsWith('.')) return null;
-          const address = addressOf(id);
-          if (address !== null) return fileOf(nameOf(address));
+          const path = modulePathOf(id);
+          if (path !== null) return fileOf(nameOf(path));
           return id.startsWith('node:') ? null : fileURLToPath(import.meta.resolve(id));
         },
         load(id) {

@@ -6,7 +6,7 @@
  *   node scripts/lesson-run.ts paxos: raft:     runs without faults
  */
 import { importModule } from '../src/cli/modules/import-module.ts';
-import { describeRun } from '../src/runtimes/check/index.ts';
+import { describeRun } from '../src/exports/check.ts';
 import { runOfTrace } from '../src/runtimes/check/process/run-trace.ts';
 import { checkedSystem, type ProtocolModule } from '../src/studio/system.ts';
 import { runWalkthrough } from '../src/studio/walkthrough.ts';

@@ -12,7 +12,7 @@ import { rollup } from 'rollup';
 
 /** A module belongs to the first stage whose roots import it statically. So no stage loads a later one. */
 const STAGES = {
-  client: ['store/client/index.js'],
+  client: ['exports/coterie.js'],
   member: ['store/client/backends/embedded.js', 'store/server/index.js'],
 };
 
@@ -78,6 +78,7 @@ function assignBundles(output) {
 
 /** Code stays in its top folder, by which `framesOf` tells the frames of a runtime from those of a protocol. */
 function folderOf(path) {
+  if (path.startsWith('exports/')) return 'store'; // it has no code, so a bundle of its own would only slow the start
   if (path.startsWith('compat/')) return path.split('/', 2).join('/'); // only some of its folders run in a browser
   return PURE_STORE.test(path) ? 'store/machine' : path.slice(0, path.indexOf('/'));
 }

@@ -9,7 +9,6 @@ import { promisify } from 'node:util';
 import { apiPage } from './api-page.ts';
 
 const ROOT = join(import.meta.dirname, '..');
-const CLIENT = 'store/client';
 
 test('docs/reference/api.md says what the types say', async (t) => {
   const made = await mkdtemp(join(tmpdir(), 'coterie-types-'));
@@ -17,9 +16,10 @@ test('docs/reference/api.md says what the types say', async (t) => {
   const compiler = join(ROOT, 'node_modules/typescript/bin/tsc');
   const flags = ['-p', 'tsconfig.build.json', '--emitDeclarationOnly', '--noCheck', '--outDir', made];
   await promisify(execFile)(process.execPath, [compiler, ...flags], { cwd: ROOT });
-  const index = readFileSync(join(ROOT, 'src', CLIENT, 'index.ts'), 'utf8');
-  const declared = (path: string): string => readFileSync(join(made, CLIENT, path.replace(/\.ts$/, '.d.ts')), 'utf8');
-  const shared = ['../api/calls/errors.ts', '../api/member-status.ts'].map(declared).join('\n'); // re-exported by the client
+  const index = readFileSync(join(ROOT, 'src/exports/coterie.ts'), 'utf8');
+  const declared = (path: string): string =>
+    readFileSync(join(made, 'exports', path.replace(/\.ts$/, '.d.ts')), 'utf8');
+  const shared = ['../store/api/calls/errors.ts', '../store/api/member-status.ts'].map(declared).join('\n'); // re-exported by the client
   const page = apiPage(index, (path) => `${declared(path)}\n${shared}`);
   t.assert.fileSnapshot(page, join(ROOT, 'docs/reference/api.md'), { serializers: [String] });
   const report = readFileSync(join(ROOT, 'api/current.txt'), 'utf8');

@@ -26,7 +26,7 @@ const EXPLAINED = [
 const BEHIND = ['MemberStatus', 'MemberDescription', 'CertificateExpiry', 'RetentionPolicy'];
 
 /** The file of the interface that `Store` extends. Users cannot name it, so its members are shown as those of `Store`. */
-const STORE_PARENT = './kv/key-value-store.ts';
+const STORE_PARENT = '../store/client/kv/key-value-store.ts';
 
 /**
  * @param index  the source of the entry point

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { imports, withoutComments, withoutText } from '../src/lab/source-text.ts';
@@ -21,7 +21,7 @@ test('the sources keep to the architecture', () => {
 
 /** Makes a tree in which nothing is wrong, with some files changed. */
 function madeUp(changed: Readonly<Record<string, string>>): SourceTree {
-  const tree = new Map(Object.keys(LAYERS).map((folder) => [`src/${folder}/index.ts`, 'export const x = 1;\n']));
+  const tree = new Map(Object.keys(LAYERS).map((folder) => [`src/${folder}/index.ts`, '']));
   for (const [path, source] of Object.entries(changed)) tree.set(path, source);
   return tree;
 }
@@ -35,16 +35,34 @@ test('an empty change breaks no rule', () => {
 });
 
 test('only entry points and the CLI import deprecated code', () => {
-  const source = `import { x } from '../compat/rpc/old.ts';`;
-  assert.deepEqual(found({ 'src/rpc/index.ts': source, 'src/cli/run.ts': source }), []);
+  const source = `export { x } from '../compat/rpc/old.ts';`;
+  assert.deepEqual(found({ 'src/exports/rpc.ts': source, 'src/cli/run.ts': source }), []);
   assert.match(found({ 'src/rpc/client.ts': source }).join(), /only entry points and the CLI may import deprecated/);
+  assert.match(found({ 'src/protocols/a/index.ts': `import '../../compat/a.ts';` }).join(), /only entry points/);
+});
+
+test('src/exports has one file for each entry point, named after it', () => {
+  const { exports } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  const { './package.json': _manifest, './protocols/*': _catalogue, ...declared } = exports;
+  const expected = globSync('**/*.ts', { cwd: join(ROOT, 'src/exports') })
+    .map((file) => file.slice(0, -'.ts'.length))
+    .map((name) => [
+      name === 'coterie' ? '.' : `./${name}`,
+      { 'coterie-source': `./src/exports/${name}.ts`, default: `./dist/exports/${name}.js` },
+    ]);
+  assert.deepEqual(declared, Object.fromEntries(expected));
+});
+
+test('an entry point only re-exports', () => {
+  for (const source of ['export const x = 1;', `export * from '../rpc/a.ts';\nregister();`])
+    assert.match(found({ 'src/exports/rpc.ts': source }).join(), /may only re-export/, source);
 });
 
 test('internal code imports no public entry point', () => {
-  const source = `import { x } from '../kernel/index.ts';`;
+  const source = `import { x } from '../exports/kernel.ts';`;
   assert.deepEqual(found({ 'src/replication/log.test.ts': source }), []);
   assert.match(found({ 'src/replication/log.ts': source }).join(), /not a public entry point/);
-  assert.match(found({ 'src/cli/run.ts': `await import('../rpc/index.ts');` }).join(), /not a public entry point/);
+  assert.match(found({ 'src/cli/run.ts': `await import('../exports/rpc.ts');` }).join(), /not a public entry point/);
 });
 
 test('the lab, the store and the parts of the client import in one direction', () => {

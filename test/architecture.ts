@@ -172,6 +172,20 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'cli',
     ],
   },
+  exports: {
+    ...ON_NODE,
+    folders: [
+      ...LAB,
+      'replication',
+      'runtimes/host',
+      'rpc',
+      'lab',
+      'lab/course',
+      ...['api', 'api/calls', 'api/security', 'client', 'adapters', 'simulated', 'migrations'].map(
+        (name) => `store/${name}`,
+      ),
+    ],
+  },
   cli: {
     ...ON_NODE,
     packages: ['marked'],
@@ -220,8 +234,11 @@ const SERVER_ORDER = 'imports in the server run start → services → member �
 
 const CLIENT = 'src/store/client/';
 const inClient = (...paths: string[]): string[] => paths.map((path) => CLIENT + path);
+const NO_ENTRY_POINT = 'import the file that defines the name, and not a public entry point';
 
 const IMPORT_RULES: readonly ImportRule[] = [
+  // The other `index.ts` files of the catalogue define their entry's nodes, but this one only re-exports.
+  { from: ['src/'], to: ['src/protocols/request-reply/index.ts'], reason: NO_ENTRY_POINT },
   {
     from: inClient('kv/'),
     to: [CLIENT],
@@ -305,25 +322,8 @@ const IMPORT_RULES: readonly ImportRule[] = [
 /** The only file outside `src/` that sources import. It is CommonJS so that old versions of Node can load it. */
 const NODE_CHECK = 'bin/check-node.cjs';
 
-/** The files that package.json exports, apart from the catalogue's entries and the adapters. */
-const ENTRY_POINTS: readonly string[] = [
-  'src/kernel/index.ts',
-  'src/protocols/index.ts',
-  'src/protocols/multi-paxos/index.ts',
-  'src/protocols/request-reply/index.ts',
-  'src/runtimes/sim/index.ts',
-  'src/lab/check.ts',
-  'src/lab/course/index.ts',
-  'src/store/migrations/host/index.ts',
-  'src/store/adapters/rpc/index.ts',
-  'src/store/client/index.ts',
-  'src/store/client/console/index.ts',
-  'src/store/simulated/index.ts',
-  // Entry points re-export these as a whole.
-  'src/runtimes/check/index.ts',
-  'src/runtimes/host/index.ts',
-  'src/rpc/index.ts',
-];
+/** A statement that an entry point may have: a re-export, or an import for its side effect. */
+const RE_EXPORT = /^(?:export (?:type )?(?:\{[^}]*\}|\*(?: as \w+)?) from|import) '[^']+';/gm;
 
 /** Tests may import these besides what they test. */
 const TEST_PACKAGES = ['fast-check', 'protobufjs'];
@@ -376,6 +376,8 @@ export function violations(tree: SourceTree): string[] {
     found.push(...importViolations(path, source), ...importRuleViolations(path, source));
     if (LAYERS[folderOf(path)]?.pure && !isTest(path) && path !== NONDETERMINISM_SOURCES)
       found.push(...impurities(path, source, IMPURE));
+    if (folderOf(path) === 'exports' && withoutComments(source).replace(RE_EXPORT, '').trim() !== '')
+      found.push(`${path}: an entry point may only re-export`);
     const isClient = folderOf(path) === 'store/client' && !isTest(path) && !KNOWS_THIS_MACHINE.includes(path);
     if (isClient || (simulated.has(path) && !LAYERS[folderOf(path)]?.pure)) {
       found.push(...impurities(path, source, OWN_TIME));
@@ -398,14 +400,6 @@ function folderOf(path: string): string {
 
 function isTest(path: string): boolean {
   return !path.startsWith('src/') || /\.(?:test|suite|fixture)\.ts$/.test(path);
-}
-
-function isDeprecated(path: string): boolean {
-  return path.startsWith('src/compat/');
-}
-
-function isEntryPoint(path: string): boolean {
-  return ENTRY_POINTS.includes(path) || /^src\/protocols\/[^/]+\/index\.ts$/.test(path);
 }
 
 function folderViolations(tree: SourceTree): string[] {
@@ -453,14 +447,13 @@ function forbiddenPath(path: string, target: string, layer: Layer | undefined): 
   const to = folderOf(target);
   if (target === NODE_CHECK && layer?.node) return null;
   if (isTest(target) && !isTest(path)) return 'it is no part of the sources';
-  if (ENTRY_POINTS.includes(target) && !isTest(path) && !ENTRY_POINTS.includes(path))
-    return 'import the file that defines the name, and not a public entry point';
-  if (isDeprecated(target) && !isTest(path)) {
-    const isAllowed = isDeprecated(path) || isEntryPoint(path) || folder === 'cli';
-    return isAllowed ? null : 'only entry points and the CLI may import deprecated code';
-  }
-  if (!path.startsWith('src/') || to === folder) return null;
-  if (isTest(path) || layer?.folders.includes(to)) return null;
+  if (isTest(path) || to === folder) return null;
+  if (to === 'exports') return NO_ENTRY_POINT;
+  if (target.startsWith('src/compat/'))
+    return /^src\/(?:compat|exports|cli)\//.test(path)
+      ? null
+      : 'only entry points and the CLI may import deprecated code';
+  if (layer?.folders.includes(to)) return null;
   return `${folder} may import ${layer?.folders.join(', ') || 'no other folder'}`;
 }
 

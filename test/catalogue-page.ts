@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { type Entry, entries } from '../src/cli/commands/lab/protocols.ts';
 import { furtherChecksOf, loadCheckable } from '../src/cli/modules/checkable.ts';
 import { protocolNamed } from '../src/cli/modules/protocol-named.ts';
+import { type ProcessModelOptions, processModel } from '../src/exports/check.ts';
+import { FAULT_KINDS } from '../src/exports/sim.ts';
 import { type Protocol, settingOf } from '../src/lab/scenarios/index.ts';
 import { counted } from '../src/runtimes/check/counted.ts';
-import { type ProcessModelOptions, processModel } from '../src/runtimes/check/index.ts';
 import { describeScope } from '../src/runtimes/check/scope.ts';
-import { FAULT_KINDS } from '../src/runtimes/sim/index.ts';
 
 const INTRODUCTION = `# Catalogue entries
 

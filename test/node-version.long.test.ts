@@ -24,7 +24,7 @@ describe('on a Node that is too old', () => {
   });
 
   it('so does the library', () => {
-    const library = join(ROOT, 'src/store/client/index.ts');
+    const library = join(ROOT, 'src/exports/coterie.ts');
     assert.match(onNode('20.20.2', library), /Error: coterie needs Node 22\.18 or later, and this is Node 20\.20\.2/);
     assert.equal(onNode('22.18.0', library), '');
   });

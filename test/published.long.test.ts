@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { explore, type Model } from '../src/runtimes/check/index.ts';
+import { explore, type Model } from '../src/exports/check.ts';
 
 import { allocator } from './published/allocator.ts';
 import { alternatingBit } from './published/alternating-bit.ts';

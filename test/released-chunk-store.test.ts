@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { importModule } from '../src/cli/modules/import-module.ts';
 import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
-import { parseTrace } from '../src/kernel/index.ts';
+import { parseTrace } from '../src/exports/kernel.ts';
 import { ChunkServer } from '../src/protocols/chunk-store/chunk-server.ts';
 import { larger } from '../src/protocols/chunk-store/index.ts';
 import { Host } from '../src/runtimes/host/host.ts';

@@ -6,7 +6,7 @@ import { loadRecording } from '../src/cli/input/recording.ts';
 import { importModule } from '../src/cli/modules/import-module.ts';
 import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { parseScenario } from '../src/compat/lab/parse-scenario.ts';
-import { formatTrace, parseTrace, type Trace } from '../src/kernel/index.ts';
+import { formatTrace, parseTrace, type Trace } from '../src/exports/kernel.ts';
 import { VERSION } from '../src/kernel/version.ts';
 import { RecordingRing, readRecordingHead } from '../src/runtimes/host/recording/recording-ring.ts';
 import { startMember } from '../src/store/server/member/start-member.ts';

@@ -7,7 +7,7 @@ import { delimiter, join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { create } from '@bufbuild/protobuf';
 import { anyPack, anyUnpack, timestampFromMs, timestampMs } from '@bufbuild/protobuf/wkt';
-import { createClient, createService } from '../src/rpc/index.ts';
+import { createClient, createService } from '../src/exports/rpc.ts';
 import { openPair } from '../src/rpc/sockets.fixture.ts';
 import { freePorts } from './e2e/ports.ts';
 import { blocksOf } from './page.ts';

@@ -11,8 +11,8 @@ import { SEEDS_DEFAULT } from '../../src/cli/commands/lab/sim.ts';
 import { type Checkable, checkableOf, loadCheckable } from '../../src/cli/modules/checkable.ts';
 import { withoutTypes } from '../../src/cli/modules/import-module.ts';
 import { protocolNamed } from '../../src/cli/modules/protocol-named.ts';
+import { exploration, type Model, processModel } from '../../src/exports/check.ts';
 import { neverReached, protocolTrial, runSeeds, settingOf } from '../../src/lab/scenarios/index.ts';
-import { exploration, type Model, processModel } from '../../src/runtimes/check/index.ts';
 import type { Job, Size, Verdict, WorkerMessage } from './runner.ts';
 
 const CATALOGUE = new URL('../../src/protocols/', import.meta.url).href;

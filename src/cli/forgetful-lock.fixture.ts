@@ -1,5 +1,5 @@
 /** This lock service forgets in a crash who holds the lock. It has a scenario of its own. */
-import { type Address, address, type NodeDefinition, Process, type Spec } from '../kernel/index.ts';
+import { type Address, address, type NodeDefinition, Process, type Spec } from '../exports/kernel.ts';
 
 type Message = { readonly type: 'request' | 'granted' | 'release' };
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, beforeEach, describe, it, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { connect } from '../exports/coterie.ts';
 import { VERSION } from '../kernel/version.ts';
 import { UnavailableError, UnknownOutcomeError } from '../store/api/calls/errors.ts';
-import { connect } from '../store/client/index.ts';
 import { type EtcdServer, serveEtcd } from '../store/server/etcd.ts';
 import { FakeMember } from '../store/server/member/fake-member.fixture.ts';
 import { allCommands } from './commands/index.ts';

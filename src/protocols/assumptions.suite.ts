@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { loadCheckable } from '../cli/modules/checkable.ts';
-import { explore, type ProcessModelOptions, processModel } from '../runtimes/check/index.ts';
+import { explore, type ProcessModelOptions, processModel } from '../exports/check.ts';
 import type { Nodes } from './entry.ts';
 
 type Changes = Partial<Omit<ProcessModelOptions<unknown>, 'nodes'>> & { readonly nodes?: Nodes };

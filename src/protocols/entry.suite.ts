@@ -3,10 +3,10 @@ import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { loadCheckable } from '../cli/modules/checkable.ts';
 import { protocolNamed } from '../cli/modules/protocol-named.ts';
+import { explore, processModel, type Result } from '../exports/check.ts';
+import type { FaultKind } from '../exports/sim.ts';
 import { neverReached, protocolTrial, runSeeds, settingOf, type Trial } from '../lab/scenarios/index.ts';
 import { finish } from '../lab/scenarios/trial.ts';
-import { explore, processModel, type Result } from '../runtimes/check/index.ts';
-import type { FaultKind } from '../runtimes/sim/index.ts';
 
 /** The results that the standard tests expect of a catalogue entry. */
 export interface Shown {

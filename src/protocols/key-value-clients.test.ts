@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, step } from '../kernel/index.ts';
+import { address, step } from '../exports/kernel.ts';
 import { EMPTY_STATE, execute } from './key-value.ts';
 import { KeyValueClients } from './key-value-clients.ts';
 

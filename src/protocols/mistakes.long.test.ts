@@ -3,7 +3,6 @@ import { readdirSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { entryFile, folders } from '../cli/modules/catalogue.ts';
 import { loadCheckable } from '../cli/modules/checkable.ts';
-import { formatTrace, parseTrace, replayTrace } from '../kernel/index.ts';
 import {
   describeViolation,
   explore,
@@ -12,7 +11,8 @@ import {
   runOfTrace,
   traceOfRun,
   type Violation,
-} from '../runtimes/check/index.ts';
+} from '../exports/check.ts';
+import { formatTrace, parseTrace, replayTrace } from '../exports/kernel.ts';
 
 /** A search without reductions agrees, as far as it gets. */
 const UNREDUCED_STATES_MAX = 10_000;

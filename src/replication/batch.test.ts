@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, encode } from '../kernel/index.ts';
+import { address, encode } from '../exports/kernel.ts';
 import { batchOf, commandsOf } from './batch.ts';
 import type { Execute } from './messages.ts';
 import { SECRET_SESSION_MIN } from './sessions.ts';

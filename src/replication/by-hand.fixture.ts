@@ -11,7 +11,7 @@ import {
   nodeOf,
   processOf,
   step,
-} from '../kernel/index.ts';
+} from '../exports/kernel.ts';
 import { Node, type Runtime } from '../kernel/node.ts';
 import { membershipOf } from './membership.ts';
 import type { Command, PaxosMessage } from './messages.ts';

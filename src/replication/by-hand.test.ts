@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { address, encode, nodeOf } from '../kernel/index.ts';
+import { address, encode, nodeOf } from '../exports/kernel.ts';
 import { HandGroup, run, type SentMessage } from './by-hand.fixture.ts';
 
 const is =

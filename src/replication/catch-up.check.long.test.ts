@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { replicaWith } from '../../test/simulation/replica-with.ts';
-import { address, afterPrefix, encode, type NodeId, print } from '../kernel/index.ts';
-import { explore, type Input, processModel, type Result } from '../runtimes/check/index.ts';
+import { explore, type Input, processModel, type Result } from '../exports/check.ts';
+import { address, afterPrefix, encode, type NodeId, print } from '../exports/kernel.ts';
 import { NO_BALLOT } from './ballot.ts';
 import { type Membership, membershipOf } from './membership.ts';
 import type { SnapshotRows } from './messages.ts';

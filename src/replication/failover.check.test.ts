@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { explore, Hasher, type Model } from '../runtimes/check/index.ts';
+import { explore, Hasher, type Model } from '../exports/check.ts';
 
 // A timed model of failover: three acceptors, three terms, one write. The rules are numbered as in docs/internals/replication.md.
 //

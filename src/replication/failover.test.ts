@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Group } from '../../test/simulation/group.ts';
 import { replicaWith } from '../../test/simulation/replica-with.ts';
-import { type Address, address, nodeOf } from '../kernel/index.ts';
+import { type Address, address, nodeOf } from '../exports/kernel.ts';
 import { Acceptor } from './acceptor.ts';
 import type { Ballot } from './ballot.ts';
 import { HandGroup, run } from './by-hand.fixture.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address } from '../kernel/index.ts';
+import { address } from '../exports/kernel.ts';
 import { HandGroup, run } from './by-hand.fixture.ts';
 
 test('a member that begins a new cluster has all that it voted for, and is alone in it after a crash, too', () => {

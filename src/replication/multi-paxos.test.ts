@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Group, Journal } from '../../test/simulation/group.ts';
-import { address, encode } from '../kernel/index.ts';
-import { linksBetween, oneWay } from '../runtimes/sim/index.ts';
+import { address, encode } from '../exports/kernel.ts';
+import { linksBetween, oneWay } from '../exports/sim.ts';
 import { slotAfter } from './log.ts';
 import { membershipOf } from './membership.ts';
 import type { Consequences, Executed, Moment } from './state-machine.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Group } from '../../test/simulation/group.ts';
-import { address, nodeOf } from '../kernel/index.ts';
+import { address, nodeOf } from '../exports/kernel.ts';
 import { HandGroup, run, type SentMessage } from './by-hand.fixture.ts';
 
 const CLIENT = address('outside', 'client');

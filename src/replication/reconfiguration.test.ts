@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Group } from '../../test/simulation/group.ts';
-import { address } from '../kernel/index.ts';
+import { address } from '../exports/kernel.ts';
 import { type MembershipChange, REMOVED_MAX } from './membership.ts';
 
 const JOIN: MembershipChange = { type: 'join', node: 'd', to: { peer: null, client: '' }, replaces: null };

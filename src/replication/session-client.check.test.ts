@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, encode, type NodeDefinition, type World } from '../kernel/index.ts';
-import { explore, processModel, type Result } from '../runtimes/check/index.ts';
+import { explore, processModel, type Result } from '../exports/check.ts';
+import { address, encode, type NodeDefinition, type World } from '../exports/kernel.ts';
 import { NO_BALLOT } from './ballot.ts';
 import { membershipOf } from './membership.ts';
 import { Replica } from './replica.ts';

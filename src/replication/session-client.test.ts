@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, step } from '../kernel/index.ts';
+import { address, step } from '../exports/kernel.ts';
 import { DEFAULT_LIMITS } from './options.ts';
 import { SessionClient, type SessionClientMessage } from './session-client.ts';
 

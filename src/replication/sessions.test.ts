@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { MemoryStorage } from '../kernel/index.ts';
+import { MemoryStorage } from '../exports/kernel.ts';
 import { DEFAULT_LIMITS, type Limits } from './options.ts';
 import { Sessions } from './sessions.ts';
 

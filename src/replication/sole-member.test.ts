@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Group, Journal } from '../../test/simulation/group.ts';
-import { encode } from '../kernel/index.ts';
+import { encode } from '../exports/kernel.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,7 +1,7 @@
 import { Journal } from '../../test/simulation/group.ts';
 import { replicaWith } from '../../test/simulation/replica-with.ts';
-import { type AnyProcess, address, type NodeDefinition } from '../kernel/index.ts';
-import type { Input } from '../runtimes/check/index.ts';
+import type { Input } from '../exports/check.ts';
+import { type AnyProcess, address, type NodeDefinition } from '../exports/kernel.ts';
 import { Acceptor } from './acceptor.ts';
 import { CatchUp } from './catch-up.ts';
 import { Election } from './election.ts';

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
-import { decode, encode } from '../kernel/index.ts';
-import { formatEndpoint, openUdpLink } from '../runtimes/host/index.ts';
+import { openUdpLink } from '../compat/host/datagram-link.ts';
+import { decode, encode } from '../exports/kernel.ts';
+import { formatEndpoint } from '../runtimes/host/net/endpoint.ts';
 import { refusalCounts } from '../runtimes/host/net/refusals.ts';
 import { AddressValidation } from './address-validation.ts';
 import { cut, sealBy } from './datagrams.ts';

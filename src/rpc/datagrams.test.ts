@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { encode } from '../kernel/index.ts';
+import { encode } from '../exports/kernel.ts';
 import { cut, MESSAGE_BYTES_MAX, Reassembler, sealBy } from './datagrams.ts';
 
 const FROM = '127.0.0.1:1';

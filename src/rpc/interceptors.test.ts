@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { setImmediate, setTimeout } from 'node:timers/promises';
-import { address } from '../kernel/index.ts';
+import { address } from '../exports/kernel.ts';
 import { DEFAULT_AGREEMENT } from '../protocols/request-reply/protocol.ts';
 import type { IncomingCall } from './call.ts';
 import {

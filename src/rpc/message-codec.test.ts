@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decode } from '../kernel/index.ts';
+import { decode } from '../exports/kernel.ts';
 import type * as protocol from '../protocols/request-reply/protocol.ts';
 import { encodeMessage, NAME_BYTES_MAX, parseMessage } from './message-codec.ts';
 

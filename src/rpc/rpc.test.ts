@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { DEFAULT_LIMITS } from '../protocols/index.ts';
+import { DEFAULT_LIMITS } from '../exports/protocols.ts';
 import { DEFAULT_AGREEMENT } from '../protocols/request-reply/protocol.ts';
 import type { ServiceDefinition } from './call.ts';
 import { RpcClient } from './client.ts';
@@ -189,7 +189,7 @@ describe('a client with an identity', () => {
       const [{ RpcClient }, options] = [await import(process.argv[1]), JSON.parse(process.argv[2])];
       await (await RpcClient.open(options)).call('wait', new Uint8Array(0));`;
     const options = { server: server.endpoint('udp'), identity: { name: 'worker', directory } };
-    const given = [new URL('./index.ts', import.meta.url).href, JSON.stringify(options)];
+    const given = [new URL('../exports/rpc.ts', import.meta.url).href, JSON.stringify(options)];
     const worker = spawn(process.execPath, ['--input-type=module', '--eval', script, ...given], { stdio: 'inherit' });
     await started;
     worker.kill('SIGKILL');

@@ -1,6 +1,6 @@
 import type { TestContext } from 'node:test';
 import type * as protocol from '../protocols/request-reply/protocol.ts';
-import type { Endpoint } from '../runtimes/host/index.ts';
+import type { Endpoint } from '../runtimes/host/net/endpoint.ts';
 import { RpcClient, type RpcClientOptions } from './client.ts';
 import { RpcServer, type RpcServerOptions } from './server.ts';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, Replay, type World } from '../kernel/index.ts';
+import { explore, traceOfRun } from '../exports/check.ts';
+import { address, Replay, type World } from '../exports/kernel.ts';
+import { Simulation } from '../exports/sim.ts';
 import { protocolOf } from '../lab/scenarios/index.ts';
 import * as mutex from '../protocols/ricart-agrawala/index.ts';
 import * as broken from '../protocols/transport/mistake.ts';
-import { explore, traceOfRun } from '../runtimes/check/index.ts';
-import { Simulation } from '../runtimes/sim/index.ts';
 import type { Branches } from './branches.ts';
 import { openFound, openRecorded, startRun } from './open.ts';
 import type { Run } from './run.ts';

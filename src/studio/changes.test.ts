@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Process } from '../kernel/index.ts';
-import { Simulation } from '../runtimes/sim/index.ts';
+import { Process } from '../exports/kernel.ts';
+import { Simulation } from '../exports/sim.ts';
 import { changesOf } from './changes.ts';
 
 class Clock extends Process<never, 'tick'> {

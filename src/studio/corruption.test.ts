@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatTrace, parseTrace } from '../kernel/index.ts';
+import { explore, processModel, traceOfRun } from '../exports/check.ts';
+import { formatTrace, parseTrace } from '../exports/kernel.ts';
+import { Simulation } from '../exports/sim.ts';
 import * as trusting from '../lab/scenarios/checksum.fixture.ts';
 import { protocolOf } from '../lab/scenarios/protocol.ts';
-import { explore, processModel, traceOfRun } from '../runtimes/check/index.ts';
-import { Simulation } from '../runtimes/sim/index.ts';
 import { openFound, openRecorded } from './open.ts';
 import { simulatedSystem } from './system.ts';
 import { MessageEnd } from './timeline.ts';

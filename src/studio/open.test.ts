@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { formatTrace, type Trace } from '../kernel/index.ts';
+import { formatTrace, type Trace } from '../exports/kernel.ts';
 import { finish } from '../lab/scenarios/trial.ts';
 import { findLargestJump, oddsUpTo } from './likely.ts';
 import { type Loader, trialOf } from './loader.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { importModule } from '../cli/modules/import-module.ts';
-import { type Drawing, Replay, type Trace } from '../kernel/index.ts';
+import { type Drawing, Replay, type Trace } from '../exports/kernel.ts';
 import { finish } from '../lab/scenarios/trial.ts';
 import { findCounterexample } from './lesson.ts';
 import { checkedModule, type Loader, trialOf } from './loader.ts';

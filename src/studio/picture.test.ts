@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Drawing } from '../kernel/index.ts';
+import type { Drawing } from '../exports/kernel.ts';
 import { checkExports } from '../lab/scenarios/exports.ts';
 import * as clocks from '../protocols/lamport-clock/index.ts';
 import { startRun } from './open.ts';

@@ -7,7 +7,7 @@ test('a link brings a module with those that it imports, and takes the kernel fr
     'own/lock/naive.js':
       "import { one } from './spec.js'; import { only } from '../only.js'; export const grüße = one === only && one;",
     'own/lock/spec.js': "export { only as one } from '../only.js';",
-    'own/only.js': "import { print } from '../src/kernel/index.ts'; export const only = [print(1)];",
+    'own/only.js': "import { print } from '../src/exports/kernel.ts'; export const only = [print(1)];",
   };
   const run = await embedModule('own/lock/naive.js', async (file) => files[file] ?? assert.fail(file));
   assert(isEmbedded(run));

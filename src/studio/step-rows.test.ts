@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, type NodeId, type Trace, type TraceStep } from '../kernel/index.ts';
+import { address, type NodeId, type Trace, type TraceStep } from '../exports/kernel.ts';
 import { briefOf, filteredRows, foldedRows } from './step-rows.ts';
 import { timelineOf } from './timeline.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, equal, Process, type Trace, type TraceStep } from '../kernel/index.ts';
-import { Simulation } from '../runtimes/sim/index.ts';
+import { address, equal, Process, type Trace, type TraceStep } from '../exports/kernel.ts';
+import { Simulation } from '../exports/sim.ts';
 import { MessageEnd, StepKind, timelineOf } from './timeline.ts';
 
 type Ball = { readonly type: 'ping' | 'pong'; readonly round: number };

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { importModule } from '../cli/modules/import-module.ts';
+import { describeRun } from '../exports/check.ts';
 import { COURSE } from '../protocols/course.ts';
 import type { Lesson } from '../protocols/entry.ts';
 import * as generals from '../protocols/two-generals/index.ts';
-import { describeRun } from '../runtimes/check/index.ts';
 import { runOfTrace } from '../runtimes/check/process/run-trace.ts';
 import { openFound } from './open.ts';
 import { drawPicture } from './picture.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Random } from '../kernel/index.ts';
+import { Random } from '../exports/kernel.ts';
+import { Simulation } from '../exports/sim.ts';
 import { SCENARIOS } from '../kernel/node.suite.ts';
-import { Simulation } from '../runtimes/sim/index.ts';
 import { openRecorded } from './open.ts';
 import { checkedSystem } from './system.ts';
 

@@ -1,8 +1,8 @@
 // Runs our Level database under abstract-level's suite, each in a place of its own.
 import suite from 'abstract-level/test/index.js';
 import test from 'tape';
+import { open } from '../../src/exports/coterie.ts';
 import { CoterieLevel } from '../../src/store/adapters/abstract-level.ts';
-import { open } from '../../src/store/client/index.ts';
 
 const store = await open(':memory:');
 let made = 0;

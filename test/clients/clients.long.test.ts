@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { TestCluster } from '../e2e/cluster.ts';
 import { execute } from '../e2e/command.ts';
 import { Etcd, isEtcdMissing } from '../e2e/etcd.ts';
@@ -97,8 +97,8 @@ async function printsWhatItSays(example: string): Promise<void> {
   try {
     await symlink(PACKAGES, join(cwd, 'node_modules'));
     const code = example
-      .replaceAll("'coterie'", `'${join(SOURCES, 'store/client/index.ts')}'`)
-      .replaceAll(/'coterie\/(.*)'/g, `'${join(SOURCES, 'store/adapters/$1.ts')}'`);
+      .replaceAll("'coterie'", `'${join(SOURCES, 'exports/coterie.ts')}'`)
+      .replaceAll(/'coterie\/(.*)'/g, `'${join(SOURCES, 'exports/$1.ts')}'`);
     await writeFile(join(cwd, 'example.mts'), code);
     const { stdout, stderr } = await execute(process.execPath, ['example.mts'], { cwd });
     const said = example.match(/(?<=console\.log.*\/\/ ).*/g) ?? [];

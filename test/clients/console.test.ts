@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { createConsole } from '../../src/exports/console.ts';
+import { open } from '../../src/exports/coterie.ts';
 import { actionOf, send, toForm } from '../../src/store/client/console/console.fixture.ts';
-import { createConsole } from '../../src/store/client/console/index.ts';
-import { open } from '../../src/store/client/index.ts';
 
 const { CI } = process.env;
 const isMissing = CI !== 'true' && !existsSync(join(import.meta.dirname, 'node_modules/hono'));

@@ -24,7 +24,7 @@ function install() {
 }
 
 let fake = moment === 'before import' ? install() : null;
-const { open } = await import('../../src/store/client/index.ts');
+const { open } = await import('../../src/exports/coterie.ts');
 if (moment === 'before open') fake = install();
 const store = await open(':memory:');
 fake ??= install();

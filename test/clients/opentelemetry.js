@@ -1,7 +1,7 @@
 // Uses a store under OpenTelemetry's own SDK, and prints the spans that come of it.
 import { SpanKind, SpanStatusCode } from '@opentelemetry/api';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
-import { open } from '../../src/store/client/index.ts';
+import { open } from '../../src/exports/coterie.ts';
 
 const store = await open(':memory:');
 await store.put('before', 'the SDK has started');

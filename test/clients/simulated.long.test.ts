@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type SimulatedCluster, simulate } from '../../src/store/simulated/index.ts';
+import { type SimulatedCluster, simulate } from '../../src/exports/testing.ts';
 import { lacksPackages, TOOLS } from './project.ts';
 
 const SEEDS = { seeds: 6, members: 0, faultsUntilMs: 8_000 } as const;

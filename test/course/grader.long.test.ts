@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { parseTrace } from '../../src/kernel/index.ts';
+import { parseTrace } from '../../src/exports/kernel.ts';
 import { coterie, grade, skeleton, solution } from './grading.ts';
 
 const COUNTER = fileURLToPath(new URL('../../examples/labs/counter.ts', import.meta.url));

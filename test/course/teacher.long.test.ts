@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { parseTrace } from '../../src/kernel/index.ts';
+import { parseTrace } from '../../src/exports/kernel.ts';
 import { coterie, grade, solution } from './grading.ts';
 
 const EXTENDED = fileURLToPath(new URL('../../examples/labs/extended-rpc.ts', import.meta.url));

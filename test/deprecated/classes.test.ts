@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { multiPaxosSpec, Replica, SessionClient } from '../../src/protocols/index.ts';
-import { simulate } from '../../src/store/simulated/index.ts';
+import { multiPaxosSpec, Replica, SessionClient } from '../../src/exports/protocols.ts';
+import { simulate } from '../../src/exports/testing.ts';
 
 test("the processes of a simulated store are instances of the public classes, and not of a user's subclasses", async () => {
   class OwnReplica extends Replica {}

@@ -3,4 +3,4 @@ import { MAIN } from '../e2e/cluster.ts';
 import { testMemberModules } from '../e2e/member-modules.ts';
 import { ROOT } from '../e2e/program.ts';
 
-testMemberModules(() => ({ program: MAIN, library: join(ROOT, 'src/store/client/index.ts') }));
+testMemberModules(() => ({ program: MAIN, library: join(ROOT, 'src/exports/coterie.ts') }));

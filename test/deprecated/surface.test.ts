@@ -5,11 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { openUdpLink } from '../../src/compat/host/datagram-link.ts';
+import { openTcpLink } from '../../src/compat/host/tcp-link.ts';
 import { serveRequestReply } from '../../src/compat/store/request-reply.ts';
-import { address, Process } from '../../src/kernel/index.ts';
-import * as check from '../../src/lab/check.ts';
-import { DatagramLinkError, openTcpLink, openUdpLink } from '../../src/runtimes/host/index.ts';
-import { fewer, limited, minimise } from '../../src/runtimes/sim/index.ts';
+import * as check from '../../src/exports/check.ts';
+import { DatagramLinkError } from '../../src/exports/host.ts';
+import { address, Process } from '../../src/exports/kernel.ts';
 import {
   createClient,
   createService,
@@ -20,7 +21,8 @@ import {
   RpcServer,
   ServerFailureError,
   UnknownOutcomeError,
-} from '../../src/store/adapters/rpc/index.ts';
+} from '../../src/exports/rpc.ts';
+import { fewer, limited, minimise } from '../../src/exports/sim.ts';
 import { FakeMember } from '../../src/store/server/member/fake-member.fixture.ts';
 
 const host = '127.0.0.1';

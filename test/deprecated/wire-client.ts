@@ -1,7 +1,9 @@
 /** A request-reply client written from the documented wire format of version 0.1. It sends what it is told to, once. */
 import { crc32 } from 'node:zlib';
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { formatEndpoint, openTcpLink, openUdpLink } from '../../src/runtimes/host/index.ts';
+import { openUdpLink } from '../../src/compat/host/datagram-link.ts';
+import { openTcpLink } from '../../src/compat/host/tcp-link.ts';
+import { formatEndpoint } from '../../src/runtimes/host/net/endpoint.ts';
 import { REQUEST } from './wire-samples.ts';
 
 const RULES = ['nothing', 'persisted', 'silence', 'incarnations'];

@@ -20,9 +20,9 @@ import {
   processOf,
   type Spec,
   World,
-} from '../../src/kernel/index.ts';
+} from '../../src/exports/kernel.ts';
 import { type Protocol, protocolTrial } from '../../src/lab/scenarios/index.ts';
-import { Host } from '../../src/runtimes/host/index.ts';
+import { Host } from '../../src/runtimes/host/host.ts';
 import { sleep } from '../../src/runtimes/host/time.ts';
 import { MAIN } from './cluster.ts';
 import { freePorts } from './ports.ts';

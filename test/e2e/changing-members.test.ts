@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { connect, open } from '../../src/store/client/index.ts';
+import { connect, open } from '../../src/exports/coterie.ts';
 import { TestNode } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Load } from './load.ts';

@@ -10,17 +10,17 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { chromium, type Page } from 'playwright-core';
+import { createConsole } from '../../src/exports/console.ts';
+import { open } from '../../src/exports/coterie.ts';
 import { failJob, send } from '../../src/store/client/console/console.fixture.ts';
 import { FAILED_LIMITS } from '../../src/store/client/console/failed-jobs.ts';
-import { createConsole } from '../../src/store/client/console/index.ts';
-import { open } from '../../src/store/client/index.ts';
 import { MAIN } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { CHROMIUM, skip } from './studio-process.ts';
 import { PATIENCE_MS, until } from './until.ts';
 
 const MARKUP = `</pre></bdi>"'><img src=x onerror="document.title='ran'"><script>document.title='ran'</script>`;
-const INDEX = new URL('../../src/store/client/index.ts', import.meta.url);
+const INDEX = new URL('../../src/exports/coterie.ts', import.meta.url);
 
 async function newPage(t: TestContext): Promise<Page> {
   const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
@@ -249,8 +249,8 @@ test('the handler works in a bundle', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'coterie-console-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const contents = `import { createServer } from 'node:http';
-    import { open } from './index.ts';
-    import { createConsole } from './console/index.ts';
+    import { open } from './coterie.ts';
+    import { createConsole } from './console.ts';
     open(':memory:').then(async (store) => {
       await store.put('greeting', 'hello');
       const server = createServer(createConsole(store)).listen(0, '127.0.0.1', async () => {

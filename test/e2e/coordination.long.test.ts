@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { connect, type Store } from '../../src/exports/coterie.ts';
 import type { Codec, Method } from '../../src/store/api/codec.ts';
 import {
   CampaignRequest,
@@ -15,7 +16,6 @@ import {
 } from '../../src/store/api/election_pb.ts';
 import { LeaseGrantRequest, leaseService } from '../../src/store/api/lease_pb.ts';
 import { LockRequest, lockService, UnlockRequest } from '../../src/store/api/lock_pb.ts';
-import { connect, type Store } from '../../src/store/client/index.ts';
 import { embedded } from '../../src/store/client/recipes/embedded.fixture.ts';
 import { lockSuite } from '../../src/store/client/recipes/lock/lock.suite.ts';
 import { queueSuite } from '../../src/store/client/recipes/queue/queue.suite.ts';

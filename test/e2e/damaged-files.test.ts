@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { open } from '../../src/exports/coterie.ts';
 import { temporaryDirectory } from '../../src/runtimes/host/test-host.fixture.ts';
-import { open } from '../../src/store/client/index.ts';
 
 const WRITE_AND_DIE = `
   const store = await (await import(process.argv[1])).open(process.argv[2]);
@@ -16,7 +16,7 @@ const WRITE_AND_DIE = `
 /** Kills a store right after an acknowledgement, and damages the record of that write. */
 async function damageLastWrite(t: TestContext, { losesMark }: { losesMark: boolean }): Promise<[string, string]> {
   const directory = await temporaryDirectory(t);
-  const client = import.meta.resolve('../../src/store/client/index.ts');
+  const client = import.meta.resolve('../../src/exports/coterie.ts');
   await once(spawn(process.execPath, ['--input-type=module', '-e', WRITE_AND_DIE, client, directory]), 'exit');
   const file = join(directory, 'wal', '0000000001.wal');
   const segment = await readFile(file);

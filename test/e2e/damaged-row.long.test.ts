@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { connect, type Store } from '../../src/store/client/index.ts';
+import { connect, type Store } from '../../src/exports/coterie.ts';
 import { TestCluster, type TestNode } from './cluster.ts';
 import { PATIENCE_MS, until } from './until.ts';
 

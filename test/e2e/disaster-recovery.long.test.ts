@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { until } from './until.ts';

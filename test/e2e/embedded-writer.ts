@@ -2,7 +2,7 @@
  * Run by embedded.test.ts as a process of its own: opens the store in a directory, and puts numbered keys for ever,
  * many at a time. Prints the number of each put that was acknowledged, a line each.
  */
-import { open } from '../../src/store/client/index.ts';
+import { open } from '../../src/exports/coterie.ts';
 
 const [directory = '', writers = '8'] = process.argv.slice(2);
 const store = await open(directory);

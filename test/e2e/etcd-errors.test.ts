@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
+import { connect, op } from '../../src/exports/coterie.ts';
 import { authService } from '../../src/store/api/auth_pb.ts';
 import { kvService } from '../../src/store/api/kv_pb.ts';
 import { watchService } from '../../src/store/api/watch_pb.ts';
-import { connect, op } from '../../src/store/client/index.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 
 const OLD_REVISION = 'etcdserver: revision of auth store is old';

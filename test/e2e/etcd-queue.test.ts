@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 import { PATIENCE_MS } from './until.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { connect, UnavailableError, UnknownOutcomeError } from '../../src/store/client/index.ts';
+import { connect, UnavailableError, UnknownOutcomeError } from '../../src/exports/coterie.ts';
 import { TestCluster } from './cluster.ts';
 import { Load } from './load.ts';
 import { until } from './until.ts';

@@ -4,7 +4,7 @@ import { mkdtemp, rm, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { connect, open, type Store } from '../../src/store/client/index.ts';
+import { connect, open, type Store } from '../../src/exports/coterie.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { trackTimers } from './timers.ts';

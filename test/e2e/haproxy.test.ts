@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { TestNode } from './cluster.ts';
 import { execute } from './command.ts';

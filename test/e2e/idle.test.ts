@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { open } from '../../src/store/client/index.ts';
+import { open } from '../../src/exports/coterie.ts';
 import { trackTimers } from './timers.ts';
 import { until } from './until.ts';
 

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, it } from 'node:test';
-import { connect, open } from '../../src/store/client/index.ts';
+import { connect, open } from '../../src/exports/coterie.ts';
 import { freePorts } from './ports.ts';
 
 const parent = await mkdtemp(join(tmpdir(), 'coterie-member-'));

@@ -1,7 +1,7 @@
 /**
  * An instance of somebody's service, as a test runs it: opens its store, says so, and does what it is told.
  */
-import { open } from '../../src/store/client/index.ts';
+import { open } from '../../src/exports/coterie.ts';
 
 const [directory = '', options = '{}'] = process.argv.slice(2);
 const store = await open(directory, JSON.parse(options));

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { connect, open, type Store } from '../../src/store/client/index.ts';
+import { connect, open, type Store } from '../../src/exports/coterie.ts';
 import { Members } from '../../src/store/client/members.ts';
 import { TestNode } from './cluster.ts';
 import { Instances } from './instances.ts';

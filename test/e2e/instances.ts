@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Store } from '../../src/exports/coterie.ts';
 import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { ThreadedBackend } from '../../src/store/client/backends/threaded.ts';
-import type { Store } from '../../src/store/client/index.ts';
 import { outliving } from '../../src/store/client/recipes/embedded.fixture.ts';
 import { freePorts } from './ports.ts';
 

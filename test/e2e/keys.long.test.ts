@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { connect, op } from '../../src/exports/coterie.ts';
 import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { connectBackend } from '../../src/store/client/connect.ts';
-import { connect, op } from '../../src/store/client/index.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { ANN, ROOT, writeUsers } from '../releases/contents.ts';
 import { operatorOf } from '../releases/operator.ts';

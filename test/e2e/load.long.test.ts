@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { connect, type Store } from '../../src/store/client/index.ts';
+import { connect, type Store } from '../../src/exports/coterie.ts';
 import { type EtcdServer, serveEtcd } from '../../src/store/server/etcd.ts';
 import { FakeMember } from '../../src/store/server/member/fake-member.fixture.ts';
 import { Load } from './load.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import { type ConnectOptions, compare, connect, op, type Store } from '../../src/store/client/index.ts';
+import { type ConnectOptions, compare, connect, op, type Store } from '../../src/exports/coterie.ts';
 import { pace } from './pace.ts';
 import { PATIENCE_MS, until } from './until.ts';
 

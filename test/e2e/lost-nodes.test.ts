@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { connect, open } from '../../src/exports/coterie.ts';
 import { temporaryDirectory } from '../../src/runtimes/host/test-host.fixture.ts';
-import { connect, open } from '../../src/store/client/index.ts';
 import { TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
 import { freePorts } from './ports.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { connect, UnavailableError } from '../../src/store/client/index.ts';
+import { connect, UnavailableError } from '../../src/exports/coterie.ts';
 import { freePorts } from './ports.ts';
 import { Program } from './program.ts';
 import { PATIENCE_MS, until } from './until.ts';

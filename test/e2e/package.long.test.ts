@@ -144,7 +144,7 @@ describe('an installed package', () => {
 
   testMemberModules(() => ({
     program: join(directory, 'node_modules/coterie/bin/coterie.cjs'),
-    library: join(directory, 'node_modules/coterie/dist/store/client/index.js'),
+    library: join(directory, 'node_modules/coterie/dist/exports/coterie.js'),
   }));
 
   test('keeps the exports and the class names of each merged module', async () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { loadRecording } from '../../src/cli/input/recording.ts';
 import { importModule } from '../../src/cli/modules/import-module.ts';
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { openTrace } from '../../src/studio/open.ts';
 import { TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';

@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { coterie } from './command.ts';
 import { freePorts, listen } from './ports.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { address, type NodeId } from '../../src/kernel/index.ts';
+import { address, type NodeId } from '../../src/exports/kernel.ts';
 import { FORMAT, FORMAT_0_2 } from '../../src/runtimes/host/directory/format.ts';
 import { KnownPeers } from '../../src/runtimes/host/directory/known-peers.ts';
 import { Connection } from '../../src/runtimes/host/net/connection.ts';

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { connect } from '../../src/exports/coterie.ts';
 import { FORMAT, FORMAT_0_2, FORMAT_0_3, FORMAT_0_4 } from '../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../src/store/client/connect.ts';
-import { connect } from '../../src/store/client/index.ts';
 import { type Commit, unpack } from '../releases/archives.ts';
 import {
   describeKeys,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { connect, op } from '../../src/store/client/index.ts';
+import { connect, op } from '../../src/exports/coterie.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { TestCluster } from './cluster.ts';
 import { PATIENCE_MS, until } from './until.ts';

@@ -1,7 +1,7 @@
 /** Locks, queues and crons of today's client beside those of version 0.2, as during a deploy. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { connect, op } from '../../src/store/client/index.ts';
+import { connect, op } from '../../src/exports/coterie.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { TestCluster } from './cluster.ts';
 import { PATIENCE_MS, until } from './until.ts';

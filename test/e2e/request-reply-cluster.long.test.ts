@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { CallError, type Client, createClient, KeyValue, RpcClient } from '../../src/rpc/index.ts';
+import { RpcClient } from '../../src/compat/rpc/client.ts';
+import { CallError, type Client, createClient, KeyValue } from '../../src/exports/rpc.ts';
 import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { pace } from './pace.ts';

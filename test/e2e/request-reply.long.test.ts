@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
-import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
 import {
   createClient,
   formatEndpoint,
@@ -17,7 +16,8 @@ import {
   openByName,
   RpcClient,
   UnknownOutcomeError,
-} from '../../src/store/adapters/rpc/index.ts';
+} from '../../src/exports/rpc.ts';
+import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
 import { MAIN } from './cluster.ts';
 import { coterie } from './command.ts';
 import { freePorts } from './ports.ts';

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { enableSharding, serveMember } from '../../src/store/server/served.fixture.ts';
 import { unpack } from '../releases/archives.ts';
 import { describeKeys, ROOT, verifyUsers } from '../releases/contents.ts';

@@ -1,5 +1,5 @@
 import { parseScenario } from '../../src/compat/lab/parse-scenario.ts';
-import { formatTrace, parseTrace, replayTrace } from '../../src/kernel/index.ts';
+import { formatTrace, parseTrace, replayTrace } from '../../src/exports/kernel.ts';
 import { nodesInTrace } from '../../src/lab/scenarios/index.ts';
 import { storeProtocol, storeTrial } from '../../src/store/verification/scenarios/system.ts';
 

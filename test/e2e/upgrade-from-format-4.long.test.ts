@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { connect } from '../../src/exports/coterie.ts';
 import { FORMAT } from '../../src/runtimes/host/directory/format.ts';
-import { connect } from '../../src/store/client/index.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { MAIN, TestCluster, TestNode } from './cluster.ts';
 import { Load } from './load.ts';

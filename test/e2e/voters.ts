@@ -1,4 +1,4 @@
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { until } from './until.ts';
 
 /** Returns the members that vote, as one member knows them. */

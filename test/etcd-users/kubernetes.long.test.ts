@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { TestCluster } from '../e2e/cluster.ts';
 import { coterie } from '../e2e/command.ts';
 import { until } from '../e2e/until.ts';

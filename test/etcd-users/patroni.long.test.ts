@@ -3,7 +3,7 @@ import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { base64, post } from '../../src/store/server/transport/gateway/client.fixture.ts';
 import { TestCluster } from '../e2e/cluster.ts';
 import { coterie } from '../e2e/command.ts';

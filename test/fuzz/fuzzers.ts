@@ -1,4 +1,4 @@
-import { Random } from '../../src/kernel/index.ts';
+import { Random } from '../../src/exports/kernel.ts';
 import { fuzzGrpc } from './grpc.ts';
 import { fuzzMembers } from './members.ts';
 import { fuzzNative } from './native.ts';

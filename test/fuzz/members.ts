@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
-import { encode, type Random } from '../../src/kernel/index.ts';
+import { encode, type Random } from '../../src/exports/kernel.ts';
 import { EMPTY_HISTORY, incarnationHistoryV4 } from '../../src/runtimes/host/directory/incarnations.ts';
 import { frameOf } from '../../src/runtimes/host/net/frame.ts';
 import { PROTOCOL } from '../../src/runtimes/host/net/handshake.ts';

@@ -1,4 +1,4 @@
-import type { Random } from '../../src/kernel/index.ts';
+import type { Random } from '../../src/exports/kernel.ts';
 
 export function noise(random: Random, length: number): Buffer {
   return Buffer.from(

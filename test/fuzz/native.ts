@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import fc from 'fast-check';
-import { encode, type Random } from '../../src/kernel/index.ts';
+import { encode, type Random } from '../../src/exports/kernel.ts';
 import { frameOf } from '../../src/runtimes/host/net/frame.ts';
 import { StoreRequest, StoreResponse } from '../../src/store/api/command_pb.ts';
 import { nativeService } from '../../src/store/api/native_pb.ts';

@@ -1,11 +1,12 @@
 /** Datagrams with sound checksums carry damaged calls, bodies and parts to a member's services. */
 import assert from 'node:assert/strict';
-import { decode, encode, type Random } from '../../src/kernel/index.ts';
+import { openUdpLink } from '../../src/compat/host/datagram-link.ts';
+import { decode, encode, type Random } from '../../src/exports/kernel.ts';
+import { NameTable, namingService, RpcServer } from '../../src/exports/rpc.ts';
 import { cut, Reassembler, sealBy } from '../../src/rpc/datagrams.ts';
-import { NameTable, namingService, RpcServer } from '../../src/rpc/index.ts';
 import { encodeMessage, parseMessage } from '../../src/rpc/message-codec.ts';
 import { LOCAL, someCall } from '../../src/rpc/sockets.fixture.ts';
-import { formatEndpoint, openUdpLink } from '../../src/runtimes/host/index.ts';
+import { formatEndpoint } from '../../src/runtimes/host/net/endpoint.ts';
 import { startMember } from '../../src/store/server/member/start-member.ts';
 import { keyValueService } from '../../src/store/server/services/request-reply/key-value-service.ts';
 import { COUNTS, distort, mutate, noise } from './mutate.ts';

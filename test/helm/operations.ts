@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { type CommandResult, execute } from '../e2e/command.ts';
 import { Etcd } from '../e2e/etcd.ts';
 import { Program, ROOT } from '../e2e/program.ts';

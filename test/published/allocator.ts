@@ -1,4 +1,4 @@
-import type { Model } from '../../src/runtimes/check/index.ts';
+import type { Model } from '../../src/exports/check.ts';
 import { changed, type Move, modelOfMoves, range, type Words } from './words.ts';
 
 /**

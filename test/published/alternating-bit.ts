@@ -1,4 +1,4 @@
-import type { Model } from '../../src/runtimes/check/index.ts';
+import type { Model } from '../../src/exports/check.ts';
 
 interface Channels {
   readonly messages: readonly (readonly [bit: number, datum: number])[];

@@ -1,4 +1,4 @@
-import { Hasher, type Model } from '../../src/runtimes/check/index.ts';
+import { Hasher, type Model } from '../../src/exports/check.ts';
 
 /**
  * Two-phase commit: Gray and Lamport, "Consensus on Transaction Commit" (2006), the specification TwoPhase of section

@@ -1,4 +1,4 @@
-import { Hasher, type Model, type PrintedModel } from '../../src/runtimes/check/index.ts';
+import { Hasher, type Model, type PrintedModel } from '../../src/exports/check.ts';
 
 /** Whole numbers in a fixed order are a state. */
 export type Words = readonly number[];

@@ -1,8 +1,8 @@
 import { SERVER } from '../../examples/questions/processes.ts';
 import type { Call, CallsQuestion, Observation, Report } from '../../examples/questions/question.ts';
-import { decode, encode, type NodeDefinition, type NodeId } from '../../src/kernel/index.ts';
-import { requestReply } from '../../src/protocols/index.ts';
-import { explore, processModel, type WorldState } from '../../src/runtimes/check/index.ts';
+import { explore, processModel, type WorldState } from '../../src/exports/check.ts';
+import { decode, encode, type NodeDefinition, type NodeId } from '../../src/exports/kernel.ts';
+import { requestReply } from '../../src/exports/protocols.ts';
 
 const { DEFAULT_AGREEMENT, RequestClient, RequestServer } = requestReply;
 

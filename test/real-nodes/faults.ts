@@ -3,9 +3,9 @@ import { globSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync }
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { connect } from '../../src/exports/coterie.ts';
+import type { Random } from '../../src/exports/kernel.ts';
 import { assert } from '../../src/kernel/assert.ts';
-import type { Random } from '../../src/kernel/index.ts';
-import { connect } from '../../src/store/client/index.ts';
 import type { Overview } from '../../src/store/sharding/placement/messages.ts';
 import type { RealCluster } from './cluster.ts';
 import type { RealNode } from './node.ts';

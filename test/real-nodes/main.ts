@@ -7,8 +7,8 @@
  */
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Random } from '../../src/kernel/index.ts';
-import { connect } from '../../src/store/client/index.ts';
+import { connect } from '../../src/exports/coterie.ts';
+import { Random } from '../../src/exports/kernel.ts';
 import { RealCluster } from './cluster.ts';
 import { FAULTS, reshard } from './faults.ts';
 import type { RunOptions } from './sandbox.ts';

@@ -1,6 +1,7 @@
 /** Checks what the clients of the real nodes observed. */
+
+import type { Change, KeyValue } from '../../src/exports/coterie.ts';
 import { checkIsolation, describeIsolation, type Transaction } from '../../src/lab/histories/index.ts';
-import type { Change, KeyValue } from '../../src/store/client/index.ts';
 
 /** Each holder of the lock writes its fencing token to this key. */
 export const FENCE = 'm/fence';

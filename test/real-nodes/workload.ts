@@ -1,10 +1,10 @@
 /** Clients that use the store while faults occur, and record what they observe. */
 import { setTimeout } from 'node:timers/promises';
-import type { Random } from '../../src/kernel/index.ts';
+import { type Change, connect, type KeyValue, op, type Store } from '../../src/exports/coterie.ts';
+import type { Random } from '../../src/exports/kernel.ts';
 import type { MicroOperation, Transaction } from '../../src/lab/histories/index.ts';
 import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { connectBackend } from '../../src/store/client/connect.ts';
-import { type Change, connect, type KeyValue, op, type Store } from '../../src/store/client/index.ts';
 import { until } from '../e2e/until.ts';
 import { FENCE, type Observations } from './verdict.ts';
 

@@ -7,12 +7,13 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { fillCompileCache } from '../../scripts/test/compile-cache.ts';
-import type { connect, op } from '../../src/store/client/index.ts';
+import type { connect, op } from '../../src/exports/coterie.ts';
 
 /** Below the project's root, where imports of dependencies resolve. */
 const UNPACKED = join(import.meta.dirname, '../../.tmp/releases');
 /** The modules with which a release's members and clients begin. */
-const RELEASE_MODULES = 'src/{cli/{run,start,commands/serve},store/server/{index,start,etcd},store/client/index}.ts';
+const RELEASE_MODULES =
+  'src/{cli/{run,start,commands/serve},store/server/{index,start,etcd},store/client/index,exports/coterie}.ts';
 
 /** The released commits. docs/operations/upgrades.md lists their versions and formats. */
 export type Commit = 'd0d8ec7' | 'd408555' | 'bb9b3f3' | '39c9ff22' | '136f8113';
@@ -62,6 +63,7 @@ export async function unpackRelease(commit: Commit): Promise<Release> {
 }
 
 export async function releaseIn(checkout: string): Promise<Release> {
-  const client = await import(pathToFileURL(join(checkout, 'src/store/client/index.ts')).href);
+  const { exports } = JSON.parse(await readFile(join(checkout, 'package.json'), 'utf8'));
+  const client = await import(pathToFileURL(join(checkout, exports['.']['coterie-source'])).href);
   return { checkout, main: join(checkout, 'src/cli/main.ts'), connect: client.connect, op: client.op };
 }

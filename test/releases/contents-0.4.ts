@@ -1,7 +1,7 @@
 /** What releases from 0.4 on write in addition to `later-contents.ts`: grouped jobs, dead letters and collections. */
 import assert from 'node:assert/strict';
 import { z } from 'zod';
-import type { Store } from '../../src/store/client/index.ts';
+import type { Store } from '../../src/exports/coterie.ts';
 import { MONTH_MS } from './later-contents.ts';
 
 const QUIET = { onError: () => {} };

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { mock } from 'node:test';
+import type { Store } from '../../src/exports/coterie.ts';
 import type { Backend } from '../../src/store/client/backends/backend.ts';
-import type { Store } from '../../src/store/client/index.ts';
 import { until } from '../e2e/until.ts';
 
 export const ROOT = { user: 'root', password: 'root-password' } as const;

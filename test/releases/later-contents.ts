@@ -1,8 +1,8 @@
 /** What releases from 0.3 on write in addition to `contents.ts`: keys with a TTL, and jobs and crons in every state. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import type { Store } from '../../src/exports/coterie.ts';
 import type { Backend } from '../../src/store/client/backends/backend.ts';
-import type { Store } from '../../src/store/client/index.ts';
 import { execute } from '../e2e/command.ts';
 import { until } from '../e2e/until.ts';
 import type { Release } from './archives.ts';

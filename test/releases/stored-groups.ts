@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { open } from 'lmdb';
-import { decode } from '../../src/kernel/index.ts';
+import { decode } from '../../src/exports/kernel.ts';
 
 const CHECKSUM_BYTES = 4;
 

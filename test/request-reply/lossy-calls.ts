@@ -1,13 +1,13 @@
 import { setTimeout } from 'node:timers/promises';
-import { Random } from '../../src/kernel/index.ts';
+import { RpcClient } from '../../src/compat/rpc/client.ts';
+import { Random } from '../../src/exports/kernel.ts';
 import {
   CallError,
   type IncomingCall,
   type protocol,
-  RpcClient,
   RpcServer,
   type ServiceDefinition,
-} from '../../src/rpc/index.ts';
+} from '../../src/exports/rpc.ts';
 import { type ProxyCounters, type Unreliability, UnreliableProxy } from './unreliable-proxy.ts';
 
 export interface LossyCalls {

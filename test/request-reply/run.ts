@@ -1,4 +1,5 @@
-import { type AnyProcess, nodeOf, Random } from '../../src/kernel/index.ts';
+import { type AnyProcess, nodeOf, Random } from '../../src/exports/kernel.ts';
+import { Simulation, type Statistics, swarm } from '../../src/exports/sim.ts';
 import {
   DEFAULT_AGREEMENT,
   type Ledger,
@@ -7,7 +8,6 @@ import {
   type Semantics,
   type ServerOutput,
 } from '../../src/protocols/request-reply/index.ts';
-import { Simulation, type Statistics, swarm } from '../../src/runtimes/sim/index.ts';
 import {
   callMessage,
   nameOf,

@@ -1,4 +1,5 @@
-import { type Address, address, type NodeDefinition, nodeOf } from '../../src/kernel/index.ts';
+import type { Input, Seen } from '../../src/exports/check.ts';
+import { type Address, address, type NodeDefinition, nodeOf } from '../../src/exports/kernel.ts';
 import {
   type Agreement,
   type Call,
@@ -16,7 +17,6 @@ import {
   type ServerOptions,
   type ServerOutput,
 } from '../../src/protocols/request-reply/index.ts';
-import type { Input, Seen } from '../../src/runtimes/check/index.ts';
 
 export const SERVER: Address = address('server');
 

@@ -1,6 +1,6 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
-import type { Random } from '../../src/kernel/index.ts';
+import type { Random } from '../../src/exports/kernel.ts';
 
 /** These are probabilities, each drawn by itself for every datagram. */
 export interface Unreliability {

@@ -8,15 +8,16 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import fc from 'fast-check';
-import { address, afterPrefix, type NodeId, processOf, Random } from '../../src/kernel/index.ts';
+import { compare, op, type Store } from '../../src/exports/coterie.ts';
+import { address, afterPrefix, type NodeId, processOf, Random } from '../../src/exports/kernel.ts';
+import { Replica, SECRET_SESSION_MIN } from '../../src/exports/protocols.ts';
+import type { Simulation } from '../../src/exports/sim.ts';
+import { simulate } from '../../src/exports/testing.ts';
 import { checkLinearizability, History, type KeyValueInput, keyValue } from '../../src/lab/histories/index.ts';
-import { Replica, SECRET_SESSION_MIN } from '../../src/protocols/index.ts';
 import { Leader } from '../../src/replication/leader.ts';
 import type { Command, Request } from '../../src/replication/messages.ts';
-import type { Simulation } from '../../src/runtimes/sim/index.ts';
 import { RANDOM_SESSION_MIN, type ToClient, type ToMember } from '../../src/store/api/calls/native-messages.ts';
 import { StoreRequest } from '../../src/store/api/command_pb.ts';
-import { compare, op, type Store } from '../../src/store/client/index.ts';
 import { UNAUTHENTICATED } from '../../src/store/machine/auth/principal.ts';
 import { DEFAULT_STORE_LIMITS } from '../../src/store/machine/limits.ts';
 import { REPLICA } from '../../src/store/machine/process-names.ts';
@@ -30,7 +31,6 @@ import { GroupMachine } from '../../src/store/sharding/shard/machine.ts';
 import { singleKeySpan } from '../../src/store/sharding/txn/read-write-set.ts';
 import { Connection } from '../../src/store/simulated/connection.ts';
 import { Incarnation } from '../../src/store/simulated/incarnation.ts';
-import { simulate } from '../../src/store/simulated/index.ts';
 import { hostingNode } from '../../src/store/simulated/machine.ts';
 
 const MEMBERS = ['a', 'b', 'c'];

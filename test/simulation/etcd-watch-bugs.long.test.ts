@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { MemoryStorage } from '../../src/kernel/index.ts';
+import { MemoryStorage } from '../../src/exports/kernel.ts';
 import type { StoreRequest } from '../../src/store/api/command_pb.ts';
 import { WatchCreate } from '../../src/store/api/watch_pb.ts';
 import { execute } from '../../src/store/machine/execute.fixture.ts';

@@ -9,8 +9,9 @@ import {
   Process,
   type Storage,
   type View,
-} from '../../src/kernel/index.ts';
-import { Replica, type ReplicaOptions } from '../../src/protocols/multi-paxos/index.ts';
+} from '../../src/exports/kernel.ts';
+import { Replica, type ReplicaOptions } from '../../src/exports/protocols/multi-paxos.ts';
+import { Simulation, type SimulationOptions } from '../../src/exports/sim.ts';
 import { type Membership, type MembershipChange, membershipOf } from '../../src/replication/membership.ts';
 import type { PaxosMessage } from '../../src/replication/messages.ts';
 import { PULSE, Pulse } from '../../src/replication/node-heartbeat.ts';
@@ -18,7 +19,6 @@ import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../
 import { type Call, type CallOutcome, type Query, SessionClient } from '../../src/replication/session-client.ts';
 import { ChosenValues, multiPaxosSpec, oneLeaseholder } from '../../src/replication/spec.ts';
 import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../src/replication/state-machine.ts';
-import { Simulation, type SimulationOptions } from '../../src/runtimes/sim/index.ts';
 
 /** Keeps every command in order, a row for each; a query gives all of them. The simplest state machine that shows every mistake. */
 export class Journal implements StateMachine {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { encode, nodeOf, Random } from '../../src/kernel/index.ts';
+import { encode, nodeOf, Random } from '../../src/exports/kernel.ts';
+import { membershipOf } from '../../src/exports/protocols.ts';
+import { type Fault, linksBetween } from '../../src/exports/sim.ts';
 import { FORMAT } from '../../src/kernel/version.ts';
-import { membershipOf } from '../../src/protocols/index.ts';
-import { type Fault, linksBetween } from '../../src/runtimes/sim/index.ts';
 import { fromByteString as bytes } from '../../src/store/api/byte-string.ts';
 import { AuthRequest, type StoreRequest } from '../../src/store/api/command_pb.ts';
 import type { KeyValue } from '../../src/store/api/kv_pb.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, encode } from '../../src/kernel/index.ts';
-import { membershipOf, Replica } from '../../src/protocols/index.ts';
+import { address, encode } from '../../src/exports/kernel.ts';
+import { membershipOf, Replica } from '../../src/exports/protocols.ts';
+import { Simulation } from '../../src/exports/sim.ts';
 import { FORMAT } from '../../src/runtimes/host/directory/format.ts';
-import { Simulation } from '../../src/runtimes/sim/index.ts';
 import { StoreRequest } from '../../src/store/api/command_pb.ts';
 import type { StoreMachine, StoreStats } from '../../src/store/machine/machine.ts';
 import { storeNode } from '../../src/store/machine/node.ts';

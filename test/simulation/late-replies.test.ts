@@ -1,10 +1,10 @@
 /** Restarts a real member in the simulator while the leader's replies to it are on their way. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { op } from '../../src/exports/coterie.ts';
+import { simulate } from '../../src/exports/testing.ts';
 import { LeaseTimeToLiveRequest } from '../../src/store/api/lease_pb.ts';
-import { op } from '../../src/store/client/index.ts';
 import { RunningMember } from '../../src/store/server/member/member.ts';
-import { simulate } from '../../src/store/simulated/index.ts';
 import { seedCount } from '../seeds.ts';
 
 const DELAY_MS = 200;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { membershipOf, Replica } from '../../src/exports/protocols.ts';
 import { FORMAT } from '../../src/kernel/version.ts';
-import { membershipOf, Replica } from '../../src/protocols/index.ts';
 import { NODES, SimulatedCluster } from '../../src/store/sharding/cluster.fixture.ts';
 import { shardableNode } from '../../src/store/sharding/node.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address } from '../../src/kernel/index.ts';
+import { address } from '../../src/exports/kernel.ts';
+import { membershipOf, type Replica } from '../../src/exports/protocols.ts';
+import { Simulation } from '../../src/exports/sim.ts';
 import { FORMAT } from '../../src/kernel/version.ts';
-import { membershipOf, type Replica } from '../../src/protocols/index.ts';
-import { Simulation } from '../../src/runtimes/sim/index.ts';
 import { fromByteString } from '../../src/store/api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../../src/store/api/command_pb.ts';
 import { storeNode, toGatewayMessage } from '../../src/store/machine/node.ts';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { address, equal, type NodeId } from '../../src/kernel/index.ts';
-import { Replica } from '../../src/protocols/index.ts';
-import type { DirectedLink, Simulation } from '../../src/runtimes/sim/index.ts';
+import { address, equal, type NodeId } from '../../src/exports/kernel.ts';
+import { Replica } from '../../src/exports/protocols.ts';
+import type { DirectedLink, Simulation } from '../../src/exports/sim.ts';
+import { simulate } from '../../src/exports/testing.ts';
 import { op } from '../../src/store/client/kv/operations.ts';
 import type { Store } from '../../src/store/client/store.ts';
 import { REPLICA } from '../../src/store/machine/process-names.ts';
@@ -9,7 +10,6 @@ import { CoreReplica } from '../../src/store/sharding/core/replica.ts';
 import { ROUTER } from '../../src/store/sharding/map.ts';
 import type { AdminRequest } from '../../src/store/sharding/placement/messages.ts';
 import { Router } from '../../src/store/sharding/router/router.ts';
-import { simulate } from '../../src/store/simulated/index.ts';
 
 const WITHIN_MS = 5_000;
 const BOUNDS = ['e', 'k', 'q', 'w'];

@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { simulate } from '../../src/store/simulated/index.ts';
+import { simulate } from '../../src/exports/testing.ts';
 import { PROGRAMS } from './modules.fixture.ts';
 
 const QUIET = { seed: 1, members: 0, faults: [] };
@@ -73,7 +73,7 @@ test('a file that changes between simulations is compiled again', async () => {
 });
 
 test("Coterie's own modules are the test's", async () => {
-  const url = new URL('../../src/store/simulated/index.ts', import.meta.url);
+  const url = new URL('../../src/exports/testing.ts', import.meta.url);
   const entry = write({
     'main.mjs': `import { simulate } from '${url}'; import { createRequire } from 'node:module';
       console.log(simulate === same, createRequire(import.meta.url)(${JSON.stringify(url.pathname)}).simulate === same);`,

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { print } from '../../src/kernel/index.ts';
 import {
   type Change,
   type Held,
@@ -11,8 +10,9 @@ import {
   type Run,
   type Store,
   type WatchOptions,
-} from '../../src/store/client/index.ts';
-import { type Fault, type SimulatedCluster, type SimulateOptions, simulate } from '../../src/store/simulated/index.ts';
+} from '../../src/exports/coterie.ts';
+import { print } from '../../src/exports/kernel.ts';
+import { type Fault, type SimulatedCluster, type SimulateOptions, simulate } from '../../src/exports/testing.ts';
 
 /** Clients of a store suffer every fault at once: what the recipes promise holds in each seed, and not if they are broken. */
 

@@ -1,4 +1,4 @@
-import { Replica } from '../../src/protocols/index.ts';
+import { Replica } from '../../src/exports/protocols.ts';
 
 type Roles = Pick<
   Replica,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
-import { Replica } from '../../src/protocols/index.ts';
+import { Replica } from '../../src/exports/protocols.ts';
 import { storeNode } from '../../src/store/machine/node.ts';
 import { ALL_DEFAULT_LIMITS } from '../../src/store/verification/scenarios/limits.ts';
 import { storeTrial } from '../../src/store/verification/scenarios/system.ts';

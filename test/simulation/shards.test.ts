@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { replayTrace } from '../../src/kernel/index.ts';
+import { replayTrace } from '../../src/exports/kernel.ts';
+import type { Moment } from '../../src/exports/protocols.ts';
 import { nodesInTrace } from '../../src/lab/scenarios/index.ts';
-import type { Moment } from '../../src/protocols/index.ts';
 import { FORMAT } from '../../src/runtimes/host/directory/format.ts';
 import type { RoutedRequest, SplitCommand } from '../../src/store/sharding/messages.ts';
 import { Admission } from '../../src/store/sharding/shard/admission.ts';

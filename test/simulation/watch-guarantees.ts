@@ -1,4 +1,4 @@
-import { equal, print } from '../../src/kernel/index.ts';
+import { equal, print } from '../../src/exports/kernel.ts';
 import { toByteString } from '../../src/store/api/byte-string.ts';
 import type { KeyValue } from '../../src/store/api/kv_pb.ts';
 import { includes, spanOf } from '../../src/store/api/span.ts';

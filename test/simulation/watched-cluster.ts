@@ -1,4 +1,4 @@
-import type { NodeId } from '../../src/kernel/index.ts';
+import type { NodeId } from '../../src/exports/kernel.ts';
 import { WatchCreate } from '../../src/store/api/watch_pb.ts';
 import { SimulatedCluster } from '../../src/store/sharding/cluster.fixture.ts';
 import { WatchClient, WatchServers } from '../../src/store/verification/scenarios/shards/watch-client.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, type Boot, Process, processesOf } from '../../src/kernel/index.ts';
-import { type Call, Replica } from '../../src/protocols/index.ts';
+import { address, type Boot, Process, processesOf } from '../../src/exports/kernel.ts';
+import { type Call, Replica } from '../../src/exports/protocols.ts';
 import { StoreRequest } from '../../src/store/api/command_pb.ts';
 import { WatchCreate } from '../../src/store/api/watch_pb.ts';
 import { StoreMachine } from '../../src/store/machine/machine.ts';

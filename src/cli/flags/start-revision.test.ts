@@ -5,9 +5,9 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { decode, encode } from '../../kernel/index.ts';
+import { open } from '../../exports/coterie.ts';
+import { decode, encode } from '../../exports/kernel.ts';
 import { FORMAT_0_3 } from '../../runtimes/host/directory/format.ts';
-import { open } from '../../store/client/index.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'coterie-revision-'));

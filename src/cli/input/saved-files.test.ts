@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
-import { DirectoryError, open } from '../../store/client/index.ts';
+import { DirectoryError, open } from '../../exports/coterie.ts';
 import { collectWarnings } from '../../store/client/kv/warnings.fixture.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
 

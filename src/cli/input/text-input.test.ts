@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { decode, encode } from '../../kernel/index.ts';
+import { decode, encode } from '../../exports/kernel.ts';
 import { savedForms } from '../../runtimes/host/encodings.fixture.ts';
 import { authService } from '../../store/api/auth_pb.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';

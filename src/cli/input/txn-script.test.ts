@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { compare, op } from '../../store/client/index.ts';
+import { compare, op } from '../../exports/coterie.ts';
 import { parseTxn } from './txn-script.ts';
 
 describe('a transaction script', () => {

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { Process } from '../../kernel/index.ts';
+import { Process } from '../../exports/kernel.ts';
 import { importModule, locate } from './import-module.ts';
 
 describe('a module that is named to a command', () => {

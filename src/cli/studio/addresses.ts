@@ -1,9 +1,12 @@
 /** Where the studio's site has the modules that a protocol imports by name. Shared links contain these addresses. */
 
-/** The entry points of this package that run in a browser, apart from the catalogue's entries. */
+/** The address of each entry point in `src/exports/` that runs in a browser. */
 export const PUBLIC_MODULES: Readonly<Record<string, string>> = {
   'coterie/kernel': 'src/kernel/index.js',
   'coterie/protocols': 'src/protocols/index.js',
+  'coterie/protocols/chain-replication': 'src/protocols/chain-replication/index.js',
+  'coterie/protocols/multi-paxos': 'src/protocols/multi-paxos/index.js',
+  'coterie/protocols/primary-backup': 'src/protocols/primary-backup/index.js',
   'coterie/sim': 'src/runtimes/sim/index.js',
   'coterie/check': 'src/lab/check.js',
 };
@@ -13,4 +16,9 @@ const CATALOGUE_ENTRY = /^coterie\/(protocols\/[a-z-]+)$/;
 export function addressOf(name: string): string | null {
   if (CATALOGUE_ENTRY.test(name)) return name.replace(CATALOGUE_ENTRY, 'src/$1/index.js');
   return Object.hasOwn(PUBLIC_MODULES, name) ? (PUBLIC_MODULES[name] ?? null) : null;
+}
+
+/** Like `addressOf`, but returns the module's path in the sources, with the extension `.js`. */
+export function modulePathOf(name: string): string | null {
+  return Object.hasOwn(PUBLIC_MODULES, name) ? `${name.replace('coterie', 'src/exports')}.js` : addressOf(name);
 }

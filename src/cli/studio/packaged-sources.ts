@@ -7,8 +7,15 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { IS_BUILT, readArchive } from './archive.ts';
 
-/** The catalogue, and the processes in a run of the store. */
-const FOLDERS = ['protocols', 'replication', 'compat/protocols', 'store/sharding', 'store/verification/scenarios'];
+/** The catalogue, the processes in a run of the store, and the entry points that lead to them. */
+const FOLDERS = [
+  'protocols',
+  'replication',
+  'compat/protocols',
+  'store/sharding',
+  'store/verification/scenarios',
+  'exports/protocols',
+];
 /** A second dot marks test code, as in `paxos.test.ts`. */
 const MODULE = /^[^.]+\.ts$/;
 const CODE = fileURLToPath(new URL('../../', import.meta.url));
@@ -23,11 +30,13 @@ export function packagedSources(): ReadonlyMap<string, string> {
 
 /** `directory` is the `src` folder of a checkout. */
 export function readSources(directory: string): (readonly [address: string, text: string])[] {
-  return FOLDERS.flatMap((folder) =>
+  const paths = FOLDERS.flatMap((folder) =>
     readdirSync(join(directory, folder), { recursive: true, encoding: 'utf8' })
       .map((name) => `${folder}/${name.replaceAll('\\', '/')}`)
       .filter((path) => MODULE.test(path))
-      .sort()
-      .map((path) => [`src/${path.replace(/ts$/, 'js')}`, readFileSync(join(directory, path), 'utf8')] as const),
+      .sort(),
+  );
+  return [...paths, 'exports/protocols.ts'].map(
+    (path) => [`src/${path.replace(/ts$/, 'js')}`, readFileSync(join(directory, path), 'utf8')] as const,
   );
 }

@@ -5,7 +5,7 @@ import { assert } from '../../kernel/assert.ts';
 import { imports, withoutComments } from '../../lab/source-text.ts';
 import { parseScenario } from '../../store/verification/parse-scenario.ts';
 import type { ServedSource } from '../../studio/source/file.ts';
-import { addressOf } from './addresses.ts';
+import { addressOf, modulePathOf } from './addresses.ts';
 import { studioBundle } from './bundle.ts';
 import { HANDOUT_ADDRESSES, handoutPage } from './handouts.ts';
 import { packagedSources } from './packaged-sources.ts';
@@ -49,7 +49,7 @@ function sourceOf(address: string, own: UserModules | null): ServedSource | null
   const source = address.startsWith('own/') ? (own?.source(address) ?? null) : packagedSource(address);
   if (source === null) return null;
   const packaged = imports(withoutComments(source.text))
-    .map(({ from }) => addressOf(from) ?? posix.join(posix.dirname(address), from).replace(/ts$/, 'js'))
+    .map(({ from }) => modulePathOf(from) ?? posix.join(posix.dirname(address), from).replace(/ts$/, 'js'))
     .filter((imported) => packagedSources().has(imported));
   return { ...source, imports: [...source.imports, ...packaged] };
 }

@@ -1,6 +1,7 @@
 /** The chain without a master that `chain-replication` was in 0.2. It replicates a version number. */
 import { type Address, address, type NodeId } from '../../kernel/address.ts';
 import { type AnyProcess, Process } from '../../kernel/process.ts';
+import { chain as currentChain } from '../../protocols/chain-replication/index.ts';
 import type { Nodes } from '../../protocols/entry.ts';
 
 type Message =
@@ -66,11 +67,17 @@ class Writer extends Process<Message> {
 /** Creates a reader, which sends `queries` queries to the replicas of `chain`. */
 export type Make = (chain: readonly Address[], queries: number) => AnyProcess;
 
-export function fixedChain(
+/**
+ * Returns a chain with one client that updates a key and another that queries it.
+ * @param reader  deprecated. With a reader, the result is a chain without a master that replicates a version number.
+ */
+export function chain(
   names: readonly NodeId[],
-  [updates, queries]: readonly [updates: number, queries: number],
-  reader: Make,
+  operations: readonly [updates: number, queries: number],
+  reader?: Make,
 ): Nodes {
+  if (reader === undefined) return currentChain(names, operations);
+  const [updates, queries] = operations;
   const all = names.map((name) => address(name));
   return {
     ...Object.fromEntries(names.map((name, at) => [name, () => new Replica(all[at + 1] ?? null)])),

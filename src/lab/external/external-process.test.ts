@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { explore, processModel } from '../../exports/check.ts';
 import {
   type AnyProcess,
   address,
@@ -13,10 +14,9 @@ import {
   parseTrace,
   Replay,
   step,
-} from '../../kernel/index.ts';
+} from '../../exports/kernel.ts';
+import { Simulation } from '../../exports/sim.ts';
 import { recordedNodes, snapshotOf } from '../../kernel/recorded-state.ts';
-import { explore, processModel } from '../../runtimes/check/index.ts';
-import { Simulation } from '../../runtimes/sim/index.ts';
 import { ParsedJson } from './exact-json.ts';
 import { type ExternalOptions, externalNode, type Program, withRecordedStates } from './index.ts';
 

@@ -1,4 +1,4 @@
-import { Random } from '../../kernel/index.ts';
+import { Random } from '../../exports/kernel.ts';
 import type { Operation } from './history.ts';
 import type { KeyValueInput, QueueInput, RegisterInput, Value } from './models.ts';
 

@@ -10,7 +10,7 @@ import {
   replayTrace,
   type Trace,
   type World,
-} from '../../kernel/index.ts';
+} from '../../exports/kernel.ts';
 import { protocolOf } from './protocol.ts';
 import { describeFaults, describeTotals } from './report.ts';
 import { runSeeds } from './seeds.ts';

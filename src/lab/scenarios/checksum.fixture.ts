@@ -1,5 +1,5 @@
 /** A sender retransmits an amount until it is acknowledged. The receiver may verify a checksum, or trust the amount. */
-import { type Address, address, type NodeDefinition, Process, type Spec } from '../../kernel/index.ts';
+import { type Address, address, type NodeDefinition, Process, type Spec } from '../../exports/kernel.ts';
 
 type Message = { readonly type: 'pay'; readonly amount: number; readonly checksum: number } | { readonly type: 'ack' };
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatTrace, parseTrace, replayTrace } from '../../kernel/index.ts';
-import { FAULT_KINDS } from '../../runtimes/sim/index.ts';
+import { formatTrace, parseTrace, replayTrace } from '../../exports/kernel.ts';
+import { FAULT_KINDS } from '../../exports/sim.ts';
 import * as trusting from './checksum.fixture.ts';
 import { protocolOf } from './protocol.ts';
 import { describeFaults, selectExcerpt } from './report.ts';

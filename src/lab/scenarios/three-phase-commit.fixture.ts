@@ -3,7 +3,7 @@
  * participant that is cut off before `preCommit` aborts, while the others commit. The critical window is one message
  * delay, in a run that starts at a random time.
  */
-import { type Address, address, type NodeDefinition, Process, type Spec } from '../../kernel/index.ts';
+import { type Address, address, type NodeDefinition, Process, type Spec } from '../../exports/kernel.ts';
 
 type Message = {
   readonly type: 'begin' | 'canCommit' | 'yes' | 'preCommit' | 'ack' | 'commit' | 'whatState';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Address, address, Process } from '../../kernel/index.ts';
+import { type Address, address, Process } from '../../exports/kernel.ts';
 import { type Output, protocolOf } from './protocol.ts';
 import { settingOf } from './setting.ts';
 import { failingPlan, shrink } from './shrink.ts';

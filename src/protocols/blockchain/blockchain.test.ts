@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadCheckable } from '../../cli/modules/checkable.ts';
-import { address, step } from '../../kernel/index.ts';
-import { explore, processModel } from '../../runtimes/check/index.ts';
+import { explore, processModel } from '../../exports/check.ts';
+import { address, step } from '../../exports/kernel.ts';
 import { showsItself } from '../entry.suite.ts';
 import { peers } from '../entry.ts';
 import { Miner } from './blockchain.ts';

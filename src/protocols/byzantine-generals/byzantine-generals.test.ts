@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, step } from '../../kernel/index.ts';
+import { address, step } from '../../exports/kernel.ts';
 import { showsItself } from '../entry.suite.ts';
 import { Lieutenant } from './byzantine-generals.ts';
 import { army } from './index.ts';

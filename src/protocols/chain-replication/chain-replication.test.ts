@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Process } from '../../kernel/index.ts';
-import { explore, processModel } from '../../runtimes/check/index.ts';
-import { Simulation } from '../../runtimes/sim/index.ts';
+import { explore, processModel } from '../../exports/check.ts';
+import { Process } from '../../exports/kernel.ts';
+import { chain, check, spec } from '../../exports/protocols/chain-replication.ts';
+import { Simulation } from '../../exports/sim.ts';
 import { showsItself } from '../entry.suite.ts';
-import { chain, check, spec } from './index.ts';
 
 showsItself('chain-replication', {
   states: 'many',

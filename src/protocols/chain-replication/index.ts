@@ -1,4 +1,3 @@
-import { fixedChain, type Make } from '../../compat/protocols/fixed-chain.ts';
 import { address, type NodeId } from '../../kernel/address.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
@@ -12,7 +11,6 @@ import { Master } from './master.ts';
 export type { Operation } from '../key-value.ts';
 export type { Workload } from '../key-value-clients.ts';
 export { spec } from './spec.ts';
-export type { Make };
 
 export const about: About = {
   what: 'replicas in a chain: updates enter at the head, the tail replies, and a master removes failed servers',
@@ -42,16 +40,8 @@ export function keyValueService(
   };
 }
 
-/**
- * Returns a chain with one client that updates a key and another that queries it.
- * @param reader  deprecated. With a reader, the result is a chain without a master that replicates a version number.
- */
-export function chain(
-  names: readonly NodeId[],
-  operations: readonly [updates: number, queries: number],
-  reader?: Make,
-): Nodes {
-  if (reader !== undefined) return fixedChain(names, operations, reader);
+/** Returns a chain with one client that updates a key and another that queries it. */
+export function chain(names: readonly NodeId[], operations: readonly [updates: number, queries: number]): Nodes {
   const [updates, queries] = operations;
   const update = (index: number): Operation => ({ type: 'append', key: 'x', value: `${index + 1}` });
   return keyValueService(names, {

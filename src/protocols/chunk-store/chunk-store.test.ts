@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { Simulation } from '../../exports/sim.ts';
 import { address } from '../../kernel/address.ts';
-import { Simulation } from '../../runtimes/sim/index.ts';
 import { showsItself } from '../entry.suite.ts';
 import { ChunkServer } from './chunk-server.ts';
 import { FileService } from './chunk-store.ts';

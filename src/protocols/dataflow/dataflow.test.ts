@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Simulation } from '../../runtimes/sim/index.ts';
+import { Simulation } from '../../exports/sim.ts';
 import { showsItself } from '../entry.suite.ts';
 import { Driver, Worker } from './dataflow.ts';
 import { cluster, type Make } from './index.ts';

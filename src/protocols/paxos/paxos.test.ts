@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { explore, processModel } from '../../exports/check.ts';
 import { protocolOf, protocolTrial, runSeeds } from '../../lab/scenarios/index.ts';
 import { finish } from '../../lab/scenarios/trial.ts';
-import { explore, processModel } from '../../runtimes/check/index.ts';
 import { showsItself } from '../entry.suite.ts';
 import { check, larger, parliament, spec } from './index.ts';
 import { LossyProposer } from './lossy-proposer.ts';

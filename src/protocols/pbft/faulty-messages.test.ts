@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, hashHex, step } from '../../kernel/index.ts';
+import { address, hashHex, step } from '../../exports/kernel.ts';
 import { Client } from './client.ts';
 import { digestOf, sign, signRequest } from './messages.ts';
 import { certificate, Network, newView, prePrepare, viewChange, vote, X, Y } from './network.fixture.ts';

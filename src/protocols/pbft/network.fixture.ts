@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { type Address, address, step } from '../../kernel/index.ts';
+import { type Address, address, step } from '../../exports/kernel.ts';
 import { requestsToCarryOver } from './certificates.ts';
 import { type Message, type NewView, type PreparedCertificate, type Request, sign } from './messages.ts';
 import { type Options, Replica } from './pbft.ts';

@@ -9,7 +9,6 @@ import { Clients } from './clients.ts';
 import { Server } from './primary-backup.ts';
 import { ViewService } from './view-service.ts';
 
-export { cluster } from '../../compat/protocols/primary-backup-counter.ts';
 export type { Operation } from '../key-value.ts';
 export type { Workload } from '../key-value-clients.ts';
 export { picture } from './picture.ts';

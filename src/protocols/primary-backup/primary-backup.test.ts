@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, Process } from '../../kernel/index.ts';
-import { Simulation } from '../../runtimes/sim/index.ts';
+import { address, Process } from '../../exports/kernel.ts';
+import { cluster, keyValueService } from '../../exports/protocols/primary-backup.ts';
+import { Simulation } from '../../exports/sim.ts';
 import { checked, showsItself } from '../entry.suite.ts';
-import { cluster, keyValueService } from './index.ts';
 
 showsItself('primary-backup', {
   states: 'many',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadCheckable } from '../../cli/modules/checkable.ts';
-import { explore, processModel } from '../../runtimes/check/index.ts';
+import { explore, processModel } from '../../exports/check.ts';
 import { holdsInAllStates } from '../entry.suite.ts';
 import { BoundedServer } from './bounded.ts';
 import { check, servers, spec } from './index.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Simulation } from '../../runtimes/sim/index.ts';
+import { Simulation } from '../../exports/sim.ts';
 import { checked, showsItself } from '../entry.suite.ts';
 import { execute } from '../key-value.ts';
 import { mixedWorkload } from '../key-value-clients.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { callMessage, SERVER } from '../../../test/request-reply/system.ts';
-import { address, type Event, step } from '../../kernel/index.ts';
+import { address, type Event, step } from '../../exports/kernel.ts';
 import { DEFAULT_AGREEMENT, patienceMs } from './agreement.ts';
 import { type Call, type Outcome, RequestClient } from './client.ts';
 import type { Request, RequestReplyMessage, Result } from './messages.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { callMessage, systemOf } from '../../../test/request-reply/system.ts';
-import { type Address, address } from '../../kernel/index.ts';
-import { explore, processModel } from '../../runtimes/check/index.ts';
+import { explore, processModel } from '../../exports/check.ts';
+import { type Address, address } from '../../exports/kernel.ts';
 import { type Call, type ClientMessage, type ClientTimer, type Outcome, RequestClient } from './client.ts';
 import { type Execute, RequestServer } from './server.ts';
 

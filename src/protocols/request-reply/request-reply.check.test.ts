@@ -10,13 +10,7 @@ import {
   type SystemOptions,
   systemOf,
 } from '../../../test/request-reply/system.ts';
-import {
-  explore,
-  type Input,
-  type ProcessModelOptions,
-  processModel,
-  type Result,
-} from '../../runtimes/check/index.ts';
+import { explore, type Input, type ProcessModelOptions, processModel, type Result } from '../../exports/check.ts';
 import { RequestClient } from './client.ts';
 import { ReplyCache } from './reply-cache.ts';
 import { type Ledger, requestReplySpec } from './spec.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { METHODS, SERVER } from '../../../test/request-reply/system.ts';
-import { type ArmedTimer, address, type Event, Node, Random, type Resident, step } from '../../kernel/index.ts';
+import { type ArmedTimer, address, type Event, Node, Random, type Resident, step } from '../../exports/kernel.ts';
 import { DEFAULT_AGREEMENT, duplicateLifetimeMs, retrySpanMs } from './agreement.ts';
 import type { CallId, Reply, Request, RequestReplyMessage, Result } from './messages.ts';
 import { CLIENT_BYTES, ENTRY_BYTES, keyOf } from './reply-cache.ts';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Simulation } from '../../exports/sim.ts';
 import {
   type AccessInput,
   checkSessionGuarantee,
   type Operation,
   type SessionGuarantee,
 } from '../../lab/histories/index.ts';
-import { Simulation } from '../../runtimes/sim/index.ts';
 import { showsItself } from '../entry.suite.ts';
 import { ALL, store } from './index.ts';
 import { type Guarantees, Session } from './sessions.ts';

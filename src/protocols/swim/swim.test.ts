@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Random, step } from '../../kernel/index.ts';
+import { Random, step } from '../../exports/kernel.ts';
 import { violatedWith } from '../assumptions.suite.ts';
 import { showsItself } from '../entry.suite.ts';
 import { crashStop } from '../recovery.ts';

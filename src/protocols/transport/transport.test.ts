@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address } from '../../kernel/index.ts';
+import { address } from '../../exports/kernel.ts';
 import { violatedWith } from '../assumptions.suite.ts';
 import { showsItself } from '../entry.suite.ts';
 import { isDamaged, withChecksum } from './checksum.ts';

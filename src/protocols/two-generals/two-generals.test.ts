@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { World } from '../../kernel/index.ts';
-import { explore, processModel } from '../../runtimes/check/index.ts';
+import { explore, processModel } from '../../exports/check.ts';
+import type { World } from '../../exports/kernel.ts';
 import { showsItself } from '../entry.suite.ts';
 import { camps, spec } from './index.ts';
 import { General, type Plan } from './two-generals.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { diff } from '../../kernel/index.ts';
+import { diff } from '../../exports/kernel.ts';
 import { describeChange } from './describe-change.ts';
 
 test('state changes are described readably', () => {

@@ -7,7 +7,7 @@ import {
   type NodeDefinition,
   Process,
   type World,
-} from '../../kernel/index.ts';
+} from '../../exports/kernel.ts';
 import { describeViolation } from './describe.ts';
 import { explore } from './explore.ts';
 import { Hasher } from './fingerprint.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Random } from '../../kernel/index.ts';
+import { Random } from '../../exports/kernel.ts';
 import { Queue } from './frontier.ts';
 import { PackedQueue } from './packed-queue.ts';
 

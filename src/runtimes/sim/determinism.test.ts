@@ -13,7 +13,7 @@ import {
   Random,
   replayTrace,
   type Storage,
-} from '../../kernel/index.ts';
+} from '../../exports/kernel.ts';
 import { lastFaultEndsAtMs } from './faults.ts';
 import { Simulation } from './simulation.ts';
 import type { Statistics } from './statistics.ts';

@@ -7,7 +7,7 @@ import {
   type NodeDefinition,
   Process,
   type Storage,
-} from '../../kernel/index.ts';
+} from '../../exports/kernel.ts';
 import type { SimulationOptions } from './options.ts';
 import { Simulation } from './simulation.ts';
 

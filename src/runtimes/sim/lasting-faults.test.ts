@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Process } from '../../kernel/index.ts';
+import { Process } from '../../exports/kernel.ts';
 import { LastingFaults } from './lasting-faults.ts';
 import { Simulation } from './simulation.ts';
 

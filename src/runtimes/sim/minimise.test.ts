@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Random } from '../../kernel/index.ts';
+import { Random } from '../../exports/kernel.ts';
 import type { Fault } from './faults.ts';
 import { fewer, fewerFaults, minimise } from './minimise.ts';
 import { swarm } from './swarm.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Address, address, type NodeId, Process } from '../../kernel/index.ts';
+import { type Address, address, type NodeId, Process } from '../../exports/kernel.ts';
 import { linksBetween } from './faults.ts';
 import type { SimulationOptions } from './options.ts';
 import { Simulation } from './simulation.ts';

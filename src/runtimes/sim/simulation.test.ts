@@ -8,7 +8,7 @@ import {
   Process,
   type Spec,
   type World,
-} from '../../kernel/index.ts';
+} from '../../exports/kernel.ts';
 import { linksBetween, oneWay } from './faults.ts';
 import type { SimulationOptions } from './options.ts';
 import { Simulation } from './simulation.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { equal, Random } from '../../kernel/index.ts';
+import { equal, Random } from '../../exports/kernel.ts';
 import { nodesOfDomains } from './domains.ts';
 import { linksBetween, oneWay } from './faults.ts';
 import { swarm } from './swarm.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { SessionData } from 'express-session';
-import { open, type Store } from '../client/index.ts';
+import { open, type Store } from '../../exports/coterie.ts';
 import { collectWarnings } from '../client/kv/warnings.fixture.ts';
 import { CoterieLevel } from './abstract-level.ts';
 import { CoterieSessions } from './express-session.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { connect, open } from '../../exports/coterie.ts';
 import { temporaryDirectory } from '../../runtimes/host/test-host.fixture.ts';
-import { connect, open } from '../client/index.ts';
 import { damage, eventually, flush, replicasOf, startWithKeys } from '../server/damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from '../server/served.fixture.ts';
 import { STATE_ROW } from '../sharding/formats/state.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { open } from '../../exports/coterie.ts';
 import { temporaryDirectory } from '../../runtimes/host/test-host.fixture.ts';
-import { open } from '../client/index.ts';
 import { salvage } from './salvage.ts';
 
 test('a salvage copies the latest keys without their leases, and overwrites and changes nothing', async (t) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { address, type NodeId } from '../../kernel/index.ts';
-import { membershipOf } from '../../protocols/index.ts';
+import { address, type NodeId } from '../../exports/kernel.ts';
+import { membershipOf } from '../../exports/protocols.ts';
 import { FORMAT } from '../../runtimes/host/directory/format.ts';
 import { UnavailableError } from '../api/calls/errors.ts';
 import type { AdminHost } from '../server/maintenance/admin-host.ts';

@@ -9,7 +9,7 @@ const PROGRAM = `
 import { registerHooks } from 'node:module';
 const loaded = [];
 registerHooks({ load: (url, context, next) => (loaded.push(url), next(url, context)) });
-const { connect } = await import(${JSON.stringify(new URL('./index.ts', import.meta.url).href)});
+const { connect } = await import(${JSON.stringify(new URL('../../exports/coterie.ts', import.meta.url).href)});
 const store = connect(process.argv[1]);
 await store.put('key', 'value');
 await store.get('key');

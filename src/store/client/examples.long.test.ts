@@ -34,7 +34,7 @@ async function examples(): Promise<Example[]> {
 
 /** Runs an example as a user would: a fragment gets a store first, and the cluster is one that is there. */
 function runnable({ code }: Example, server: EtcdServer): string {
-  const index = join(import.meta.dirname, 'index.ts');
+  const index = join(import.meta.dirname, '../../exports/coterie.ts');
   const whole = code.includes('import ')
     ? code
     : `import { compare, op, open } from 'coterie';\nawait using store = await open('./data');\n${code}`;

@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { open } from './index.ts';
+import { open } from '../../exports/coterie.ts';
 import { collectWarnings } from './kv/warnings.fixture.ts';
 
 const modeOf = (...path) => statSync(join(...path)).mode & 0o7777;

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { promisify } from 'node:util';
 import { freePorts } from '../../../test/e2e/ports.ts';
+import { open } from '../../exports/coterie.ts';
 import { serveEtcd } from '../server/etcd.ts';
 import { FakeMember } from '../server/member/fake-member.fixture.ts';
-import { open } from './index.ts';
 
 describe('a program that forgets to close its store', () => {
   let directory: string;
@@ -21,7 +21,7 @@ describe('a program that forgets to close its store', () => {
 
   /** Returns what a program prints until it ends by itself, or until the test's time is over. */
   async function run(program: string, signal: AbortSignal, warning = /^$/): Promise<string> {
-    const index = JSON.stringify(join(import.meta.dirname, 'index.ts'));
+    const index = JSON.stringify(join(import.meta.dirname, '../../exports/coterie.ts'));
     await writeFile(join(directory, 'program.mts'), `import { connect, open } from ${index};\n${program}`);
     const { stdout, stderr } = await promisify(execFile)(process.execPath, ['program.mts'], { cwd: directory, signal });
     assert.match(stderr, warning);

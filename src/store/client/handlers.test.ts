@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { type JobHandler, open } from './index.ts';
+import { type JobHandler, open } from '../../exports/coterie.ts';
 
 it('lock, transact and cron take synchronous functions', async () => {
   await using store = await open(':memory:');

@@ -5,8 +5,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
+import { DirectoryError, open } from '../../exports/coterie.ts';
 import { StoreMachine } from '../machine/machine.ts';
-import { DirectoryError, open } from './index.ts';
 import { storeSuite } from './store.suite.ts';
 
 storeSuite('the embedded store', async () => {

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { until } from '../../../test/e2e/until.ts';
+import { connect, op } from '../../exports/coterie.ts';
 import { put, range } from '../machine/requests.ts';
 import { LONG_TIMEOUT, type Served, serveMembers } from '../server/served.fixture.ts';
 import { CORE } from '../sharding/map.ts';
 import { connectBackend } from './connect.ts';
-import { connect, op } from './index.ts';
 
 const MEGABYTE = new Uint8Array(1_000_000);
 const NAMES_SHARD = { code: 'unavailable', message: /group 3 \(keys from "m" to "t"\) has no reachable leader/ };

@@ -1,6 +1,6 @@
 import { after, before, describe } from 'node:test';
+import { connect } from '../../exports/coterie.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../server/served.fixture.ts';
-import { connect } from './index.ts';
 import { lockSuite } from './recipes/lock/lock.suite.ts';
 import { queueSuite } from './recipes/queue/queue.suite.ts';
 import { recipesSuite } from './recipes/recipes.suite.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { type Change, compare, type KeyValue, op, type Store } from './index.ts';
+import { type Change, compare, type KeyValue, op, type Store } from '../../exports/coterie.ts';
 import { watchUntilRefused } from './kv/compaction.fixture.ts';
 import { keysSuite } from './kv/keys.suite.ts';
 

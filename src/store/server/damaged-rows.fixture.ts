@@ -4,8 +4,8 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { until } from '../../../test/e2e/until.ts';
 import { DurableCluster } from '../../../test/fuzz/admin/cluster.ts';
+import { connect } from '../../exports/coterie.ts';
 import { Replica } from '../../replication/replica.ts';
-import { connect } from '../client/index.ts';
 import { enableSharding, LONG_TIMEOUT, type Served } from './served.fixture.ts';
 
 export const NAMES: readonly string[] = ['a', 'b', 'c'];

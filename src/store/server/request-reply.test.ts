@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
+import { RpcClient } from '../../compat/rpc/client.ts';
 import { serveRequestReply } from '../../compat/store/request-reply.ts';
 import {
   type Client,
@@ -12,11 +13,10 @@ import {
   lookup,
   Naming,
   RejectedError,
-  RpcClient,
   ServerFailureError,
   UnknownOutcomeError as UnknownCallError,
   UnreachableError,
-} from '../../rpc/index.ts';
+} from '../../exports/rpc.ts';
 import { notExecuted, UnknownOutcomeError } from '../api/calls/errors.ts';
 import { put } from '../machine/requests.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';

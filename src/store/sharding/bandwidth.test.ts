@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { SimulationOptions } from '../../runtimes/sim/index.ts';
+import type { SimulationOptions } from '../../exports/sim.ts';
 import { NODES } from './cluster.fixture.ts';
 import { PlacedCluster } from './placement/placed.fixture.ts';
 

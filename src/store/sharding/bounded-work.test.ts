@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { describe, mock, test } from 'node:test';
-import { processOf } from '../../kernel/index.ts';
+import { processOf } from '../../exports/kernel.ts';
+import { membershipOf } from '../../exports/protocols.ts';
 import { FORMAT } from '../../kernel/version.ts';
-import { membershipOf } from '../../protocols/index.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import { Compare } from '../api/kv_pb.ts';
 import { LEASES } from '../api/shard.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { type Address, type NodeId, nodeOf, processOf } from '../../kernel/index.ts';
+import { type Address, type NodeId, nodeOf, processOf } from '../../exports/kernel.ts';
+import { membershipOf, type PaxosMessage, Replica } from '../../exports/protocols.ts';
 import { FORMAT } from '../../kernel/version.ts';
-import { membershipOf, type PaxosMessage, Replica } from '../../protocols/index.ts';
 import { fromByteString, toByteString } from '../api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import type { GroupId } from '../api/shard.ts';

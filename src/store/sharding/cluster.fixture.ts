@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { address, type NodeId, processOf } from '../../kernel/index.ts';
+import { address, type NodeId, processOf } from '../../exports/kernel.ts';
+import { type CallOutcome, membershipOf } from '../../exports/protocols.ts';
+import { Simulation, type SimulationOptions } from '../../exports/sim.ts';
 import { FORMAT } from '../../kernel/version.ts';
-import { type CallOutcome, membershipOf } from '../../protocols/index.ts';
-import { Simulation, type SimulationOptions } from '../../runtimes/sim/index.ts';
 import type { StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
 import { toGatewayMessage } from '../machine/node.ts';

@@ -1,7 +1,7 @@
 /** The failure of one group must not spread to the keys of others, and errors must say which group it is. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { address, type NodeId, processOf } from '../../kernel/index.ts';
+import { address, type NodeId, processOf } from '../../exports/kernel.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import { describeBlocker } from '../api/calls/blocker.ts';
 import type { StoreRequest } from '../api/command_pb.ts';

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { nodeOf, processOf } from '../../kernel/index.ts';
+import { nodeOf, processOf } from '../../exports/kernel.ts';
+import { membershipOf } from '../../exports/protocols.ts';
 import { FORMAT } from '../../kernel/version.ts';
-import { membershipOf } from '../../protocols/index.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import { AuthRequest, type StoreRequest } from '../api/command_pb.ts';
 import { Compare } from '../api/kv_pb.ts';

@@ -1,7 +1,7 @@
 /** A client must not be able to make a message, the map or one execution step arbitrarily large. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encode } from '../../kernel/index.ts';
+import { encode } from '../../exports/kernel.ts';
 import { fromByteString } from '../api/byte-string.ts';
 import { DEDUPLICATION_TTL_MS } from '../api/deduplication-ttl.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, nodeOf } from '../../kernel/index.ts';
+import { address, nodeOf } from '../../exports/kernel.ts';
+import { membershipOf } from '../../exports/protocols.ts';
 import { FORMAT } from '../../kernel/version.ts';
-import { membershipOf } from '../../protocols/index.ts';
 import { PutRequest } from '../api/kv_pb.ts';
 import { NO_BYTES } from '../api/wire.ts';
 import { SimulatedCluster } from './cluster.fixture.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, type NodeId } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../exports/kernel.ts';
+import { membershipOf } from '../../exports/protocols.ts';
 import { FORMAT } from '../../kernel/version.ts';
-import { membershipOf } from '../../protocols/index.ts';
 import { Replica } from '../../replication/replica.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import type { StoreRequest } from '../api/command_pb.ts';

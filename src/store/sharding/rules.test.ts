@@ -5,8 +5,8 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { type Address, address, processOf } from '../../kernel/index.ts';
-import type { Execute, Moment } from '../../protocols/index.ts';
+import { type Address, address, processOf } from '../../exports/kernel.ts';
+import type { Execute, Moment } from '../../exports/protocols.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import type { StoreResponse } from '../api/command_pb.ts';
 import { Compare } from '../api/kv_pb.ts';

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { address, processOf } from '../../kernel/index.ts';
+import { address, processOf } from '../../exports/kernel.ts';
+import { membershipOf } from '../../exports/protocols.ts';
 import { FORMAT } from '../../kernel/version.ts';
-import { membershipOf } from '../../protocols/index.ts';
 import { fromByteString as bytes, toByteString } from '../api/byte-string.ts';
 import { Compare } from '../api/kv_pb.ts';
 import { WatchCreate } from '../api/watch_pb.ts';

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../exports/kernel.ts';
+import { membershipOf } from '../../exports/protocols.ts';
 import { FORMAT } from '../../kernel/version.ts';
-import { membershipOf } from '../../protocols/index.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
 import { EVERYTHING, put, remove, txn } from '../machine/requests.ts';

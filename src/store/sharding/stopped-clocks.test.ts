@@ -5,9 +5,9 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { type Address, address, type NodeId } from '../../kernel/index.ts';
+import { type Address, address, type NodeId } from '../../exports/kernel.ts';
+import { membershipOf, type PaxosMessage } from '../../exports/protocols.ts';
 import { FORMAT } from '../../kernel/version.ts';
-import { membershipOf, type PaxosMessage } from '../../protocols/index.ts';
 import type { ReadMode } from '../../replication/options.ts';
 import { Replica } from '../../replication/replica.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';

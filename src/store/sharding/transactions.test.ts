@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { address } from '../../kernel/index.ts';
+import { address } from '../../exports/kernel.ts';
 import { fromByteString as bytes, toByteString } from '../api/byte-string.ts';
 import { AuthRequest, type StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import { Compare } from '../api/kv_pb.ts';

@@ -1,9 +1,9 @@
 /** TTLs, counters and rate limits in virtual time. Each check is also run against a mistake that it must catch. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { linksBetween, scheduleFault } from '../../runtimes/sim/index.ts';
-import type { Store } from '../client/index.ts';
-import { type SimulatedCluster, simulate } from './index.ts';
+import type { Store } from '../../exports/coterie.ts';
+import { linksBetween, scheduleFault } from '../../exports/sim.ts';
+import { type SimulatedCluster, simulate } from '../../exports/testing.ts';
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 const CLIENTS = ['ann', 'bob', 'eve'];

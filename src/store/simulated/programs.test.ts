@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '../client/index.ts';
-import { type SimulatedCluster, simulate } from './index.ts';
+import { connect } from '../../exports/coterie.ts';
+import { type SimulatedCluster, simulate } from '../../exports/testing.ts';
 
 const CALM = { seed: 1, members: 0, faults: [] } as const;
-const CLIENT = JSON.stringify(new URL('../client/index.ts', import.meta.url).href);
+const CLIENT = JSON.stringify(new URL('../../exports/coterie.ts', import.meta.url).href);
 const directory = mkdtempSync(join(tmpdir(), 'coterie-programs-'));
 const trace = join(directory, 'failure.trace');
 let fileCount = 0;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { simulate } from '../../exports/testing.ts';
 import { WatchCreate } from '../api/watch_pb.ts';
 import { op } from '../client/kv/operations.ts';
 import type { Store } from '../client/store.ts';
 import { SimulatedEndpoint } from './grpc-transport.ts';
 import { Incarnation } from './incarnation.ts';
-import { simulate } from './index.ts';
 import { hostingNode } from './machine.ts';
 
 describe('a simulated cluster', () => {

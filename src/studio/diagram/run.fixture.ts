@@ -1,5 +1,5 @@
+import { type Address, address, type Message, type Trace, type TraceStep } from '../../exports/kernel.ts';
 import { COLOURS } from '../../kernel/html/colours.ts';
-import { type Address, address, type Message, type Trace, type TraceStep } from '../../kernel/index.ts';
 import { type Timeline, timelineOf } from '../timeline.ts';
 import { type Theme, themeOf } from './theme.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { type AnyProcess, address, type Event, Replay } from '../../kernel/index.ts';
+import { type AnyProcess, address, type Event, Replay } from '../../exports/kernel.ts';
 import { Scene } from '../player.ts';
 import { dispatchOf } from './dispatch.ts';
 import { parseSource, tokenize } from './file.ts';

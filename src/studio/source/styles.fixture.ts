@@ -1,5 +1,5 @@
 /** Processes that dispatch in different styles, for the tests of handler.ts. */
-import { type Address, Part, Process } from '../../kernel/index.ts';
+import { type Address, Part, Process } from '../../exports/kernel.ts';
 
 export interface Note {
   readonly type: 'ping' | 'pong' | 'stop' | 'other';

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Endpoint } from '../../../src/runtimes/host/index.ts';
+import type { Endpoint } from '../../../src/runtimes/host/net/endpoint.ts';
 import type { MemberDescription } from '../../../src/store/api/member-status.ts';
 import { isRefused } from '../../../src/store/api/refusal.ts';
 import { put, range } from '../../../src/store/machine/requests.ts';

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { Random } from '../../../src/kernel/index.ts';
+import { Random } from '../../../src/exports/kernel.ts';
 import { enableSharding } from '../../../src/store/server/served.fixture.ts';
 import { TestClient } from '../../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { DurableCluster } from './cluster.ts';

@@ -1,5 +1,6 @@
-import type { Random } from '../../../src/kernel/index.ts';
-import { formatEndpoint } from '../../../src/runtimes/host/index.ts';
+import { connect } from '../../../src/exports/coterie.ts';
+import type { Random } from '../../../src/exports/kernel.ts';
+import { formatEndpoint } from '../../../src/runtimes/host/net/endpoint.ts';
 import { authService, PermissionType, UserAddRequest } from '../../../src/store/api/auth_pb.ts';
 import { clusterService } from '../../../src/store/api/cluster_pb.ts';
 import { type Method, message, method, read, write } from '../../../src/store/api/codec.ts';
@@ -9,7 +10,6 @@ import { kvService } from '../../../src/store/api/kv_pb.ts';
 import { leaseService } from '../../../src/store/api/lease_pb.ts';
 import { AlarmAction, AlarmType, maintenanceService } from '../../../src/store/api/maintenance_pb.ts';
 import { shardsService } from '../../../src/store/api/shards_pb.ts';
-import { connect } from '../../../src/store/client/index.ts';
 import { put } from '../../../src/store/machine/requests.ts';
 import { LONG_TIMEOUT } from '../../../src/store/server/served.fixture.ts';
 import { DEFAULT_SETTINGS } from '../../../src/store/sharding/placement/settings.ts';

@@ -1,7 +1,7 @@
 /** Runs workers whose handlers end their attempts in every possible way, and checks what the workers tell them. */
 import assert from 'node:assert/strict';
+import { type Job, NonRetryableError, op, type Store, type Worker } from '../../../src/exports/coterie.ts';
 import { startFault } from '../../../src/runtimes/sim/faults.ts';
-import { type Job, NonRetryableError, op, type Store, type Worker } from '../../../src/store/client/index.ts';
 import { describeJob, QUEUE, type State, type StoredJob, WRITES } from './history.ts';
 import { type Action, stuckMs } from './plan.ts';
 import { type Attempt, codeOf, padding, type Result, type Scenario, type Value } from './scenario.ts';

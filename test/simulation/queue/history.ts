@@ -1,6 +1,6 @@
 /** What really happened to each job, rebuilt from the store's changes by the key layout in docs/internals/queue.md. */
 import assert from 'node:assert/strict';
-import type { Change } from '../../../src/store/client/index.ts';
+import type { Change } from '../../../src/exports/coterie.ts';
 
 export const QUEUE = 'q';
 export const DEAD_LETTERS = 'dead';

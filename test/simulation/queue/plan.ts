@@ -1,6 +1,7 @@
 /** What a seed decides before its run. Each seed leaves out some features, so that the others meet more often. */
+
+import type { QueueOptions } from '../../../src/exports/coterie.ts';
 import type { Random } from '../../../src/kernel/random.ts';
-import type { QueueOptions } from '../../../src/store/client/index.ts';
 import { LIMITS } from '../../../src/store/client/recipes/queue/limits.ts';
 import { DEAD_LETTERS } from './history.ts';
 import { REQUEST_FAULTS } from './request-faults.ts';

@@ -1,7 +1,7 @@
 /** Calls every method of the queue at random, and checks that each answer was true at some revision during its call. */
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
-import type { NewJob, Queue, Store } from '../../../src/store/client/index.ts';
+import type { NewJob, Queue, Store } from '../../../src/exports/coterie.ts';
 import { describeJob, hasEnded, isUnfinished, QUEUE, type State, stateAt } from './history.ts';
 import type { CallKind } from './plan.ts';
 import { codeOf, padding, type Result, type Scenario, type Value } from './scenario.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LeaseLostError } from '../../../src/store/client/index.ts';
+import { LeaseLostError } from '../../../src/exports/coterie.ts';
 import { HeldJob } from '../../../src/store/client/recipes/queue/held-job.ts';
 import { Endings } from '../../../src/store/client/recipes/queue/job-endings.ts';
 import { QueuePolicy } from '../../../src/store/client/recipes/queue/queue-policy.ts';

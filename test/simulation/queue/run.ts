@@ -5,11 +5,11 @@
  *   3. Everything that the API has reported is compared with the store's history.
  */
 import assert from 'node:assert/strict';
+import type { Change, Store } from '../../../src/exports/coterie.ts';
+import { simulate } from '../../../src/exports/testing.ts';
 import { Random } from '../../../src/kernel/random.ts';
-import type { Change, Store } from '../../../src/store/client/index.ts';
 import { LIMITS } from '../../../src/store/client/recipes/queue/limits.ts';
 import { retryTransient } from '../../../src/store/client/recipes/retry.ts';
-import { simulate } from '../../../src/store/simulated/index.ts';
 import { Consumer } from './consumer.ts';
 import { DEAD_LETTERS, describeJob, History, isUnfinished, QUEUE } from './history.ts';
 import { drawPlan, type Plan, stuckMs } from './plan.ts';

@@ -1,6 +1,7 @@
 /** The state that the producers, the workers and the checks of one run share. */
+
+import type { SimulatedCluster } from '../../../src/exports/testing.ts';
 import type { Random } from '../../../src/kernel/random.ts';
-import type { SimulatedCluster } from '../../../src/store/simulated/index.ts';
 import type { History } from './history.ts';
 import type { Action, Plan } from './plan.ts';
 import type { RequestFaults } from './request-faults.ts';

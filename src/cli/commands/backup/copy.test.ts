@@ -7,9 +7,9 @@ import { Readable } from 'node:stream';
 import { after, test } from 'node:test';
 import { Etcd, isEtcdMissing } from '../../../../test/e2e/etcd.ts';
 import { plainKeys } from '../../../../test/etcd-snapshots/snapshots.ts';
+import { connect, open } from '../../../exports/coterie.ts';
 import { copyToNewDirectory } from '../../../store/admin/copy.ts';
 import { connectNatively } from '../../../store/client/connect.ts';
-import { connect, open } from '../../../store/client/index.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

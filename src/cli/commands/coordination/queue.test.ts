@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
-import { connect } from '../../../store/client/index.ts';
+import { connect } from '../../../exports/coterie.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

@@ -9,7 +9,7 @@ import { coterie, execute } from '../../../../test/e2e/command.ts';
 import { Etcd, isEtcdMissing } from '../../../../test/e2e/etcd.ts';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/e2e/until.ts';
-import { connect, type KeyValue, open, type Store } from '../../../store/client/index.ts';
+import { connect, type KeyValue, open, type Store } from '../../../exports/coterie.ts';
 import { saveBackup, streamBackup } from '../../../store/server/maintenance/backup-file.ts';
 import { serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';

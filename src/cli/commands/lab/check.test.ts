@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { parseTrace } from '../../../kernel/index.ts';
+import { parseTrace } from '../../../exports/kernel.ts';
 import { openLink } from '../../../studio/open.ts';
 import { NO_LINK, parseEdits } from '../../../studio/run-link.ts';
 import { importModule } from '../../modules/import-module.ts';
@@ -74,7 +74,7 @@ describe('coterie check', () => {
   });
 
   it('says of a protocol that writes which crashes were left out, and finds what they lose on request', async () => {
-    const kernel = new URL('../../../kernel/index.ts', import.meta.url);
+    const kernel = new URL('../../../exports/kernel.ts', import.meta.url);
     const text = `import { Process } from '${kernel}';
 class Keeper extends Process {
   constructor(storage) { super(); this.storage = storage; }
@@ -128,7 +128,7 @@ export const spec = { invariants: { isKept: (world) => (isLost(world) ? 'it is l
   });
 
   it('counts what a budget of timers leaves out as beyond the bound', async () => {
-    const kernel = new URL('../../../kernel/index.ts', import.meta.url);
+    const kernel = new URL('../../../exports/kernel.ts', import.meta.url);
     const ticking = (spec: string): Promise<string> =>
       module(`import { Process } from '${kernel}';
 class A extends Process { n = 0; onMessage() {} onStart() { this.setTimer('t', 1); } onTimer() { this.n += 1; this.onStart(); } }
@@ -166,7 +166,7 @@ export const score = (world) => -[...world.processes()].length;`);
   });
 
   it('reports an exception with its file and line, and the run from the start on', async () => {
-    const kernel = new URL('../../../kernel/index.ts', import.meta.url);
+    const kernel = new URL('../../../exports/kernel.ts', import.meta.url);
     const file = await module(`import { address, Process } from '${kernel}';
 class Server extends Process {
   onStart() { this.send(address('a', 'b'), { type: 'x' }); this.setTimer('t', 1); }
@@ -193,7 +193,7 @@ export const spec = { invariants: { any: () => null } };`);
   });
 
   it('says what is likely a mistake in the module', async () => {
-    const kernel = new URL('../../../kernel/index.ts', import.meta.url);
+    const kernel = new URL('../../../exports/kernel.ts', import.meta.url);
     const process = async (body: string): Promise<Printed> => {
       const head = `import { address, Process } from '${kernel}';\nclass A extends Process { n = 0; onMessage() {} ${body} }`;
       const nodes = 'export const nodes = { a: () => new A() };';

@@ -4,14 +4,14 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { NondeterminismError, Process } from '../../../kernel/index.ts';
-import { explore, processModel } from '../../../runtimes/check/index.ts';
-import { Simulation } from '../../../runtimes/sim/index.ts';
+import { explore, processModel } from '../../../exports/check.ts';
+import { NondeterminismError, Process } from '../../../exports/kernel.ts';
+import { Simulation } from '../../../exports/sim.ts';
 import { searchWhole } from '../../../studio/lesson.ts';
 import { startRun } from '../../../studio/open.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
-const KERNEL = new URL('../../../kernel/index.ts', import.meta.url);
+const KERNEL = new URL('../../../exports/kernel.ts', import.meta.url);
 const directory = await mkdtemp(join(tmpdir(), 'coterie-determinism-'));
 after(() => rm(directory, { recursive: true }));
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { skipWithout } from '../../../../test/tools.ts';
-import { parseTrace } from '../../../kernel/index.ts';
+import { parseTrace } from '../../../exports/kernel.ts';
 import { openTrace } from '../../../studio/open.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

@@ -74,7 +74,7 @@ test('a replay to a step before the first is a usage error, and so is searching 
 });
 
 test('a run that fails nondeterministically, or because of a missing message, is reported as such', async () => {
-  const kernel = new URL('../../../kernel/index.ts', import.meta.url);
+  const kernel = new URL('../../../exports/kernel.ts', import.meta.url);
   const printed = async (body: string, network: string): Promise<{ stdout: string; stderr: string }> => {
     const file = join(directory, `told-${body.length}.js`);
     const head = `import { Process } from '${kernel}'; let runs = 0;`;
@@ -95,7 +95,7 @@ test('a run that fails nondeterministically, or because of a missing message, is
 
 test('a run in which something never comes reports which message was lost, and why', async () => {
   const file = join(directory, 'once.js');
-  const text = `import { Process } from '${new URL('../../../kernel/index.ts', import.meta.url)}';
+  const text = `import { Process } from '${new URL('../../../exports/kernel.ts', import.meta.url)}';
 class Server extends Process { onMessage(from) { this.send(from, { type: 'answer' }); } }
 class Client extends Process {
   answered = false;
@@ -153,7 +153,7 @@ test('a crash is reported if what it took away is missing at the end', async () 
 });
 
 test('an exception in a handler or an invariant is reported with its file and line, the innermost call first', async () => {
-  const kernel = new URL('../../../kernel/index.ts', import.meta.url);
+  const kernel = new URL('../../../exports/kernel.ts', import.meta.url);
   const module = (check: string): string => `import { Process } from '${kernel}';
 class Server extends Process {
   onStart() { this.tally(undefined); }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { describeResult, explore, processModel } from '../../../runtimes/check/index.ts';
+import { describeResult, explore, processModel } from '../../../exports/check.ts';
 import { loadCheckable } from '../../modules/checkable.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/e2e/until.ts';
-import { connect, open } from '../../../store/client/index.ts';
+import { connect, open } from '../../../exports/coterie.ts';
 import { changeCorruptAlarms } from '../../../store/server/maintenance/corrupt-alarms.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { replicaName } from '../../../store/sharding/map.ts';

@@ -6,12 +6,12 @@ import { after, before, describe, it, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { execute } from '../../../../test/e2e/command.ts';
 import { until } from '../../../../test/e2e/until.ts';
-import { encode, MAX_KEY } from '../../../kernel/index.ts';
+import { connect, op, UnavailableError } from '../../../exports/coterie.ts';
+import { encode, MAX_KEY } from '../../../exports/kernel.ts';
 import { recordingFiles } from '../../../runtimes/host/recording/recording-ring.ts';
 import { maintenanceService } from '../../../store/api/maintenance_pb.ts';
 import { shardsService } from '../../../store/api/shards_pb.ts';
 import { WatchCreate } from '../../../store/api/watch_pb.ts';
-import { connect, op, UnavailableError } from '../../../store/client/index.ts';
 import { shardsSection } from '../../../store/server/monitoring/shards-section.ts';
 import {
   enableSharding,
@@ -335,7 +335,7 @@ describe('the directory of a member of a sharded store', () => {
   });
 
   it('is opened by a program, which ends without closing it', async () => {
-    const library = import.meta.resolve('../../../store/client/index.ts');
+    const library = import.meta.resolve('../../../exports/coterie.ts');
     const program = `const store = await (await import(process.argv[2])).open(process.argv[1]);
       await store.put('b', ''); console.log(await store.count({ prefix: '' }))`;
     assert.deepEqual(await execute(process.execPath, ['--input-type=module', '-e', program, directory, library]), {

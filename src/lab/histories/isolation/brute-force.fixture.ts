@@ -1,4 +1,4 @@
-import { equal } from '../../../kernel/index.ts';
+import { equal } from '../../../exports/kernel.ts';
 import { permutationsOf } from '../../../runtimes/check/process/symmetry.ts';
 import { subsetsOf } from '../brute-force.fixture.ts';
 import type { MicroOperation, Transaction } from './transaction.ts';

@@ -1,4 +1,4 @@
-import type { Random } from '../../../kernel/index.ts';
+import type { Random } from '../../../exports/kernel.ts';
 import type { MicroOperation, Transaction } from './transaction.ts';
 
 /** The concurrency control of a simulated database. */

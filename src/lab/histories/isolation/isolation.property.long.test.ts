@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Random } from '../../../kernel/index.ts';
+import { Random } from '../../../exports/kernel.ts';
 import { allowsByDefinition, type DecidableModel } from './brute-force.fixture.ts';
 import { type Discipline, execute } from './database.fixture.ts';
 import { checkIsolation, describeIsolation } from './isolation.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Random } from '../../../kernel/index.ts';
+import { Random } from '../../../exports/kernel.ts';
 import type { Operation } from '../history.ts';
 import { checkLinearizability } from '../linearizability.ts';
 import { type QueueInput, queue, type Value } from '../models.ts';

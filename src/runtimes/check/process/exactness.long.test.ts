@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { World } from '../../../kernel/index.ts';
+import type { World } from '../../../exports/kernel.ts';
 import { explore } from '../explore.ts';
 import { lock } from '../testing/lock.fixture.ts';
 import { countNaively } from '../testing/naive-search.fixture.ts';

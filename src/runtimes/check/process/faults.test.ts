@@ -10,7 +10,7 @@ import {
   Process,
   replayTrace,
   type Storage,
-} from '../../../kernel/index.ts';
+} from '../../../exports/kernel.ts';
 import { describeResult, describeViolation } from '../describe.ts';
 import { explore } from '../explore.ts';
 import { prefix } from '../model.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Address, address, type Message, type NodeDefinition, Process } from '../../../kernel/index.ts';
+import { type Address, address, type Message, type NodeDefinition, Process } from '../../../exports/kernel.ts';
 import { explore } from '../explore.ts';
 import type { Model } from '../model.ts';
 import type { ProcessModelOptions } from './options.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { type Address, type AnyProcess, address, Process, print } from '../../../kernel/index.ts';
+import { type Address, type AnyProcess, address, Process, print } from '../../../exports/kernel.ts';
 import { explore } from '../explore.ts';
 import type { ProcessModelOptions } from './options.ts';
 import { processModel } from './process-model.ts';

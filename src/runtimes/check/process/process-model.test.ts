@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, formatTrace, Process, parseTrace, replayTrace } from '../../../kernel/index.ts';
+import { address, formatTrace, Process, parseTrace, replayTrace } from '../../../exports/kernel.ts';
 import { describeResult } from '../describe.ts';
 import { explore } from '../explore.ts';
 import type { Run } from '../model.ts';

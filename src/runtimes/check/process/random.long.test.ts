@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { print } from '../../../kernel/index.ts';
+import { print } from '../../../exports/kernel.ts';
 import { explore } from '../explore.ts';
 import type { Options } from '../options.ts';
 import { randomProtocol } from '../testing/random-protocol.fixture.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { address, replayTrace, type World } from '../../../kernel/index.ts';
+import { address, replayTrace, type World } from '../../../exports/kernel.ts';
 import { explore } from '../explore.ts';
 import { type Fingerprint, Hasher } from '../fingerprint.ts';
 import type { Model } from '../model.ts';

@@ -6,7 +6,7 @@ import {
   type NodeId,
   Process,
   type World,
-} from '../../../kernel/index.ts';
+} from '../../../exports/kernel.ts';
 import type { ProcessModelOptions } from '../process/options.ts';
 
 export type LockMessage = { readonly type: 'request' } | { readonly type: 'grant' } | { readonly type: 'release' };

@@ -11,7 +11,7 @@ import {
   type SentMessage,
   step,
   type Timer,
-} from '../../../kernel/index.ts';
+} from '../../../exports/kernel.ts';
 
 interface NaiveNode {
   process: AnyProcess | null;

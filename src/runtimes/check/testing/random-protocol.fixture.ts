@@ -1,4 +1,4 @@
-import { type Address, address, type NodeDefinition, type NodeId, Process, Random } from '../../../kernel/index.ts';
+import { type Address, address, type NodeDefinition, type NodeId, Process, Random } from '../../../exports/kernel.ts';
 
 type Signal = { readonly type: 'signal'; readonly kind: number };
 

@@ -1,4 +1,11 @@
-import { type Address, address, type NodeDefinition, type NodeId, Process, type World } from '../../../kernel/index.ts';
+import {
+  type Address,
+  address,
+  type NodeDefinition,
+  type NodeId,
+  Process,
+  type World,
+} from '../../../exports/kernel.ts';
 import type { ProcessModelOptions } from '../process/options.ts';
 import { one } from './lock.fixture.ts';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { NodeId } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../exports/kernel.ts';
 import { executeRecoveryStep, type NodeState } from '../../server/maintenance/recovery-steps.ts';
 import { AdministeredCluster } from '../simulated-admin.fixture.ts';
 import { planRecovery, type RecoveryPlan } from './plan.ts';

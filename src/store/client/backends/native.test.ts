@@ -4,13 +4,13 @@ import { createServer, connect as dial } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { listen } from '../../../../test/e2e/ports.ts';
+import { connect, op } from '../../../exports/coterie.ts';
 import { Channel } from '../../../runtimes/host/net/channel.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import { WatchCreate } from '../../api/watch_pb.ts';
 import { put } from '../../machine/requests.ts';
 import { serveMember, serveMembers } from '../../server/served.fixture.ts';
 import { connectBackend } from '../connect.ts';
-import { connect, op } from '../index.ts';
 import { storeSuite } from '../store.suite.ts';
 
 storeSuite('the store by the native protocol', async () => {

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
-import type { Store } from '../index.ts';
+import type { Store } from '../../../exports/coterie.ts';
 
 export interface Reply {
   readonly status: number;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { op, type Store } from '../index.ts';
+import { op, type Store } from '../../../exports/coterie.ts';
 import { failJob, linkTo, type Reply, toReply } from './console.fixture.ts';
 import { queueTests } from './queues.suite.ts';
 import { respond } from './respond.ts';

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { createConsole } from '../../../exports/console.ts';
+import { type OpenConsoleOptions, op, open, type Store } from '../../../exports/coterie.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
 import { toPrincipal, UNAUTHENTICATED } from '../../machine/auth/principal.ts';
@@ -10,10 +12,8 @@ import { hashPassword } from '../../server/services/auth/passwords.ts';
 import { clientSite } from '../../server/services/http/site.ts';
 import { BackedStore } from '../backed-store.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
-import { type OpenConsoleOptions, op, open, type Store } from '../index.ts';
 import { prefixEnd } from '../kv/bytes.ts';
 import { failJob, linkTo, listen, send } from './console.fixture.ts';
-import { createConsole } from './index.ts';
 import { memberConsole } from './member.ts';
 
 async function openWithConsole(t: TestContext, options: OpenConsoleOptions = {}): Promise<[Store, string]> {

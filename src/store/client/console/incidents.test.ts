@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
+import { createConsole } from '../../../exports/console.ts';
+import { connect, open, type Store } from '../../../exports/coterie.ts';
 import { printableLines } from '../../../kernel/printable.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { UNAUTHENTICATED } from '../../machine/auth/principal.ts';
@@ -10,13 +12,11 @@ import { hashPassword } from '../../server/services/auth/passwords.ts';
 import { clientSite } from '../../server/services/http/site.ts';
 import { BackedStore } from '../backed-store.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
-import { connect, open, type Store } from '../index.ts';
 import { prefixEnd } from '../kv/bytes.ts';
 import { actionOf, failJob, linkTo, listen, send, shows, toForm } from './console.fixture.ts';
 import { renderDiff } from './diff.ts';
 import { fromEditable, toEditable } from './editable.ts';
 import { valueIn } from './form.ts';
-import { createConsole } from './index.ts';
 import { memberConsole } from './member.ts';
 
 const mount = (t: TestContext, store: Store): Promise<string> => listen(t, createConsole(store, { allowWrites: true }));

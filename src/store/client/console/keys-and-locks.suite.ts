@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { it } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
-import type { Store } from '../index.ts';
+import type { Store } from '../../../exports/coterie.ts';
 import { actionOf, linkTo, type Reply, toForm, toReply } from './console.fixture.ts';
 import { respond } from './respond.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { op, type Store } from '../index.ts';
+import { op, type Store } from '../../../exports/coterie.ts';
 import { sortableTimestamp } from '../recipes/names.ts';
 import { readThroughput, ThroughputCounter } from '../recipes/queue/throughput.ts';
 import { failJob, linkTo, type Reply } from './console.fixture.ts';

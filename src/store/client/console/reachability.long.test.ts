@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Etcd, isEtcdMissing } from '../../../../test/e2e/etcd.ts';
 import { until } from '../../../../test/e2e/until.ts';
+import { createConsole } from '../../../exports/console.ts';
+import { connect } from '../../../exports/coterie.ts';
 import { serveMembers } from '../../server/served.fixture.ts';
 import { BackedStore } from '../backed-store.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
-import { connect } from '../index.ts';
 import { linkTo, listen, shows } from './console.fixture.ts';
-import { createConsole } from './index.ts';
 
 test('every member reports a dead member, and the home page renders without a quorum', async (t) => {
   const [a, b, c] = await serveMembers(['a', 'b', 'c']);

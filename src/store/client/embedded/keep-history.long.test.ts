@@ -7,8 +7,8 @@ import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/e2e/until.ts';
+import { connect, open } from '../../../exports/coterie.ts';
 import { enableSharding, serveMember } from '../../server/served.fixture.ts';
-import { connect, open } from '../index.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 
 const LARGE = new Uint8Array(1_000_000);
@@ -71,7 +71,7 @@ test('a store that is mostly history says so in its status and in one warning, u
 });
 
 test('a program that exits at once, without closing its store, compacts what its earlier runs wrote', async (t) => {
-  const program = `import { open } from ${JSON.stringify(join(import.meta.dirname, '../index.ts'))};
+  const program = `import { open } from ${JSON.stringify(join(import.meta.dirname, '../../../exports/coterie.ts'))};
     const store = await open(${JSON.stringify(temporaryDirectory(t))}, { keepHistory: '1ms' });
     console.log((await store.status()).compactRevision);
     await store.put('k', 'v');

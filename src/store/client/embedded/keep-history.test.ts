@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
-import { type OpenOptions, op, open, type Store } from '../index.ts';
+import { type OpenOptions, op, open, type Store } from '../../../exports/coterie.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 
 const LARGE = new Uint8Array(1_000_000);

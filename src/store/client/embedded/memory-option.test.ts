@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { op, open } from '../../../exports/coterie.ts';
 import { defaultEmbeddedMemory } from '../../api/memory-setting.ts';
-import { op, open } from '../index.ts';
 
 const MIB = 2 ** 20;
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { open } from '../index.ts';
+import { open } from '../../../exports/coterie.ts';
 
 test('open() takes a read mode and an election timeout, and refuses invalid ones', async () => {
   await using store = await open(':memory:', { reads: 'quorum', electionTimeoutMs: 5_000, heartbeatIntervalMs: 500 });

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { isCoterieError, LeaseLostError, open, RefusedError, type Store } from '../../../exports/coterie.ts';
 import { BackedStore } from '../backed-store.ts';
 import type { Backend } from '../backends/backend.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
-import { isCoterieError, LeaseLostError, open, RefusedError, type Store } from '../index.ts';
 import { outliving } from '../recipes/embedded.fixture.ts';
 
 const anything = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;

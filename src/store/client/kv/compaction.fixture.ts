@@ -1,4 +1,4 @@
-import type { Store } from '../index.ts';
+import type { Store } from '../../../exports/coterie.ts';
 
 /**
  * Watches a key from a revision at which it changed, again and again, and rejects when the watch is refused. The

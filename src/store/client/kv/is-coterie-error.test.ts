@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import * as coterie from '../index.ts';
+import * as coterie from '../../../exports/coterie.ts';
 
 const { AnswerGoneError, isCoterieError, JobError, RefusedError } = coterie;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
-import { open } from '../index.ts';
+import { open } from '../../../exports/coterie.ts';
 import { toJson } from './json-value.ts';
 
 const cycle = { next: {} };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { compare, op, type Store } from '../index.ts';
+import { compare, op, type Store } from '../../../exports/coterie.ts';
 
 const HOUR_MS = 3_600_000;
 const INVALID = { code: 'invalidArgument' };

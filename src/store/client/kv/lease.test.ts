@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DEFAULT_TIMING } from '../../../protocols/index.ts';
+import { DEFAULT_TIMING } from '../../../exports/protocols.ts';
 import { localClock } from './clock.ts';
 import { ClientLease } from './lease.ts';
 

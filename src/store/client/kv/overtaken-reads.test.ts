@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { op, open } from '../../../exports/coterie.ts';
 import { CoterieLevel } from '../../adapters/abstract-level.ts';
-import { op, open } from '../index.ts';
 import { getMany } from './get-many.ts';
 import { scan } from './scan.ts';
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { simulate } from '../../simulated/index.ts';
-import { op, open } from '../index.ts';
+import { op, open } from '../../../exports/coterie.ts';
+import { simulate } from '../../../exports/testing.ts';
 import { collectWarnings } from './warnings.fixture.ts';
 
 const calm = (program) => simulate({ seed: 1, faults: [] }, program);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compare, connect, op, open } from '../index.ts';
+import { compare, connect, op, open } from '../../../exports/coterie.ts';
 import { collectWarnings } from './warnings.fixture.ts';
 
 const work = async () => {};

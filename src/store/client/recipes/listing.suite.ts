@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { op, type Run, type Store } from '../index.ts';
+import { op, type Run, type Store } from '../../../exports/coterie.ts';
 
 const NEW_YEAR_2199 = '0 0 0 1 1 * 2199';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
+import { InvalidValueError, op, type Run, type StandardSchema, type Store } from '../../../exports/coterie.ts';
 import { consoleTests } from '../console/console.suite.ts';
 import { consoleKeyTests } from '../console/keys-and-locks.suite.ts';
-import { InvalidValueError, op, type Run, type StandardSchema, type Store } from '../index.ts';
 import { collectionTests } from './collection/collection.suite.ts';
 import { listingTests } from './listing.suite.ts';
 import type { LockFixture } from './lock/lock.suite.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryStorage } from '../../../kernel/index.ts';
+import { MemoryStorage } from '../../../exports/kernel.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { Compare } from '../../api/kv_pb.ts';
 import { execute } from '../execute.fixture.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shipped } from '../../../../test/simulation/shipped.ts';
-import { MemoryStorage } from '../../../kernel/index.ts';
-import { membershipOf } from '../../../protocols/index.ts';
+import { MemoryStorage } from '../../../exports/kernel.ts';
+import { membershipOf } from '../../../exports/protocols.ts';
 import { AuthRequest, StoreRequest } from '../../api/command_pb.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import { compact, put } from '../../machine/requests.ts';

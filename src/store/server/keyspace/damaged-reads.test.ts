@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { connect } from '../../../exports/coterie.ts';
 import { Compare } from '../../api/kv_pb.ts';
-import { connect } from '../../client/index.ts';
 import { range, txn } from '../../machine/requests.ts';
 import { damage, eventually, startWithKeys } from '../damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from '../served.fixture.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { until } from '../../../../test/e2e/until.ts';
-import { MemoryStorage } from '../../../kernel/index.ts';
+import { MemoryStorage } from '../../../exports/kernel.ts';
 import { unseenRevision } from '../../admin/start-revision.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { AuthRequest, type StoreRequest } from '../../api/command_pb.ts';

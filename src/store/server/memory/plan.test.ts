@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
-import { DEFAULT_LIMITS } from '../../../protocols/index.ts';
+import { DEFAULT_LIMITS } from '../../../exports/protocols.ts';
 import { DEFAULT_STORE_LIMITS } from '../../machine/limits.ts';
 import { put, range } from '../../machine/requests.ts';
 import { LONG_TIMEOUT, serveMember } from '../served.fixture.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
-import { connect, op } from '../../client/index.ts';
+import { connect, op } from '../../../exports/coterie.ts';
 import { realEnvironment } from '../real-environment.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../served.fixture.ts';
 import { QueueSampler } from './queue-sampler.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
-import { connect } from '../../client/index.ts';
+import { connect } from '../../../exports/coterie.ts';
 import { LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
 import { post } from '../transport/gateway/client.fixture.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { encode } from '../../../kernel/index.ts';
+import { encode } from '../../../exports/kernel.ts';
 import { frameOf } from '../../../runtimes/host/net/frame.ts';
 import { WatchResponse, watchService } from '../../api/watch_pb.ts';
 import { MethodTable } from './call.ts';

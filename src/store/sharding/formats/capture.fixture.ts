@@ -11,8 +11,8 @@ const SEAL_BYTES = 4;
 
 export async function capture(root: string): Promise<string[]> {
   const load = (path: string) => import(pathToFileURL(join(root, 'src', path)).href);
-  const { encode, decode, address, nodeOf } = await load('kernel/index.ts');
-  const { isPeerMessage, membershipOf } = await load('protocols/index.ts');
+  const { encode, decode, address, nodeOf } = await load('exports/kernel.ts');
+  const { isPeerMessage, membershipOf } = await load('exports/protocols.ts');
   const { ByHand } = await load('store/sharding/by-hand.fixture.ts');
   const { ReplicaManager } = await load('store/sharding/replica-manager.ts');
   const { GroupReplica } = await load('store/sharding/shard/replica.ts');

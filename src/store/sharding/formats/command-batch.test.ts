@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decode, encode } from '../../../kernel/index.ts';
+import { decode, encode } from '../../../exports/kernel.ts';
 import { NO_VOTE } from '../txn/decision.ts';
 import { batchLength, batchReply, decodeBatch, encodeBatch, readBatchReply } from './command-batch.ts';
 

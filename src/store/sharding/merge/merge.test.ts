@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, MAX_KEY, processOf } from '../../../kernel/index.ts';
+import { address, MAX_KEY, processOf } from '../../../exports/kernel.ts';
 import { fromByteString as bytes, toByteString } from '../../api/byte-string.ts';
 import type { StoreResponse } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
-import { type Address, address, equal, type NodeId, Process } from '../../../kernel/index.ts';
-import { FORMAT } from '../../../kernel/version.ts';
+import { type Address, address, equal, type NodeId, Process } from '../../../exports/kernel.ts';
 import {
   type Limits,
   type Membership,
   type MembershipChange,
   membershipOf,
   type PaxosMessage,
-} from '../../../protocols/index.ts';
-import type { SimulationOptions } from '../../../runtimes/sim/index.ts';
+} from '../../../exports/protocols.ts';
+import type { SimulationOptions } from '../../../exports/sim.ts';
+import { FORMAT } from '../../../kernel/version.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { REPLICA } from '../../machine/process-names.ts';

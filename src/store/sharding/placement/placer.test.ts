@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { everyone } from '../../../protocols/index.ts';
+import { everyone } from '../../../exports/protocols.ts';
 import { fromByteString } from '../../api/byte-string.ts';
 import { simulatedDiskSpace } from '../../machine/node.ts';
 import { put } from '../../machine/requests.ts';

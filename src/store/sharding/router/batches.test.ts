@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { processOf } from '../../../kernel/index.ts';
+import { processOf } from '../../../exports/kernel.ts';
+import { membershipOf } from '../../../exports/protocols.ts';
 import { FORMAT } from '../../../kernel/version.ts';
-import { membershipOf } from '../../../protocols/index.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { put, range, txn } from '../../machine/requests.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeOf, processOf } from '../../../kernel/index.ts';
+import { nodeOf, processOf } from '../../../exports/kernel.ts';
+import { membershipOf } from '../../../exports/protocols.ts';
 import { FORMAT } from '../../../kernel/version.ts';
-import { membershipOf } from '../../../protocols/index.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { put, txn } from '../../machine/requests.ts';
 import { ByHand, typeOf } from '../by-hand.fixture.ts';

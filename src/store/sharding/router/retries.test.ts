@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { address, type NodeId, nodeOf } from '../../../kernel/index.ts';
-import { DEFAULT_TIMING } from '../../../protocols/index.ts';
+import { address, type NodeId, nodeOf } from '../../../exports/kernel.ts';
+import { DEFAULT_TIMING } from '../../../exports/protocols.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';

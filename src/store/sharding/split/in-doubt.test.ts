@@ -1,8 +1,8 @@
 /** A group that is down must not stop the healthy groups that split or merge. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { processOf } from '../../../kernel/index.ts';
-import { membershipOf } from '../../../protocols/index.ts';
+import { processOf } from '../../../exports/kernel.ts';
+import { membershipOf } from '../../../exports/protocols.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { type GroupId, LEASES } from '../../api/shard.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';

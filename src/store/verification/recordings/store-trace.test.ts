@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { address, encode, type Trace } from '../../../kernel/index.ts';
-import { batchOf, type Command, SECRET_SESSION_MIN } from '../../../protocols/index.ts';
+import { address, encode, type Trace } from '../../../exports/kernel.ts';
+import { batchOf, type Command, SECRET_SESSION_MIN } from '../../../exports/protocols.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import { put } from '../../machine/requests.ts';
 import { readableStep, withoutValues } from './store-trace.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Address, address, type NodeDefinition, Process } from '../../../kernel/index.ts';
-import type { Call, CallOutcome } from '../../../protocols/index.ts';
-import { Simulation } from '../../../runtimes/sim/index.ts';
+import { type Address, address, type NodeDefinition, Process } from '../../../exports/kernel.ts';
+import type { Call, CallOutcome } from '../../../exports/protocols.ts';
+import { Simulation } from '../../../exports/sim.ts';
 import { GATEWAY } from '../../machine/process-names.ts';
 import { StoreClients } from './clients.ts';
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { replicaWith } from '../../../../test/simulation/replica-with.ts';
-import type { Address } from '../../../kernel/index.ts';
+import type { Address } from '../../../exports/kernel.ts';
+import type { Replica } from '../../../exports/protocols.ts';
 import { type FailingPlan, failingPlan, shrink } from '../../../lab/scenarios/shrink.ts';
 import { finish, type Trial } from '../../../lab/scenarios/trial.ts';
-import type { Replica } from '../../../protocols/index.ts';
 import { type Candidate, Election } from '../../../replication/election.ts';
 import type { Promised } from '../../../replication/messages.ts';
 import { storeNode } from '../../machine/node.ts';

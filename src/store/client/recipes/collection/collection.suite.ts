@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { StandardSchema, Store } from '../../index.ts';
+import type { StandardSchema, Store } from '../../../../exports/coterie.ts';
 
 interface Count {
   readonly count: number;

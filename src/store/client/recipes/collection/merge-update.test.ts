@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { open } from '../../index.ts';
+import { open } from '../../../../exports/coterie.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 
 /** Returns the stored JSON after an update. */

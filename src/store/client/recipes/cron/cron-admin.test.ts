@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulate } from '../../../simulated/index.ts';
-import { open, type Run, type Store } from '../../index.ts';
+import { open, type Run, type Store } from '../../../../exports/coterie.ts';
+import { simulate } from '../../../../exports/testing.ts';
 
 const EVERY_TEN_SECONDS = '*/10 * * * * *';
 const status = async (store: Store) => (await store.crons())[0] ?? assert.fail('no cron is listed');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulate } from '../../../simulated/index.ts';
-import { open } from '../../index.ts';
+import { open } from '../../../../exports/coterie.ts';
+import { simulate } from '../../../../exports/testing.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 
 const EVERY_SECOND = ['* * * * * *'];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulate } from '../../../simulated/index.ts';
+import { simulate } from '../../../../exports/testing.ts';
 import { latestTime, parsePattern } from './cron-pattern.ts';
 
 const EVERY_TEN_SECONDS = '*/10 * * * * *';

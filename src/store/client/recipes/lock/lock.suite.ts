@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { type Held, type KeyValue, op, type Store } from '../../index.ts';
+import { type Held, type KeyValue, op, type Store } from '../../../../exports/coterie.ts';
 
 /** All tests share this store. */
 export interface LockFixture {

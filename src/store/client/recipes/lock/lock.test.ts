@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { open } from '../../index.ts';
+import { open } from '../../../../exports/coterie.ts';
 import { embedded } from '../embedded.fixture.ts';
 import { lockSuite } from './lock.suite.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { it } from 'node:test';
-import { NonRetryableError, type Store } from '../../index.ts';
+import { NonRetryableError, type Store } from '../../../../exports/coterie.ts';
 
 const QUIET = { onError: () => {} };
 

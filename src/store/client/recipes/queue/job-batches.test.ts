@@ -1,9 +1,9 @@
 /** Workers that complete and claim jobs in batches. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { op, open, RefusedError, UnknownOutcomeError } from '../../../../exports/coterie.ts';
+import { simulate } from '../../../../exports/testing.ts';
 import { DEFAULT_REQUEST_LIMITS, isReadOnly, validate } from '../../../machine/validate.ts';
-import { simulate } from '../../../simulated/index.ts';
-import { op, open, RefusedError, UnknownOutcomeError } from '../../index.ts';
 
 const calm = (program) => simulate({ seed: 1, faults: [] }, program);
 const forever = () => new Promise(() => {});

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { it } from 'node:test';
-import { type Job, NonRetryableError, op, type Store } from '../../index.ts';
+import { type Job, NonRetryableError, op, type Store } from '../../../../exports/coterie.ts';
 
 const QUIET = { onError: () => {} };
 

@@ -1,8 +1,8 @@
 /** The cases of job control that depend on time or on lost messages. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulate } from '../../../simulated/index.ts';
-import { NonRetryableError, open, UnknownOutcomeError } from '../../index.ts';
+import { NonRetryableError, open, UnknownOutcomeError } from '../../../../exports/coterie.ts';
+import { simulate } from '../../../../exports/testing.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 
 const calm = (program) => simulate({ seed: 1, faults: [] }, program);

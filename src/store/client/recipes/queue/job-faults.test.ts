@@ -1,9 +1,9 @@
 /** Queues on a full store, with crashing handlers, lost responses and clocks that differ. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { op, open, RefusedError, UnknownOutcomeError } from '../../../../exports/coterie.ts';
+import { simulate } from '../../../../exports/testing.ts';
 import { needsSpace } from '../../../machine/validate.ts';
-import { simulate } from '../../../simulated/index.ts';
-import { op, open, RefusedError, UnknownOutcomeError } from '../../index.ts';
 import { toText } from '../../kv/bytes.ts';
 import { bytesOf } from './batches.ts';
 

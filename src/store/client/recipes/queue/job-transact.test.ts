@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seedCount } from '../../../../../test/seeds.ts';
-import { simulate } from '../../../simulated/index.ts';
-import { UnknownOutcomeError } from '../../index.ts';
+import { UnknownOutcomeError } from '../../../../exports/coterie.ts';
+import { simulate } from '../../../../exports/testing.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 import { retryTransient } from '../retry.ts';
 

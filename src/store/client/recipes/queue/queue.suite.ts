@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { until } from '../../../../../test/e2e/until.ts';
-import { type Job, op, type Queue, RefusedError, type Store } from '../../index.ts';
+import { type Job, op, type Queue, RefusedError, type Store } from '../../../../exports/coterie.ts';
 import type { LockFixture } from '../lock/lock.suite.ts';
 import { groupAndRetryCases } from './groups-and-retries.suite.ts';
 import { jobControlCases } from './job-control.suite.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seedCount } from '../../../../../test/seeds.ts';
-import { simulate } from '../../../simulated/index.ts';
-import { compare } from '../../index.ts';
+import { compare } from '../../../../exports/coterie.ts';
+import { simulate } from '../../../../exports/testing.ts';
 import { Permits } from '../rate-limiter/permits.ts';
 import { retryTransient } from '../retry.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { type Job, op, type Queue, type Store, type Transaction } from '../../index.ts';
+import { type Job, op, type Queue, type Store, type Transaction } from '../../../../exports/coterie.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 
 /** The first three jobs are in a group, which nests their writes most deeply. The others are not due. */

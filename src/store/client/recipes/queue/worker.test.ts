@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
-import { simulate } from '../../../simulated/index.ts';
-import { op, open, RefusedError } from '../../index.ts';
+import { op, open, RefusedError } from '../../../../exports/coterie.ts';
+import { simulate } from '../../../../exports/testing.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 
 async function firstFailed(store, queue) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulate } from '../../../simulated/index.ts';
+import { simulate } from '../../../../exports/testing.ts';
 import { Permits } from './permits.ts';
 
 test('a 0.3 client, which knows no folders, counts and cleans up the buckets of this version', () =>

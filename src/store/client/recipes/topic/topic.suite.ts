@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { Message, Store, SubscribeOptions, Topic } from '../../index.ts';
+import type { Message, Store, SubscribeOptions, Topic } from '../../../../exports/coterie.ts';
 import { watchUntilRefused } from '../../kv/compaction.fixture.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { open } from '../../index.ts';
+import { open } from '../../../../exports/coterie.ts';
 import { WatchCompactedError } from '../../kv/watch.ts';
 
 test('no gap is reported if the compacted revisions leave no room for a lost message', async () => {

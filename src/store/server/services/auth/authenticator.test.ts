@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { freePorts } from '../../../../../test/e2e/ports.ts';
-import { connect } from '../../../client/index.ts';
+import { connect } from '../../../../exports/coterie.ts';
 import { serveMember } from '../../served.fixture.ts';
 
 // A joining member replays the log, so it can hold keys before it learns that authentication is enabled.

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it, mock } from 'node:test';
+import { connect } from '../../../../exports/coterie.ts';
 import { clusterStatus } from '../../../admin/status.ts';
 import { authService, Credentials } from '../../../api/auth_pb.ts';
 import { fromByteString as bytes } from '../../../api/byte-string.ts';
@@ -8,7 +9,6 @@ import { Empty } from '../../../api/header_pb.ts';
 import { maintenanceService } from '../../../api/maintenance_pb.ts';
 import { GrpcEndpoint } from '../../../client/backends/grpc-endpoint.ts';
 import { connectBackend } from '../../../client/connect.ts';
-import { connect } from '../../../client/index.ts';
 import { put } from '../../../machine/requests.ts';
 import { LONG_TIMEOUT, type Served, serveMember } from '../../served.fixture.ts';
 import { TestClient } from '../../transport/grpc/test-client.fixture.ts';

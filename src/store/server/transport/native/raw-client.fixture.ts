@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
-import { decode, encode } from '../../../../kernel/index.ts';
+import { decode, encode } from '../../../../exports/kernel.ts';
 import { PREFACE } from '../../../../runtimes/host/net/channel.ts';
 import { FrameReader, frameOf } from '../../../../runtimes/host/net/frame.ts';
 import type { ToClient, ToMember } from '../../../api/calls/native-messages.ts';

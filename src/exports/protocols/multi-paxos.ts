@@ -1,7 +1,6 @@
 /**
- * Multi-Paxos, the store's replication protocol. Start with `replica.ts`, which dispatches each message to a role. Each
- * role has its own file. `SessionClient` is the client side of exactly-once execution. See
- * docs/internals/replication.md.
+ * Multi-Paxos, the store's replication protocol. `Replica` dispatches each message to a role, and `SessionClient` is
+ * the client side of exactly-once execution. See docs/internals/replication.md.
  */
 export * from '../../compat/protocols/multi-paxos/index.ts';
 export { type Ballot, compareBallots, formatBallot, NO_BALLOT } from '../../replication/ballot.ts';

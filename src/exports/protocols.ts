@@ -4,6 +4,6 @@
  */
 
 export * as requestReply from '../compat/protocols/request-reply-namespace.ts';
+export type { About, Checked, Input, Larger, Nodes, TextFile } from '../protocols/entry.ts';
 export type { Consequences, Executed, Moment, Outcome, StateMachine } from '../replication/state-machine.ts';
-export type { About, Checked, Input, Larger, Nodes, TextFile } from './entry.ts';
-export * from './multi-paxos/index.ts';
+export * from './protocols/multi-paxos.ts';

@@ -1,5 +1,4 @@
-/** The entry point `coterie/console`: the web console as a request handler for an application's own HTTP server. */
-import '../../../../bin/check-node.cjs';
+/** The web console as a request handler for an application's own HTTP server. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Permission } from '../../api/auth_pb.ts';
 import { allowedHostsProblem } from '../../api/security/allowed-hosts.ts';

@@ -1,0 +1,128 @@
+/**
+ * The entry point `coterie`. `open(path)` runs a store inside this process, and `connect(endpoints)` connects to a
+ * cluster. Both return a `Store`.
+ */
+import '../../bin/check-node.cjs';
+
+export { CertificateError, type TlsOptions } from '../runtimes/host/tls/certificates.ts';
+export type { QueueStatus } from '../store/api/calls/queue-stats.ts';
+export type { StoreErrorCode } from '../store/api/command_pb.ts';
+export type {
+  Compare,
+  CompareRelation,
+  CompareTarget,
+  DeleteRequest,
+  KeyValue as WireKeyValue,
+  Operation,
+  PutRequest,
+  RangeRequest,
+  SortOrder,
+  SortTarget,
+  TxnRequest,
+} from '../store/api/kv_pb.ts';
+export type {
+  CertificateExpiry,
+  MemberDescription,
+  MemberStatus,
+  RetentionPolicy,
+} from '../store/api/member-status.ts';
+export type { SecurityOptions } from '../store/api/security/options.ts';
+export type { StoreStatus } from '../store/client/backends/backend.ts';
+export { type ConnectOptions, connect } from '../store/client/connect.ts';
+export type { OpenConsoleOptions } from '../store/client/console/open-option.ts';
+export type { Bytes } from '../store/client/kv/bytes.ts';
+export type {
+  CallOptions,
+  CountOptions,
+  GetOptions,
+  IncrementOptions,
+  ReadOptions,
+} from '../store/client/kv/call-options.ts';
+export type { Change, WatchOptions } from '../store/client/kv/change.ts';
+export type { Clock } from '../store/client/kv/clock.ts';
+export type { ConditionResult, DeleteOptions, PutOptions } from '../store/client/kv/conditional-writes.ts';
+export type { SchemaIssue } from '../store/client/kv/errors.ts';
+export {
+  AnswerGoneError,
+  ClosedError,
+  CronError,
+  type CronErrorCode,
+  DirectoryError,
+  type DirectoryErrorCode,
+  type ErrorCode,
+  InUseError,
+  InvalidArgumentError,
+  InvalidValueError,
+  JobError,
+  type JobErrorCode,
+  LeaseLostError,
+  MemberError,
+  type MemberErrorCode,
+  NonRetryableError,
+  RefusedError,
+  UnavailableError,
+  UnknownOutcomeError,
+} from '../store/client/kv/errors.ts';
+export { type CoterieError, isCoterieError } from '../store/client/kv/is-coterie-error.ts';
+export type { KeyValue } from '../store/client/kv/key-value.ts';
+export type { Lease, LeaseOptions } from '../store/client/kv/lease.ts';
+export type { RangeOptions } from '../store/client/kv/operations.ts';
+export {
+  type Comparison,
+  compare,
+  type DeleteShape,
+  op,
+  type PutShape,
+  type ReadShape,
+  type Txn,
+} from '../store/client/kv/operations.ts';
+export type { DeleteResult, OperationResult, PutResult, TxnResult } from '../store/client/kv/results.ts';
+export type { Selection } from '../store/client/kv/selection.ts';
+export type { Transaction, TransactionRangeOptions } from '../store/client/kv/transaction.ts';
+export type { TxnBuilder } from '../store/client/kv/txn-builder.ts';
+export { type OpenOptions, open } from '../store/client/open.ts';
+export type {
+  Collection,
+  CollectionInTransaction,
+  ConditionOptions,
+  Entry,
+  EntryChange,
+  EntryPutOptions,
+  InvalidEntryOptions,
+  UpdateOptions,
+} from '../store/client/recipes/collection/collection.ts';
+export type { CronOptions, Run } from '../store/client/recipes/cron/cron.ts';
+export type { CronStatus } from '../store/client/recipes/cron/cron-admin.ts';
+export type { LastRun } from '../store/client/recipes/cron/cron-keys.ts';
+export type { SkippedRuns } from '../store/client/recipes/cron/skipped-runs.ts';
+export type { ListOptions } from '../store/client/recipes/listing.ts';
+export type {
+  ElectOptions,
+  Held,
+  HoldOptions,
+  IfAvailable,
+  Semaphore,
+  Term,
+} from '../store/client/recipes/lock/lock.ts';
+export type { Job } from '../store/client/recipes/queue/held-job.ts';
+export type { WorkerEvents } from '../store/client/recipes/queue/job-events.ts';
+export type { JobState } from '../store/client/recipes/queue/job-keys.ts';
+export type { FailedJob } from '../store/client/recipes/queue/job-record.ts';
+export type { ResultOptions } from '../store/client/recipes/queue/job-results.ts';
+export type { JobDetails, JobStatus } from '../store/client/recipes/queue/job-status.ts';
+export type { AddOptions, DuplicateOption, NewJob } from '../store/client/recipes/queue/new-jobs.ts';
+export type { JobHandler, Queue, QueueOptions, WorkOptions } from '../store/client/recipes/queue/queue.ts';
+export type { QueueInTransaction } from '../store/client/recipes/queue/queue-in-transaction.ts';
+export type { CloseOptions, Worker } from '../store/client/recipes/queue/worker.ts';
+export type { RateLimit } from '../store/client/recipes/rate-limiter/permits.ts';
+export type { RateLimiter, RateLimitResult } from '../store/client/recipes/rate-limiter/rate-limiter.ts';
+export type { SchemaResult, StandardSchema } from '../store/client/recipes/standard-schema.ts';
+export type {
+  Message,
+  PossibleGap,
+  SubscribeOptions,
+  Topic,
+  TopicInTransaction,
+  TopicOptions,
+} from '../store/client/recipes/topic/topic.ts';
+export type { Store } from '../store/client/store.ts';

@@ -1,0 +1,1 @@
+export { CoterieSessions, type CoterieSessionsOptions } from '../store/adapters/express-session.ts';

@@ -1,0 +1,1 @@
+export { type RunCoordinator, type RunCoordinatorOptions, runCoordinator } from '../store/adapters/node-cron.ts';

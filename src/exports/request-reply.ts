@@ -1,0 +1,1 @@
+export { exactlyOnce } from '../store/adapters/request-reply.ts';

@@ -1,0 +1,31 @@
+/**
+ * RPC over UDP. It runs the client and server state machines of `protocols/request-reply` on real sockets, and adds
+ * integrity checks, fragmentation, typed stubs from `.proto` files, interceptors and a naming service.
+ */
+
+export * as protocol from '../compat/protocols/request-reply-namespace.ts';
+export type { RpcClientOptions } from '../compat/rpc/client.ts';
+export { type ChannelCounters, RpcServer, type RpcServerOptions, type ServerStatus } from '../compat/rpc/server.ts';
+export type { FragmentLimits, TransportKind } from '../compat/rpc/transports.ts';
+export { openByName, RpcClient } from '../compat/store/rpc-client.ts';
+export type {
+  CallOptions,
+  ClientInterceptor,
+  IncomingCall,
+  MethodDefinition,
+  OutgoingCall,
+  ServerInterceptor,
+  ServiceDefinition,
+} from '../rpc/call.ts';
+export type { Caller } from '../rpc/client.ts';
+export * from '../rpc/errors.ts';
+export * from '../rpc/interceptors.ts';
+export { lookup, NameTable, namingService, type Registered, Registration } from '../rpc/naming.ts';
+export type { NetworkCounters } from '../rpc/node.ts';
+export { OptionError, type OptionErrorCode } from '../rpc/options.ts';
+export { sessionService } from '../rpc/sessions.ts';
+export type { ServeOptions } from '../rpc/stub.ts';
+export { type Client, createClient, createService, type Handlers, methodName } from '../rpc/stub.ts';
+export { KeyValue } from '../rpc/stubs/key_value_pb.ts';
+export { Naming } from '../rpc/stubs/naming_pb.ts';
+export { formatEndpoint } from '../runtimes/host/net/endpoint.ts';
