@@ -1,6 +1,5 @@
 /**
- * Runs the benchmarks whose figures are in docs/reference/performance.md, and prints its tables in Markdown.
- * A part that fails or runs out of time is reported, and the next part still runs. See `--help`.
+ * `npm run bench`: runs one benchmark by name, or all whose figures are in docs/reference/performance.md.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,74 +7,72 @@ import { mkdtempDisposable } from 'node:fs/promises';
 import { availableParallelism, cpus, loadavg, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
+import { BENCHMARKS } from './benchmarks.ts';
 import { builtPackage } from './built-package.ts';
 import { etcdVersion } from './etcd/cluster.ts';
 import { LOADS } from './etcd/standard-loads.ts';
-import { positiveNumber } from './flags.ts';
-import { installBullMq } from './jobs/systems.ts';
-import { orUsage } from './usage.ts';
+import { parseFlags, positiveNumber, usageError } from './flags.ts';
+import { installBullMq } from './jobs/install.ts';
 
-const USAGE = `usage: npm run bench -- [flags]
+const LIST = [...BENCHMARKS].map(([name, { question }]) => `  ${name.padEnd(15)}${question}`).join('\n');
+const USAGE = `[NAME] [flags]
 
-  --prepare     only build the package and install BullMQ
-  --quick       check that all parts work. The figures mean nothing
-  --minutes 30  time limit
+${LIST}
 
-The variable ETCD names etcd's binary. To run single loads, see: npm run -s example -- bench/etcd.ts --help`;
+NAME --help lists a benchmark's flags. The variable ETCD names etcd's binary.
+Without a name, prints the tables of docs/reference/performance.md:
+
+  --prepare      only build the package and install BullMQ
+  --minutes 30   time limit`;
 /** Time for an interrupted part to stop its servers. */
 const GRACE_MS = 5_000;
-const ONE_ROUND = ['--rounds', '1'];
-const TINY = [...ONE_ROUND, '--scale', '0.01'];
 const STANDARD_LOADS = ['idle', ...LOADS.map(({ name }) => name)].join();
+
+type Command = readonly [name: string, ...flags: string[]];
 
 interface Part {
   readonly title: string;
-  readonly command: readonly [file: string, ...flags: string[]];
-  /** Added to the command by --quick. */
-  readonly quick: readonly string[];
+  readonly command: Command;
   /** Largest share of the time limit, so that a part that hangs leaves time for the others. */
   readonly share: number;
 }
 
 /** The most important parts come first. */
 const PARTS: readonly Part[] = [
-  { title: "etcd's benchmark loads", command: ['etcd.ts', '--loads', STANDARD_LOADS], quick: TINY, share: 0.6 },
-  { title: 'Kubernetes-like mix', command: ['etcd.ts', '--loads', 'kubernetes'], quick: TINY, share: 0.25 },
-  { title: 'A million keys', command: ['etcd.ts', '--loads', 'million'], quick: TINY, share: 0.3 },
-  { title: 'Failover', command: ['failover.ts', '--rounds', '3'], quick: ONE_ROUND, share: 0.2 },
-  { title: 'Job queues', command: ['jobs.ts', '--scale', '0.25'], quick: TINY, share: 0.2 },
-  { title: 'Start-up', command: ['startup.ts', '--rounds', '7', '--skip-idle'], quick: ONE_ROUND, share: 0.1 },
-  { title: 'Simulator', command: ['sim.ts'], quick: ['1'], share: 0.1 },
-  { title: 'Model checker', command: ['check.ts'], quick: [], share: 0.1 },
+  { title: "etcd's benchmark loads", command: ['etcd', '--loads', STANDARD_LOADS], share: 0.6 },
+  { title: 'Kubernetes-like mix', command: ['etcd', '--loads', 'kubernetes'], share: 0.25 },
+  { title: 'A million keys', command: ['etcd', '--loads', 'million'], share: 0.3 },
+  { title: 'Failover', command: ['failover', '--rounds', '3'], share: 0.2 },
+  { title: 'Job queues', command: ['jobs', '--scale', '0.25'], share: 0.2 },
+  { title: 'Start-up', command: ['startup', '--rounds', '7', '--skip-idle'], share: 0.1 },
+  { title: 'Simulator', command: ['sim'], share: 0.1 },
+  { title: 'Model checker', command: ['check'], share: 0.1 },
 ];
 
-const { values: flags } = orUsage(USAGE, () =>
-  parseArgs({
-    options: {
-      prepare: { type: 'boolean', default: false },
-      quick: { type: 'boolean', default: false },
-      minutes: { type: 'string', default: '30' },
-      help: { type: 'boolean', default: false },
-    },
-  }),
-);
-if (flags.help) {
-  console.log(USAGE);
-  process.exit(0);
-}
-const limitMs = 60_000 * orUsage(USAGE, () => positiveNumber('--minutes', flags.minutes));
-// A wrong ETCD would otherwise fail several parts, one after the other.
-orUsage(USAGE, etcdVersion);
 const interrupted = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interrupted.abort());
 
-builtPackage();
-const problem = installBullMq();
-if (problem !== null) console.error(`BullMQ will be skipped: ${problem}`);
-if (!flags.prepare) await runAll();
+const [first, ...rest] = process.argv.slice(2);
+if (first === undefined || first.startsWith('-')) await runAll();
+else {
+  const outcome = await run([first, ...rest], null);
+  if (typeof outcome === 'string') console.error(`${first}: ${outcome}`);
+  process.exitCode = typeof outcome === 'string' ? 1 : outcome;
+}
 
+/** A part that fails or runs out of time is reported, and the next part still runs. */
 async function runAll(): Promise<void> {
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interrupted.abort());
+  const flags = parseFlags({
+    usage: USAGE,
+    options: { prepare: { type: 'boolean', default: false }, minutes: { type: 'string', default: '30' } },
+  });
+  const limitMs = 60_000 * positiveNumber('--minutes', flags.minutes);
+  // A wrong ETCD would otherwise fail several parts, one after the other.
+  etcdVersion();
+  builtPackage();
+  const problem = installBullMq();
+  if (problem !== null) console.error(`BullMQ will be skipped: ${problem}`);
+  if (flags.prepare) return;
   const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`;
   console.log(`${availableParallelism()} cores of ${cpus()[0]?.model}, ${memory}, load ${loadavg()[0]?.toFixed(1)}\n`);
   const deadlineMs = performance.now() + limitMs - GRACE_MS;
@@ -83,34 +80,39 @@ async function runAll(): Promise<void> {
     if (interrupted.signal.aborted) break;
     console.log(`## ${part.title}\n`);
     const startMs = performance.now();
-    const failure = await run(part, Math.floor(Math.min(part.share * limitMs, deadlineMs - startMs)));
+    const command: Command = flags.quick ? [...part.command, '--quick'] : part.command;
+    const timeoutMs = Math.floor(Math.min(part.share * limitMs, deadlineMs - startMs));
+    const outcome = timeoutMs > 0 ? await run(command, timeoutMs) : 'no time was left';
     console.error(`${part.title}: ${Math.round((performance.now() - startMs) / 1_000)} s`);
-    if (failure === null) continue;
-    console.log(`FAILED: ${failure}. To repeat: npm run -s example -- bench/${part.command.join(' ')}\n`);
+    if (outcome === 0) continue;
+    const failure = typeof outcome === 'string' ? outcome : `ended with ${outcome}`;
+    console.log(`FAILED: ${failure}. To repeat: npm run bench -- ${command.join(' ')}\n`);
     process.exitCode = 1;
   }
 }
 
-/** Returns why the part failed, or null. */
-async function run({ command: [file, ...words], quick }: Part, timeoutMs: number): Promise<string | null> {
-  if (timeoutMs <= 0) return 'no time was left';
+/** Returns the benchmark's exit code, or why it has none. */
+async function run([name, ...words]: Command, timeoutMs: number | null): Promise<number | string> {
+  const benchmark = BENCHMARKS.get(name) ?? usageError(`unknown benchmark "${name}"; expected one of:\n\n${LIST}`);
+  const { command: [file, ...flags] = [`${name}.ts`], nodeFlags = [] } = benchmark;
   await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-bench-'));
-  const program = ['--conditions=coterie-source', join(import.meta.dirname, file), ...words];
+  const program = ['--conditions=coterie-source', ...nodeFlags, join(import.meta.dirname, file), ...flags, ...words];
   // In its own process group, so that a signal also reaches the servers that it has started.
-  const child = spawn(process.execPath, flags.quick ? [...program, ...quick] : program, {
+  const child = spawn(process.execPath, program, {
     detached: true,
     stdio: ['ignore', 'inherit', 'inherit'],
     env: { ...process.env, TMPDIR: directory.path },
   });
   const exited = once(child, 'exit');
-  await Promise.race([exited, once(interrupted.signal, 'abort'), delay(timeoutMs, null, { ref: false })]);
+  const timeout = timeoutMs === null ? [] : [delay(timeoutMs, null, { ref: false })];
+  await Promise.race([exited, once(interrupted.signal, 'abort'), ...timeout]);
   const isCutShort = child.exitCode === null && child.signalCode === null;
   signalGroup(child.pid, 'SIGINT');
   await Promise.race([exited, delay(GRACE_MS, null, { ref: false })]);
   signalGroup(child.pid, 'SIGKILL');
   const [code, signal] = await exited;
   if (isCutShort) return interrupted.signal.aborted ? 'interrupted' : 'out of time';
-  return code === 0 ? null : `ended with ${code ?? signal}`;
+  return code ?? `ended with ${signal}`;
 }
 
 function signalGroup(leader: number | undefined, signal: NodeJS.Signals): void {

@@ -1,7 +1,7 @@
-import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { copyBuild } from '../test/built.ts';
 import { COTERIE, MAIN, type System } from './etcd/cluster.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
@@ -16,7 +16,7 @@ export function builtPackage(): string {
   console.error('building the package ...');
   rmSync(DIRECTORY, { recursive: true, force: true });
   mkdirSync(DIRECTORY, { recursive: true });
-  execFileSync(process.execPath, [join(ROOT, 'scripts/build.js'), join(DIRECTORY, 'dist')]);
+  copyBuild(join(DIRECTORY, 'dist'));
   for (const file of ['bin', 'package.json']) cpSync(join(ROOT, file), join(DIRECTORY, file), { recursive: true });
   writeFileSync(STAMP, changedAt);
   return DIRECTORY;

@@ -2,9 +2,6 @@
  * Loads data into a fresh sharded store of five members, which starts as one range and must split and move under the
  * load. It runs once with random keys and once with ascending keys, each on a new cluster.
  *
- *     node bench/bulk-load.ts [--megabytes 5000] [--keys random|ascending] [--writers 18] [--value-bytes 100000]
- *                             [--split-megabytes N] [--settle-seconds 300] [--directory PATH]
- *
  * The data is deleted after each run, also after an error or Ctrl-C.
  */
 
@@ -13,15 +10,15 @@ import { mkdtempDisposable, statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
+import { connect, type Store } from 'coterie';
 import { Shards } from '../src/store/admin/shards.ts';
-import { connect, type Store } from '../src/store/client/index.ts';
 import type { Overview } from '../src/store/sharding/placement/messages.ts';
 import { DEFAULT_SETTINGS } from '../src/store/sharding/placement/settings.ts';
-import { Cluster, COTERIE } from './etcd/cluster.ts';
-import { positiveInteger } from './flags.ts';
+import { builtPackage, coterieIn } from './built-package.ts';
+import { Cluster } from './etcd/cluster.ts';
+import { parseFlags, positiveInteger, usageError } from './flags.ts';
+import { figure, printTable } from './markdown.ts';
 
-const MEMBERS = 5;
 /** A split copies rows before its source deletes them, and a database file keeps the pages that it has freed. */
 const DISK_BYTES_PER_REPLICATED_BYTE = 2.5;
 /** A run stops when less disk space than this is left. */
@@ -37,7 +34,10 @@ const KEY_ORDERS: Readonly<Record<string, (index: number) => string>> = {
   ascending: (index) => String(index).padStart(36, '0'),
 };
 
-const { values: flags } = parseArgs({
+const flags = parseFlags({
+  usage: `bulk-load [--megabytes 5000] [--keys random|ascending] [--writers 18] [--value-bytes 100000]
+  [--split-megabytes N] [--settle-seconds 300] [--directory PATH]`,
+  quick: '--megabytes 3 --split-megabytes 2 --keys random --settle-seconds 1',
   options: {
     megabytes: { type: 'string', default: '5000' },
     keys: { type: 'string' },
@@ -48,6 +48,7 @@ const { values: flags } = parseArgs({
     directory: { type: 'string', default: tmpdir() },
   },
 });
+const MEMBERS = flags.quick ? 1 : 5;
 const totalBytes = 1e6 * positiveInteger('--megabytes', flags.megabytes);
 const writers = positiveInteger('--writers', flags.writers);
 const value = randomBytes(positiveInteger('--value-bytes', flags['value-bytes']));
@@ -56,7 +57,7 @@ const splitFlag = flags['split-megabytes'];
 const splitBytes =
   splitFlag === undefined ? DEFAULT_SETTINGS.splitBytes : 1e6 * positiveInteger('--split-megabytes', splitFlag);
 const orders = Object.entries(KEY_ORDERS).filter(([name]) => name === (flags.keys ?? name));
-if (orders.length === 0) throw new Error(`--keys must be "random" or "ascending" (got "${flags.keys}")`);
+if (orders.length === 0) usageError(`--keys must be "random" or "ascending" (got "${flags.keys}")`);
 
 interface Load {
   /** Number of keys written. */
@@ -79,7 +80,9 @@ for (const [name, keyAt] of orders) await measure(name, keyAt);
 async function measure(name: string, keyAt: (index: number) => string): Promise<void> {
   await using started = new AsyncDisposableStack();
   const directory = started.use(await mkdtempDisposable(join(flags.directory, 'coterie-bench-'))).path;
-  const cluster = started.adopt(await Cluster.start(COTERIE, directory, MEMBERS), (running) => running.stop());
+  const cluster = started.adopt(await Cluster.start(coterieIn(builtPackage()), directory, MEMBERS), (running) =>
+    running.kill(),
+  );
   const { leader, others } = await cluster.roles();
   const endpoints = [leader, ...others].map(({ address }) => address);
   const shards = started.use(new Shards(endpoints, {}, { onProgress: () => {}, onObstacle: console.error }));
@@ -91,10 +94,9 @@ async function measure(name: string, keyAt: (index: number) => string): Promise<
   const megabytes = (load.keys * value.length) / 1e6;
   const seconds = load.elapsedMs / 1_000;
   const failures = [...load.failures].map(([code, count]) => `${count} ${code}`);
-  console.log(`${name} keys: ${megabytes.toFixed(0)} MB in ${seconds.toFixed(1)} s, by ${writers} writers`);
-  printRow('throughput', `${(megabytes / seconds).toFixed(1)} MB/s, ${(load.keys / seconds).toFixed(0)} puts/s`);
-  printRow('longest pause', `${load.pauseMs.toFixed(0)} ms`);
-  printRow('slowest put', `${load.slowestPutMs.toFixed(0)} ms`);
+  console.log(`${name} keys: ${megabytes.toFixed(0)} MB in ${seconds.toFixed(1)} s, by ${writers} writers\n`);
+  const figures = [megabytes / seconds, load.keys / seconds, load.pauseMs, load.slowestPutMs].map(figure);
+  printTable(['Keys', 'MB/s', 'Puts/s', 'Longest pause, ms', 'Slowest put, ms'], [[name, ...figures]]);
   printRow('failed puts', failures.join(', ') || '0');
   printBalance('after the last put', await shards.show());
   const { overview, settledAfterMs } = await settle(shards);
@@ -117,7 +119,7 @@ async function write(clients: readonly Store[], keyAt: (index: number) => string
     for (;;) {
       stopping.signal.throwIfAborted();
       try {
-        await client.put(key, value);
+        await client.put(key, value, { signal: stopping.signal });
         return;
       } catch (error) {
         const code = error instanceof Error && 'code' in error ? String(error.code) : 'other';

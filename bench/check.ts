@@ -1,20 +1,20 @@
 /**
- * Measures the model checker's breadth-first search on one core: `node --conditions=coterie-source bench/check.ts`. For
- * each model, prints states per CPU second (best of three), bytes per visited state, and the gain from
- * symmetry and partial-order reduction. Then measures a visited set of 10 million states (`--large`: 100 million, 3
- * GB).
+ * Measures the model checker's breadth-first search on one core. For each model, prints states per CPU second (best of
+ * three), bytes per visited state, and the gain from symmetry and partial-order reduction.
  */
 import { lockService } from '../examples/lock/lock.ts';
 import { lockSpec } from '../examples/lock/spec.ts';
-import { explore, type Model, type ProcessModelOptions, processModel } from '../src/runtimes/check/index.ts';
+import { explore, type Model, type ProcessModelOptions, processModel } from '../src/exports/check.ts';
 import { lock } from '../src/runtimes/check/testing/lock.fixture.ts';
 import { singleDecree } from '../src/runtimes/check/testing/single-decree.fixture.ts';
-import { VisitedSet } from '../src/runtimes/check/visited.ts';
 import { clockMutex } from '../test/published/clock-mutex.ts';
 import { twoPhase } from '../test/published/two-phase.ts';
+import { parseFlags } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 
-const RUNS = 3;
+const { quick } = parseFlags({ usage: 'check', options: {} });
+const RUNS = quick ? 1 : 3;
+const SEARCH = quick ? { limits: { states: 500 } } : {};
 
 /** CPU time of this process, which excludes other load on the machine. */
 function cpuMs(): number {
@@ -34,11 +34,11 @@ interface Row {
 
 function measure<S, A>(name: string, make: () => Model<S, A>): Row {
   let best = Number.POSITIVE_INFINITY;
-  let result = explore(make());
+  let result = explore(make(), SEARCH);
   for (let run = 0; run < RUNS; run += 1) {
     const model = make();
     const started = cpuMs();
-    result = explore(model);
+    result = explore(model, SEARCH);
     best = Math.min(best, cpuMs() - started);
   }
   const { states, bytes } = result;
@@ -47,31 +47,14 @@ function measure<S, A>(name: string, make: () => Model<S, A>): Row {
 
 function measureProcesses(name: string, options: ProcessModelOptions<null>): Row {
   const { symmetric, ...plain } = options;
-  const asymmetric = symmetric === undefined ? null : explore(processModel(plain)).states;
-  const unreduced = explore(processModel({ ...options, reduce: false })).states;
+  const asymmetric = symmetric === undefined ? null : explore(processModel(plain), SEARCH).states;
+  const unreduced = explore(processModel({ ...options, reduce: false }), SEARCH).states;
   return { ...measure(name, () => processModel(options)), asymmetric, unreduced };
 }
 
 function cells({ name, states, ms, bytes, asymmetric, unreduced }: Row): string[] {
   const gain = (more: number | null): number => (more ?? Number.NaN) / states;
   return [name, ...[states, (1_000 * states) / ms, bytes / states, gain(asymmetric), gain(unreduced)].map(figure)];
-}
-
-/** The visited set alone, with fingerprints that spread like random numbers. */
-function measureVisited(count: number): void {
-  const visited = new VisitedSet();
-  const print = { high: 0, low: 0 };
-  let seed = 1;
-  const started = cpuMs();
-  for (let number = 0; number < count; number += 1) {
-    seed = Math.imul(seed ^ (seed >>> 15), 0x2c1b3c6d) + number;
-    print.low = Math.imul(seed, 0x297a2d39) >>> 0;
-    print.high = Math.imul(number, 0x9e3779b1) >>> 0;
-    visited.add(print, number - 1);
-  }
-  const ns = ((cpuMs() - started) / count) * 1e6;
-  const bytes = `${(visited.bytes / count).toFixed(1)} B a state, ${(visited.bytes / 2 ** 30).toFixed(2)} GiB in all`;
-  console.log(`visited set of ${visited.size}: ${ns.toFixed(0)} ns and ${bytes}\n`);
 }
 
 const acceptors = { symmetric: [['a1', 'a2', 'a3']], unordered: ['acceptors', 'promises', 'votes'] };
@@ -98,4 +81,3 @@ printTable(
   ['Model', 'States', 'States/s', 'Bytes per state', 'Reduction by symmetry', 'By partial order'],
   rows.map(cells),
 );
-measureVisited(process.argv.includes('--large') ? 100_000_000 : 10_000_000);

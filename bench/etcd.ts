@@ -7,7 +7,6 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { Clients, scaled, type Timing } from './etcd/clients.ts';
 import { Cluster, ETCD, etcdVersion, type System } from './etcd/cluster.ts';
@@ -15,12 +14,11 @@ import { kubernetesMix, type MixResult } from './etcd/kubernetes-mix.ts';
 import { type MillionResult, millionKeys } from './etcd/million-keys.ts';
 import { median } from './etcd/quantile.ts';
 import { LOADS, type Load } from './etcd/standard-loads.ts';
-import { positiveInteger, positiveNumber, someOf } from './flags.ts';
+import { parseFlags, positiveInteger, positiveNumber, someOf } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
-import { orUsage } from './usage.ts';
 
 const LOAD_NAMES = ['idle', ...LOADS.map(({ name }) => name), 'kubernetes', 'million'];
-const USAGE = `usage: npm run -s example -- bench/etcd.ts [flags]
+const USAGE = `etcd [flags]
 
   --loads A,B        some of ${LOAD_NAMES.join(', ')}
   --stores A,B       some of coterie, etcd. Default: both. The variable ETCD names etcd's binary
@@ -30,7 +28,8 @@ const USAGE = `usage: npm run -s example -- bench/etcd.ts [flags]
   --scale 1          factor for the number of requests and keys
   --package DIR      a built package, or a checkout to run its sources. Default: build this checkout if it has changed
   --node-flag=FLAG   for Coterie's members, repeatable: --node-flag=--cpu-prof --node-flag=--cpu-prof-dir=profiles
-  --serve-flag=FLAG  for coterie serve, repeatable: --serve-flag=--memory=256MiB --serve-flag=--record`;
+  --serve-flag=FLAG  for coterie serve, repeatable: --serve-flag=--memory=256MiB --serve-flag=--record
+  --against-defaults compare with Coterie without those two kinds of flags, instead of etcd`;
 /** A new cluster is left alone for this long, so that no load pays for its start. */
 const SETTLE_MS = 2_000;
 /** A member's memory still grows in its first seconds. */
@@ -59,51 +58,48 @@ class Results<R extends Record<keyof R, number>> {
 
   print(title: string, labels: { readonly [Field in keyof R]?: string }): void {
     if (this.#rounds.size === 0) return;
-    const rows = Object.entries<string | undefined>(labels).map(([field, label = field]) => {
-      const [ours, theirs] = [this.median('coterie', field as keyof R), this.median('etcd', field as keyof R)];
-      return [label, ...[ours, theirs, ours / theirs].map(figure)];
+    const rows = Object.entries<string | undefined>(labels).flatMap(([field, label = field]) => {
+      const [ours, theirs] = [this.median('coterie', field as keyof R), this.median(peer, field as keyof R)];
+      return [ours, theirs].every(Number.isNaN) ? [] : [[label, ...[ours, theirs, ours / theirs].map(figure)]];
     });
-    printTable([title, 'Coterie', 'etcd', 'Ratio'], rows);
+    printTable([title, 'Coterie', peer, 'Ratio'], rows);
   }
 }
 
-const { values: flags } = orUsage(USAGE, () =>
-  parseArgs({
-    options: {
-      loads: { type: 'string' },
-      stores: { type: 'string' },
-      reads: { type: 'string' },
-      rounds: { type: 'string', default: '3' },
-      scale: { type: 'string', default: '1' },
-      package: { type: 'string' },
-      'node-flag': { type: 'string', multiple: true, default: [] },
-      'serve-flag': { type: 'string', multiple: true, default: [] },
-      help: { type: 'boolean', default: false },
-    },
-  }),
-);
-if (flags.help) {
-  console.log(USAGE);
-  process.exit(0);
-}
-const { chosen, readModes, rounds, scale, wanted } = orUsage(USAGE, () => ({
-  chosen: someOf('--loads', flags.loads, LOAD_NAMES),
-  readModes: someOf('--reads', flags.reads, ['lease', 'quorum']),
-  rounds: positiveInteger('--rounds', flags.rounds),
-  scale: positiveNumber('--scale', flags.scale),
-  wanted: someOf('--stores', flags.stores, ['coterie', 'etcd']),
-}));
-const version = wanted.includes('etcd') ? orUsage(USAGE, etcdVersion) : null;
+const flags = parseFlags({
+  usage: USAGE,
+  quick: '--rounds 1 --scale 0.001',
+  options: {
+    loads: { type: 'string' },
+    stores: { type: 'string' },
+    reads: { type: 'string' },
+    rounds: { type: 'string', default: '3' },
+    scale: { type: 'string', default: '1' },
+    'against-defaults': { type: 'boolean', default: false },
+    package: { type: 'string' },
+    'node-flag': { type: 'string', multiple: true, default: [] },
+    'serve-flag': { type: 'string', multiple: true, default: [] },
+  },
+});
+const chosen = someOf('--loads', flags.loads, LOAD_NAMES);
+const readModes = someOf('--reads', flags.reads, ['lease', 'quorum']);
+const rounds = positiveInteger('--rounds', flags.rounds);
+const scale = positiveNumber('--scale', flags.scale);
+const peer = flags['against-defaults'] ? 'defaults' : 'etcd';
+const wanted = someOf('--stores', flags.stores, ['coterie', peer]);
+const version = wanted.includes('etcd') ? etcdVersion() : null;
 if (wanted.includes('etcd') && version === null) console.error('etcd is not installed (apt-get install etcd-server)');
-const stores = wanted.filter((store) => store === 'coterie' || version !== null);
+const stores = wanted.filter((store) => store !== 'etcd' || version !== null);
 const mainReadMode = readModes.includes('lease') ? 'lease' : 'quorum';
-const packageDirectory = stores.includes('coterie') ? resolve(flags.package ?? builtPackage()) : '';
+const packageDirectory = stores.some((store) => store !== 'etcd') ? resolve(flags.package ?? builtPackage()) : '';
 
 const interrupted = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interrupted.abort());
 
-const peer = version?.replace('Version: ', '') ?? 'no etcd';
-console.log(`Node ${process.versions.node}, ${peer}, reads: ${readModes}, rounds: ${rounds}, scale: ${scale}\n`);
+const etcd = version?.replace('Version: ', '') ?? 'no etcd';
+console.log(`Node ${process.versions.node}, ${etcd}, reads: ${readModes}, rounds: ${rounds}, scale: ${scale}\n`);
+const memberFlags = [...flags['node-flag'], ...flags['serve-flag']];
+if (memberFlags.length > 0) console.log(`Coterie runs with ${memberFlags.join(' ')}.\n`);
 await compareStandardLoads(LOADS.filter(({ name }) => chosen.includes(name)));
 if (chosen.includes('kubernetes')) await compareKubernetesMix();
 if (chosen.includes('million')) await compareMillionKeys();
@@ -112,13 +108,14 @@ async function compareStandardLoads(loads: readonly Load[]): Promise<void> {
   const timings = new Map(loads.map((load) => [load, new Results<Timing>()]));
   const memory = new Results<Memory>();
   const gets = loads.filter(({ isGet }) => isGet);
-  const hasQuorumRows = mainReadMode === 'lease' && readModes.includes('quorum') && stores.includes('coterie');
+  const hasQuorumRows =
+    peer === 'etcd' && mainReadMode === 'lease' && readModes.includes('quorum') && stores.includes('coterie');
   const run = async (cluster: Cluster, store: string, some: readonly Load[]): Promise<void> => {
     for (const load of some) timings.get(load)?.add(store, await measure(cluster, store, load));
   };
   for (const store of turns(chosen.includes('idle') ? 1 : 0)) {
     await withCluster(systemOf(store, mainReadMode), async (cluster) => {
-      await delay(IDLE_MS - SETTLE_MS);
+      if (!flags.quick) await delay(IDLE_MS - SETTLE_MS);
       memory.add(store, { idle: cluster.ownMebibytes() });
     });
   }
@@ -133,7 +130,7 @@ async function compareStandardLoads(loads: readonly Load[]): Promise<void> {
     timingRow(title, results, 'coterie'),
     ...(isGet && hasQuorumRows ? [timingRow(`${title}, quorum reads`, results, 'quorum')] : []),
   ]);
-  printTable(['Load', 'Coterie/s', 'etcd/s', 'Ratio', 'Median ms', 'etcd', 'p99 ms', 'etcd', 'CPU µs', 'etcd'], rows);
+  printTable(['Load', 'Coterie/s', `${peer}/s`, 'Ratio', 'Median ms', peer, 'p99 ms', peer, 'CPU µs', peer], rows);
   memory.print('Own memory, MiB', { idle: 'Idle', peak: 'Peak during the loads', after: 'Right after the loads' });
 }
 
@@ -160,8 +157,8 @@ async function memoryAround(cluster: Cluster, work: () => Promise<void>): Promis
 }
 
 function timingRow(title: string, results: Results<Timing>, store: string): string[] {
-  const pair = (field: keyof Timing): number[] => [results.median(store, field), results.median('etcd', field)];
-  const ratio = results.median(store, 'perSecond') / results.median('etcd', 'perSecond');
+  const pair = (field: keyof Timing): number[] => [results.median(store, field), results.median(peer, field)];
+  const ratio = results.median(store, 'perSecond') / results.median(peer, 'perSecond');
   return [
     title,
     ...[...pair('perSecond'), ratio, ...pair('p50Ms'), ...pair('p99Ms'), ...pair('cpuMicros')].map(figure),
@@ -195,9 +192,8 @@ async function compareMillionKeys(): Promise<void> {
   const results = new Results<MillionResult>();
   for (const store of turns(1)) {
     console.error(`${store} million ...`);
-    await withCluster(systemOf(store, mainReadMode), async (cluster) => {
-      results.add(store, await millionKeys(cluster, scale, rounds));
-    });
+    const fill = async (cluster: Cluster) => results.add(store, await millionKeys(cluster, scale, rounds));
+    await withCluster(systemOf(store, mainReadMode), fill, 3);
   }
   results.print('A million keys', {
     keysPerSecond: 'Keys written per second',
@@ -216,19 +212,24 @@ function turns(count: number): string[] {
 
 function systemOf(store: string, readMode: string): System {
   if (store === 'etcd') return ETCD;
+  if (store === 'defaults') return coterieIn(packageDirectory, [], ['--reads', readMode]);
   return coterieIn(packageDirectory, flags['node-flag'], ['--reads', readMode, ...flags['serve-flag']]);
 }
 
 /** A failure is reported and sets the exit code. The other turns still run. */
-async function withCluster(system: System, work: (cluster: Cluster) => Promise<void>): Promise<void> {
+async function withCluster(
+  system: System,
+  work: (cluster: Cluster) => Promise<void>,
+  size = flags.quick ? 1 : 3,
+): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-bench-'));
   try {
-    const cluster = await Cluster.start(system, directory);
+    const cluster = await Cluster.start(system, directory, size);
     const { promise: interruption, reject } = Promise.withResolvers<never>();
     interrupted.signal.onabort = () => reject(interrupted.signal.reason);
     try {
       interrupted.signal.throwIfAborted();
-      await Promise.race([delay(SETTLE_MS).then(() => work(cluster)), interruption]);
+      await Promise.race([delay(flags.quick ? 0 : SETTLE_MS).then(() => work(cluster)), interruption]);
     } finally {
       interrupted.signal.onabort = null;
       // A profile is only written by a process that exits by itself.

@@ -7,12 +7,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
-import { connect } from '../src/store/client/index.ts';
+import { connect } from 'coterie';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { Cluster, ETCD, etcdVersion, type Member } from './etcd/cluster.ts';
 import { Network } from './etcd/network.ts';
 import { median } from './etcd/quantile.ts';
+import { parseFlags, positiveInteger } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 
 /** Interval between a client's puts, regardless of outstanding replies. */
@@ -35,15 +35,16 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   partitioned: (leader, network) => network.isolate(leader),
 };
 
-const { values: flags } = parseArgs({
+const flags = parseFlags({
+  usage: "failover [--rounds 30] [--only 'coterie killed']",
+  quick: '--rounds 1 --only partitioned',
   options: {
     rounds: { type: 'string', default: '30' },
     only: { type: 'string', default: '' },
-    help: { type: 'boolean', default: false },
   },
 });
-if (flags.help) console.log("node bench/failover.ts [--rounds 30] [--only 'coterie killed']");
-else await main();
+const roundCount = positiveInteger('--rounds', flags.rounds);
+await main();
 
 async function main(): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-bench-'));
@@ -67,7 +68,7 @@ async function main(): Promise<void> {
         const slowerMs = times.map((round) => Math.max(...round));
         row.push(format(median(slowerMs)), format(Math.max(...slowerMs)));
       }
-      rows.push(row);
+      if (row.slice(1).some((cell) => cell !== '-')) rows.push(row);
     }
     printTable(['The leader is', 'Coterie', 'Worst', ...(systems.includes(ETCD) ? ['etcd', 'Worst'] : [])], rows);
   } finally {
@@ -82,10 +83,10 @@ async function rounds(
   signal: AbortSignal,
 ): Promise<number[][]> {
   const times: number[][] = [];
-  while (times.length < Number(flags.rounds) && !signal.aborted) {
+  while (times.length < roundCount && !signal.aborted) {
     const { leader, others } = await cluster.roles();
     const clients = await Promise.all([[leader, ...others], others].map(write));
-    await delay(CALM_MS + 100 * Math.random()); // at any moment between two heartbeats
+    await delay((flags.quick ? 0 : CALM_MS) + 100 * Math.random()); // at any moment between two heartbeats
     if ((await cluster.leader()) === leader.address) {
       const heal = fail(leader);
       times.push(await Promise.all(clients.map(({ nextWriteMs }) => nextWriteMs())));

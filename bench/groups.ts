@@ -5,14 +5,15 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
-import { type AnyProcess, type Boot, Process } from '../src/kernel/index.ts';
-import { DEFAULT_LIMITS, DEFAULT_TIMING, membershipOf, PULSE, Pulse, Replica } from '../src/protocols/index.ts';
-import { Host } from '../src/runtimes/host/index.ts';
+import { type AnyProcess, type Boot, Process } from '../src/exports/kernel.ts';
+import { DEFAULT_LIMITS, DEFAULT_TIMING, membershipOf, PULSE, Pulse, Replica } from '../src/exports/protocols.ts';
+import { FORMAT } from '../src/kernel/version.ts';
+import { Host } from '../src/runtimes/host/host.ts';
 import { StoreMachine } from '../src/store/machine/machine.ts';
+import { parseFlags, positiveInteger } from './flags.ts';
+import { figure, printTable } from './markdown.ts';
 
 const NODES = ['a', 'b', 'c'];
-const WATCHED_SECONDS = 5;
 const TIMEOUT_MS = 120_000;
 
 interface Report {
@@ -40,7 +41,8 @@ class Spawner extends Process<Found> {
 
 async function serve(node: string, directory: string, groups: number): Promise<void> {
   const replicas: Replica[] = [];
-  const common = { timing: DEFAULT_TIMING, limits: DEFAULT_LIMITS, initial: membershipOf(NODES), rests: true };
+  const initial = { ...membershipOf(NODES), format: FORMAT };
+  const common = { timing: DEFAULT_TIMING, limits: DEFAULT_LIMITS, initial, rests: true };
   const spawn = (boot: Boot): Replica => {
     const storage = boot.storage();
     const replica = new Replica({ ...boot, ...common, storage, machine: new StoreMachine(storage) });
@@ -98,8 +100,8 @@ class Cluster {
 
   async start(nodes: readonly string[]): Promise<void> {
     for (const node of nodes) {
-      const flags = ['--groups', `${this.#groups}`, node, join(this.#directory, node)];
-      this.#children.set(node, fork(import.meta.filename, flags, { execArgv: ['--expose-gc'] }));
+      const words = [`${this.#groups}`, node, join(this.#directory, node)];
+      this.#children.set(node, fork(import.meta.filename, words, { execArgv: [...process.execArgv, '--expose-gc'] }));
     }
     await this.ask({ ports: (await this.ask()).map(({ port }) => port) });
   }
@@ -140,17 +142,16 @@ async function timed(work: () => Promise<void>): Promise<number> {
   return Math.round(performance.now() - beganMs);
 }
 
-async function measure(cluster: Cluster): Promise<Record<string, number>> {
+async function measure(cluster: Cluster, seconds: number): Promise<Record<string, number>> {
   await cluster.start(NODES);
   await cluster.until('stored');
   await cluster.ask({ collects: true });
   await wait(1_000);
   const before = await cluster.ask();
-  await wait(1_000 * WATCHED_SECONDS);
+  await wait(1_000 * seconds);
   const after = await cluster.ask();
   const perNode = (total: number): number => Number((total / NODES.length).toFixed(1));
-  const rate = (of: (report: Report) => number): number =>
-    perNode((sum(after, of) - sum(before, of)) / WATCHED_SECONDS);
+  const rate = (of: (report: Report) => number): number => perNode((sum(after, of) - sum(before, of)) / seconds);
   const led = after.map(({ leading }) => leading);
   const victim = [NODES[led.indexOf(Math.max(...led))] ?? ''];
   return {
@@ -168,14 +169,14 @@ async function measure(cluster: Cluster): Promise<Record<string, number>> {
   };
 }
 
-async function compare(groups: number): Promise<Record<string, Record<number, number>>> {
+async function compare(groups: number, seconds: number): Promise<Record<string, Record<number, number>>> {
   const table: Record<string, Record<number, number>> = {};
-  for (const count of [1, groups]) {
+  for (const count of new Set([1, groups])) {
     const directory = await mkdtemp(join(tmpdir(), 'coterie-groups-'));
     const cluster = new Cluster(directory, count);
     try {
-      for (const [what, figure] of Object.entries(await measure(cluster)))
-        table[what] = { ...table[what], [count]: figure };
+      for (const [what, value] of Object.entries(await measure(cluster, seconds)))
+        table[what] = { ...table[what], [count]: value };
     } finally {
       await cluster.kill(NODES);
       await rm(directory, { recursive: true });
@@ -184,18 +185,21 @@ async function compare(groups: number): Promise<Record<string, Record<number, nu
   return table;
 }
 
-const {
-  values,
-  positionals: [node, directory],
-} = parseArgs({
-  options: { groups: { type: 'string', default: '1000' }, json: { type: 'boolean' }, help: { type: 'boolean' } },
-  allowPositionals: true,
-});
-const groups = Number(values.groups);
-if (values.help)
-  console.log(
-    'npm run bench:groups -- [--groups 1000] [--json]: compares the cost of many idle groups with that of one',
-  );
-else if (node !== undefined && directory !== undefined) await serve(node, directory, groups);
-else if (values.json) console.log(JSON.stringify(await compare(groups)));
-else console.table(await compare(groups));
+if (process.send === undefined) {
+  const flags = parseFlags({
+    usage: 'groups [--groups 1000] [--seconds 5] [--json]',
+    quick: '--groups 1 --seconds 1',
+    options: {
+      groups: { type: 'string', default: '1000' },
+      seconds: { type: 'string', default: '5' },
+      json: { type: 'boolean' },
+    },
+  });
+  const table = await compare(positiveInteger('--groups', flags.groups), positiveInteger('--seconds', flags.seconds));
+  const rows = Object.entries(table).map(([what, figures]) => [what, ...Object.values(figures).map(figure)]);
+  if (flags.json) console.log(JSON.stringify(table));
+  else printTable(['Groups', ...new Set(['1', flags.groups])], rows);
+} else {
+  const [groups, node = '', directory = ''] = process.argv.slice(2);
+  await serve(node, directory, Number(groups));
+}

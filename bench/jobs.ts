@@ -2,16 +2,13 @@
  * Compares job queues: an embedded store, one Coterie server, and BullMQ on Redis with `appendfsync always`.
  * The systems take turns. Reports medians over all rounds except the first, which warms up the JIT.
  * CPU time is that of this process and the server together.
- *
- *     node bench/jobs.ts [--rounds 3] [--scale 1] [--only "10 workers"]
  */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { median } from './etcd/quantile.ts';
-import { positiveInteger, positiveNumber } from './flags.ts';
+import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
 import { type BenchQueue, bullMq, embedded, type QueueSystem, server } from './jobs/systems.ts';
 import { figure, printTable } from './markdown.ts';
 
@@ -39,7 +36,9 @@ const WORKLOADS: readonly Workload[] = [
   { name: 'Adding, 100 jobs at once', jobs: 20_000, drain: null, producers: 100 },
 ];
 
-const { values: flags } = parseArgs({
+const flags = parseFlags({
+  usage: "jobs [--rounds 3] [--scale 1] [--only '10 workers']",
+  quick: '--rounds 1 --scale 0.0005',
   options: {
     rounds: { type: 'string', default: '3' },
     scale: { type: 'string', default: '1' },
@@ -50,7 +49,7 @@ const rounds = positiveInteger('--rounds', flags.rounds);
 const scale = positiveNumber('--scale', flags.scale);
 const workloads = WORKLOADS.filter(({ name }) => name.includes(flags.only));
 if (workloads.length === 0)
-  throw new Error(`--only must be part of one of: ${WORKLOADS.map(({ name }) => name).join('; ')}: got ${flags.only}`);
+  usageError(`--only must be part of one of: ${WORKLOADS.map(({ name }) => name).join('; ')}: got ${flags.only}`);
 
 const directory = await mkdtemp(join(tmpdir(), 'coterie-bench-'));
 const systems: QueueSystem[] = [];
@@ -65,7 +64,7 @@ try {
   const rows: string[][] = [];
   for (const workload of workloads) {
     const samples = new Map(systems.map((system): [QueueSystem, Sample[]] => [system, []]));
-    for (let round = 0; round <= rounds; round += 1) {
+    for (let round = flags.quick ? 1 : 0; round <= rounds; round += 1) {
       for (const system of round % 2 === 0 ? systems : systems.toReversed()) {
         const sample = await measure(system, workload);
         if (round > 0) samples.get(system)?.push(sample);

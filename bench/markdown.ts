@@ -8,6 +8,6 @@ export function printTable(titles: readonly string[], rows: readonly (readonly s
 /** Formats a measurement with two or three significant digits, or as a whole number. A missing one is a dash. */
 export function figure(value: number): string {
   if (!Number.isFinite(value)) return '-';
-  if (value >= 10) return Math.round(value).toLocaleString('en');
+  if (value >= 10 || value === 0) return Math.round(value).toLocaleString('en');
   return value.toFixed(2);
 }

@@ -1,30 +1,32 @@
 /**
  * Request-reply against grpc-js unary calls, in one run on this machine: 100 bytes there and back, client and servers in
  * a process each; and what each semantics costs.
- *
- *     npm run bench:request-reply -- [--rounds 3] [--seconds 2] [--quick]
  */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { parseArgs } from 'node:util';
 import { Client, credentials } from '@grpc/grpc-js';
-import { createClient, KeyValue, type protocol, RpcClient } from '../src/rpc/index.ts';
+import { RpcClient } from '../src/compat/rpc/client.ts';
+import { createClient, KeyValue, type protocol } from '../src/exports/rpc.ts';
+import { drive, type Sample } from './closed-loop.ts';
 import { median } from './etcd/quantile.ts';
-import { drive, type Sample } from './request-reply/load.ts';
+import { parseFlags, positiveInteger, positiveNumber } from './flags.ts';
+import { figure, printTable } from './markdown.ts';
 import { GRPC_PATH, KEY, type Ports } from './request-reply/servers.ts';
 
-const { values: flags } = parseArgs({
+const flags = parseFlags({
+  usage: 'request-reply [--rounds 3] [--seconds 2]',
+  quick: '--rounds 1 --seconds 0.02',
   options: {
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '2' },
-    quick: { type: 'boolean', default: false },
   },
 });
-const [rounds, seconds] = flags.quick ? [1, 0.5] : [Number(flags.rounds), Number(flags.seconds)];
+const rounds = positiveInteger('--rounds', flags.rounds);
+const seconds = positiveNumber('--seconds', flags.seconds);
 const BODY = Buffer.alloc(100, 7);
-const IN_FLIGHT = [1, 16, 256];
+const IN_FLIGHT = flags.quick ? [1] : [1, 16, 256];
 const COLUMNS = ['perSecond', 'p50Us', 'p99Us', 'clientCpuUs', 'serverCpuUs', 'failures'] as const;
 
 interface Subject {
@@ -108,11 +110,11 @@ async function serverCpuUs(): Promise<number> {
 }
 
 function print(rows: readonly Row[]): void {
-  const line = (name: string, cells: readonly string[]): void =>
-    console.log(`${name.padEnd(36)}${cells.map((cell) => cell.padStart(12)).join('')}`);
-  line('', ['in flight', ...COLUMNS]);
-  for (const { name, inFlight, samples } of rows) {
-    const medians = COLUMNS.map((column) => median(samples.map((sample) => sample[column])).toFixed(0));
-    line(name, [String(inFlight), ...medians]);
-  }
+  printTable(
+    ['Call', 'Per second', 'Median µs', 'p99 µs', 'Client CPU µs', 'Server CPU µs', 'Failures'],
+    rows.map(({ name, inFlight, samples }) => [
+      `${name}, ${inFlight} in flight`,
+      ...COLUMNS.map((column) => figure(median(samples.map((sample) => sample[column])))),
+    ]),
+  );
 }

@@ -1,14 +1,13 @@
 /** Throughput against the number of nodes: the store's own code in the simulator, at the speed of this machine. */
 import { writeFile } from 'node:fs/promises';
-import { parseArgs } from 'node:util';
-import { grouped } from '../src/runtimes/check/index.ts';
+import { grouped } from '../src/exports/check.ts';
+import { parseFlags, usageError } from './flags.ts';
 import { chartOf } from './scale/chart.ts';
 import type { Load } from './scale/load.ts';
 import { packetUs, realRequestUs, syncCosts } from './scale/real.ts';
 import { type Point, simulate } from './scale/simulated.ts';
 
-const COMPARED_ROUNDS = 60;
-const USAGE = `usage: npm run -s bench:scale -- [flags]
+const USAGE = `scale [flags]
   --nodes 1,2,3,8,16,32,64  the sizes of the store
   --across 0,10,100         percentage of requests that are cross-shard transactions
   --callers 256             requests in flight per node
@@ -16,7 +15,9 @@ const USAGE = `usage: npm run -s bench:scale -- [flags]
   --svg FILE                draws the curves
   --json`;
 
-const { values: flags } = parseArgs({
+const flags = parseFlags({
+  usage: USAGE,
+  quick: '--nodes 2 --across 10 --callers 16',
   options: {
     nodes: { type: 'string', default: '1,2,3,8,16,32,64' },
     across: { type: 'string', default: '0,10,100' },
@@ -24,23 +25,23 @@ const { values: flags } = parseArgs({
     rounds: { type: 'string', default: '3' },
     svg: { type: 'string' },
     json: { type: 'boolean', default: false },
-    help: { type: 'boolean', default: false },
   },
 });
-if (flags.help) {
-  console.log(USAGE);
-  process.exit(0);
-}
 const [sizes, shares] = [numbersOf('nodes', 1, 999), numbersOf('across', 0, 100)];
 const [[callers = 1], [rounds = 1]] = [numbersOf('callers', 1, 10_000), numbersOf('rounds', 1, 1_000)];
 
-const costs = { packetUs: await packetUs(), ...(await syncCosts()), factor: 1 };
-for (const across of [null, 50, 0]) measure({ nodes: 3, across, callers }); // JIT warm-up
+/** Factor for the length of every measurement. */
+const effort = flags.quick ? 0.01 : 1;
+const COMPARED_ROUNDS = 60 * effort;
+
+const costs = { packetUs: await packetUs(effort), ...(await syncCosts(effort)), factor: 1 };
+if (!flags.quick) for (const across of [null, 50, 0]) measure({ nodes: 3, across, callers }); // JIT warm-up
 const calibration = await compare({ nodes: 3, across: 0, callers });
 costs.factor = calibration.realUs / calibration.requestUs;
-const oneGroup = await compare({ nodes: 3, across: null, callers });
+const unsharded: Load = { nodes: 3, across: null, callers };
 // Real nodes share the cores. With more callers, transactions would be so slow that their coordinators time out.
-const checks = [oneGroup, await compare({ nodes: 3, across: 100, callers: 32 })];
+const checks = flags.quick ? [] : [await compare(unsharded), await compare({ nodes: 3, across: 100, callers: 32 })];
+const oneGroup = checks[0] ?? measure(unsharded);
 const curves = shares.map((across) => sizes.map((nodes) => measure({ nodes, across, callers })));
 
 if (flags.svg !== undefined) await writeFile(flags.svg, chartOf(curves, oneGroup));
@@ -49,18 +50,17 @@ console.log(flags.json ? JSON.stringify({ costs, checks, curves }, null, 2) : re
 function numbersOf(flag: 'nodes' | 'across' | 'callers' | 'rounds', least: number, most: number): number[] {
   const numbers = flags[flag].split(',').map(Number);
   if (numbers.every((each) => Number.isInteger(each) && each >= least && each <= most)) return numbers;
-  console.error(`--${flag} is '${flags[flag]}': give whole numbers from ${least} to ${most}\n${USAGE}`);
-  process.exit(2);
+  return usageError(`--${flag} takes whole numbers from ${least} to ${most} (got "${flags[flag]}")`);
 }
 
 function measure(load: Load): Point {
   console.error(`simulating ${nameOf(load)}`);
-  return simulate(load, costs, rounds);
+  return simulate(load, costs, rounds, effort);
 }
 
 async function compare(load: Load): Promise<Point & { readonly realUs: number }> {
   console.error(`running ${nameOf(load)}`);
-  return { realUs: await realRequestUs(load), ...simulate(load, costs, COMPARED_ROUNDS) };
+  return { realUs: await realRequestUs(load, effort), ...simulate(load, costs, COMPARED_ROUNDS, effort) };
 }
 
 function nameOf({ nodes, across }: Load): string {

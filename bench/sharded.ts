@@ -4,8 +4,6 @@
  * take turns. A figure is the CPU time of all threads of all members, from the end of the warm-up to the end of the run,
  * so it includes the flushes and commits that follow a turn.
  *
- *     node bench/sharded.ts [--quick] [--rounds 5] [--shards 3] [--in-flight 768] [--value-bytes 256]
- *
  * Each member has one `connect()` client, and the clients share the --in-flight requests. A transaction
  * counts as two. Keys are uniform over 100,000 per shard.
  */
@@ -14,31 +12,34 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
-import { connect, op, type Store } from '../src/store/client/index.ts';
-import { Cluster, COTERIE, MAIN } from './etcd/cluster.ts';
-import { positiveInteger } from './flags.ts';
+import { connect, op, type Store } from 'coterie';
+import { builtPackage, coterieIn } from './built-package.ts';
+import { Cluster } from './etcd/cluster.ts';
+import { parseFlags, positiveInteger, usageError } from './flags.ts';
+import { figure, printTable } from './markdown.ts';
 
-const { values: flags } = parseArgs({
+const flags = parseFlags({
+  usage: 'sharded [--rounds 5] [--shards 3] [--in-flight 768] [--value-bytes 256]',
+  quick: '--rounds 1 --shards 2 --in-flight 2',
   options: {
-    quick: { type: 'boolean', default: false },
     rounds: { type: 'string', default: '5' },
     shards: { type: 'string', default: '3' },
     'in-flight': { type: 'string', default: '768' },
     'value-bytes': { type: 'string', default: '256' },
   },
 });
-const rounds = flags.quick ? 2 : positiveInteger('--rounds', flags.rounds);
+const rounds = positiveInteger('--rounds', flags.rounds);
 const shards = positiveInteger('--shards', flags.shards);
 const inFlight = positiveInteger('--in-flight', flags['in-flight']);
 const value = new Uint8Array(positiveInteger('--value-bytes', flags['value-bytes']));
-if (shards < 2) throw new Error(`--shards must be at least 2 (got ${shards})`);
+if (shards < 2) usageError(`--shards must be at least 2 (got ${shards})`);
 
+const MEMBERS = flags.quick ? 1 : 3;
 const KEYS_PER_SHARD = 100_000;
 /** Keys that a workload writes in one turn. */
 const TURN_KEYS = 40 * inFlight;
 /** In four turns, every group flushes once and V8 compiles most of the hot code. */
-const WARM_UP_TURNS = flags.quick ? 2 : 4;
+const WARM_UP_TURNS = flags.quick ? 0 : 4;
 
 interface Workload {
   readonly name: string;
@@ -50,6 +51,7 @@ interface Workload {
   elapsedMs: number;
 }
 
+const built = builtPackage();
 await using started = new AsyncDisposableStack();
 const directory = started.use(await mkdtempDisposable(join(tmpdir(), 'coterie-bench-'))).path;
 const workloads = [
@@ -71,16 +73,11 @@ const costsUs = workloads.map(
   ({ cluster, requests }, index) => (1e6 * (cluster.cpuSeconds() - (before[index] ?? 0))) / requests,
 );
 
-printRow('', ['per second', 'CPU, µs', 'ratio to the row above']);
-for (const [index, { name, requests, elapsedMs }] of workloads.entries()) {
-  const [us = 0, aboveUs] = [costsUs[index], costsUs[index - 1]];
-  const ratio = aboveUs === undefined ? '' : `${(us / aboveUs).toFixed(2)}×`;
-  printRow(name, [((1_000 * requests) / elapsedMs).toFixed(0), us.toFixed(1), ratio]);
-}
-
-function printRow(name: string, [perSecond = '', us = '', ratio = '']: readonly string[]): void {
-  console.log(`${name.padEnd(24)}${perSecond.padStart(12)}${us.padStart(10)}${ratio.padStart(25)}`);
-}
+const rows = workloads.map(({ name, requests, elapsedMs }, index) => {
+  const [us = Number.NaN, aboveUs = Number.NaN] = [costsUs[index], costsUs[index - 1]];
+  return [name, ...[(1_000 * requests) / elapsedMs, us, us / aboveUs].map(figure)];
+});
+printTable(['Load', 'Per second', 'CPU µs', 'Ratio to the row above'], rows);
 
 async function start(
   name: string,
@@ -88,14 +85,21 @@ async function start(
   send: Workload['send'],
   keysPerRequest: number,
 ): Promise<Workload> {
-  const system = { ...COTERIE, name: name.replaceAll(/\W+/g, '-') };
-  const cluster = started.adopt(await Cluster.start(system, directory), (running) => running.stop());
+  const system = { ...coterieIn(built), name: name.replaceAll(/\W+/g, '-') };
+  const cluster = started.adopt(await Cluster.start(system, directory, MEMBERS), (running) => running.kill());
   const { leader, others } = await cluster.roles();
   if (isSharded) {
     const bounds = Array.from({ length: shards - 1 }, (_, index) => prefixOf(index + 1));
     // Splits by load would change the number of shards during the run.
     const settings = ['--at', bounds.join(), '--split-load', '1000000'];
-    execFileSync(process.execPath, [MAIN, 'shards', 'grow', ...settings, '--endpoints', leader.address]);
+    execFileSync(process.execPath, [
+      join(built, 'bin/coterie.cjs'),
+      'shards',
+      'grow',
+      ...settings,
+      '--endpoints',
+      leader.address,
+    ]);
   }
   const clients = [leader, ...others].map(({ address }) => started.use(connect(address)));
   return { name, cluster, clients, send, keysPerRequest, requests: 0, elapsedMs: 0 };

@@ -2,16 +2,22 @@
  * Measures how fast the simulator is: events a second of trivial processes, which is its own cost; and seeds of the whole store under
  * every fault at once, with all checks. Both are in seconds of processor time, so that what else the machine does counts less.
  *
- *     node bench/sim.ts [seeds of the store, 40 by default]
- *
  * Seeds differ much in their work, and V8 compiles for a third of the time of the first 40: compare two versions over some hundreds.
  */
 import { readFileSync } from 'node:fs';
 import { parseScenario } from '../src/compat/lab/parse-scenario.ts';
-import { type Address, address, type NodeDefinition, Process } from '../src/kernel/index.ts';
-import { Simulation } from '../src/runtimes/sim/index.ts';
+import { type Address, address, type NodeDefinition, Process } from '../src/exports/kernel.ts';
+import { Simulation } from '../src/exports/sim.ts';
 import { storeTrial } from '../src/store/verification/scenarios/system.ts';
+import { parseFlags, positiveInteger } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
+
+const flags = parseFlags({
+  usage: 'sim [--seeds 40]',
+  quick: '--seeds 1',
+  options: { seeds: { type: 'string', default: '40' } },
+});
+const storeSeeds = positiveInteger('--seeds', flags.seeds);
 
 type Ball = { readonly type: 'ball'; readonly count: number };
 
@@ -71,7 +77,7 @@ class Ticker extends Process<Ball, string> {
 }
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
-const STEPS = 1_000_000;
+const STEPS = flags.quick ? 5_000 : 1_000_000;
 
 function processorSeconds(run: () => void): number {
   const before = process.cpuUsage();
@@ -128,6 +134,6 @@ printTable(
     ),
     measure('500 in flight, each persisted', (index) => new CarefulPlayer(next(index)) as never),
     measure('Timers only', () => new Ticker() as never),
-    measureStore(Number(process.argv[2] ?? 40)),
+    measureStore(storeSeeds),
   ],
 );

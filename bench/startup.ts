@@ -1,33 +1,35 @@
 /**
  * Measures the built package's start-up time and idle cost: a CLI command, an import, an embedded store and a server.
- *
- *     node bench/startup.ts [--rounds 11] [--idle-seconds 5] [--skip-idle]
  */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { parseArgs } from 'node:util';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { Cluster, ETCD, etcdVersion, type System } from './etcd/cluster.ts';
 import { median } from './etcd/quantile.ts';
+import { parseFlags, positiveInteger, positiveNumber } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 
-const { values: flags } = parseArgs({
+const flags = parseFlags({
+  usage: 'startup [--rounds 11] [--idle-seconds 5] [--skip-idle]',
+  quick: '--rounds 1 --idle-seconds 0.1',
   options: {
     rounds: { type: 'string', default: '11' },
     'idle-seconds': { type: 'string', default: '5' },
     'skip-idle': { type: 'boolean', default: false },
   },
 });
-const rounds = Number(flags.rounds);
-const idleSeconds = Number(flags['idle-seconds']);
+const rounds = positiveInteger('--rounds', flags.rounds);
+const idleSeconds = positiveNumber('--idle-seconds', flags['idle-seconds']);
+const settleSeconds = flags.quick ? 0 : 2;
 const built = builtPackage();
 const directory = mkdtempSync(join(tmpdir(), 'coterie-bench-'));
 const cli = join(built, 'bin/coterie.cjs');
-const library = JSON.stringify(pathToFileURL(join(built, 'dist/store/client/index.js')).href);
+const { main } = JSON.parse(readFileSync(join(built, 'package.json'), 'utf8'));
+const library = JSON.stringify(pathToFileURL(join(built, main)).href);
 const BUILT = coterieIn(built);
 
 try {
@@ -74,7 +76,7 @@ function measureIdleStore(): void {
     const store = await (await import(${library})).open(${JSON.stringify(join(directory, 'idle'))});
     const wait = (seconds) => new Promise((resolve) => setTimeout(resolve, 1000 * seconds));
     await store.put('key', 'value');
-    await wait(2);
+    await wait(${settleSeconds});
     const [cpuBefore, switchesBefore] = [cpuMs(), process.resourceUsage().voluntaryContextSwitches];
     await wait(${idleSeconds});
     console.log('%d %d', cpuMs() - cpuBefore, process.resourceUsage().voluntaryContextSwitches - switchesBefore);
@@ -86,7 +88,7 @@ async function measureServer(system: System): Promise<void> {
   const cluster = await Cluster.start(system, directory, 1);
   try {
     await cluster.leader();
-    await delay(2_000);
+    await delay(1_000 * settleSeconds);
     const before = cluster.cpuSeconds();
     await delay(1_000 * idleSeconds);
     const cpuMs = (1_000 * (cluster.cpuSeconds() - before)) / idleSeconds;

@@ -3,8 +3,8 @@
  * method table for each service. Run `npm run wire` after changing `proto/store`; a test checks that the output is
  * current.
  *
- * A custom generator lets the store use one set of types from the socket to the log, produces fast codecs (see
- * bench/machine.ts), and needs no runtime library.
+ * A custom generator lets the store use one set of types from the socket to the log, produces fast codecs,
+ * and needs no runtime library.
  */
 import { readdirSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';

@@ -2,18 +2,19 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Client, credentials } from '@grpc/grpc-js';
 import { maintenanceService, type StatusResponse } from '../../src/store/api/maintenance_pb.ts';
+import { freePorts } from '../../test/e2e/ports.ts';
+import { usageError } from '../flags.ts';
 import type { Network } from './network.ts';
 
 export const MAIN: string = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
 /** The environment variable `ETCD` names another binary than the one on the path. */
 const ETCD_PROGRAM = process.env['ETCD'] || 'etcd';
-const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
+const NAMES = ['a', 'b', 'c', 'd', 'e'];
 const NOTHING = Buffer.alloc(0);
 const READY_MS_MAX = 180_000; // etcd reads all its keys when it starts
 const STOP_MS_MAX = 10_000;
@@ -61,11 +62,10 @@ export const ETCD: System = {
 /** Returns the first line of `etcd --version`, or null where it is not installed. */
 export function etcdVersion(): string | null {
   const { error, stdout } = spawnSync(ETCD_PROGRAM, ['--version'], { encoding: 'utf8' });
-  if (error !== undefined && ETCD_PROGRAM !== 'etcd')
-    throw new Error(`cannot run ETCD=${ETCD_PROGRAM}: ${error.message}`);
+  if (error !== undefined && ETCD_PROGRAM !== 'etcd') usageError(`cannot run ETCD=${ETCD_PROGRAM}: ${error.message}`);
   if (error !== undefined) return null;
   const [line = ''] = stdout.split('\n');
-  if (!line.startsWith('etcd')) throw new Error(`${ETCD_PROGRAM} is not etcd: its --version printed "${line}"`);
+  if (!line.startsWith('etcd')) usageError(`${ETCD_PROGRAM} is not etcd: its --version printed "${line}"`);
   return line;
 }
 
@@ -111,24 +111,13 @@ export class Cluster {
 
   /** The leader's client address, once every member follows it. */
   async leader(): Promise<string> {
-    const { member } = await this.#leader();
+    const member = await this.#leader();
     return member.address;
   }
 
   async roles(): Promise<{ readonly leader: Member; readonly others: readonly Member[] }> {
-    const { member: leader } = await this.#leader();
+    const leader = await this.#leader();
     return { leader, others: this.#members.filter((member) => member !== leader) };
-  }
-
-  /** Returns the leader's status. */
-  async status(): Promise<StatusResponse> {
-    const { status } = await this.#leader();
-    return status;
-  }
-
-  /** Returns the highest peak memory of any member. */
-  memoryPeakMegabytes(): number {
-    return Math.max(...this.#members.map((member) => member.memoryPeakMegabytes()));
   }
 
   /** Returns the own memory (`RssAnon`) of the largest member. */
@@ -136,24 +125,9 @@ export class Cluster {
     return Math.max(...this.#members.map((member) => member.ownMebibytes()));
   }
 
-  /** Kills a member that does not lead; it may be started again. */
-  async killFollower(): Promise<{ readonly away: Member; readonly leader: Member }> {
-    const { member: before } = await this.#leader();
-    const away = this.#members.find((member) => member !== before);
-    if (away === undefined) throw new Error(`${this.name} has one member only`);
-    await away.kill();
-    const { member: leader } = await this.#leader(away);
-    return { away, leader };
-  }
-
   /** Returns the seconds of processor time that all members used so far. */
   cpuSeconds(): number {
     return this.#members.reduce((sum, member) => sum + member.cpuSeconds(), 0);
-  }
-
-  /** Returns the total resident memory of all members. */
-  residentMb(): number {
-    return this.#members.reduce((sum, member) => sum + member.residentMb(), 0);
   }
 
   async stop(): Promise<void> {
@@ -166,18 +140,16 @@ export class Cluster {
     await this.stop();
   }
 
-  /** Waits until all members except `away` agree on a leader. */
-  async #leader(away?: Member): Promise<{ readonly member: Member; readonly status: StatusResponse }> {
+  /** Waits until all members agree on a leader. */
+  async #leader(): Promise<Member> {
     const deadline = Date.now() + READY_MS_MAX;
-    const present = this.#members.filter((member) => member !== away);
     for (;;) {
-      const statuses = await Promise.all(present.map((member) => member.status()));
+      const statuses = await Promise.all(this.#members.map((member) => member.status()));
       const leaders = new Set(statuses.map((status) => status?.leaderId ?? 0n));
       const index = statuses.findIndex((status) => status !== null && status.memberId === status.leaderId);
-      const member = present[index];
-      const status = statuses[index];
-      if (leaders.size === 1 && member && status) return { member, status };
-      const ended = present.find((each) => each.hasEnded);
+      const member = this.#members[index];
+      if (leaders.size === 1 && member) return member;
+      const ended = this.#members.find((each) => each.hasEnded);
       if (ended !== undefined) throw new Error(`a member of ${this.name} ended:\n${ended.complaints}`);
       if (Date.now() > deadline) throw new Error(`${this.name} has no leader after ${READY_MS_MAX} ms`);
       await delay(100);
@@ -250,28 +222,10 @@ export class Member {
     return cpuSecondsOf(this.#child.pid);
   }
 
-  memoryPeakMegabytes(): number {
-    return Math.round(this.#statusKibibytes('VmHWM') / 1_000);
-  }
-
-  residentMb(): number {
-    return (this.#statusKibibytes('VmRSS') || 0) / 1024;
-  }
-
+  /** Returns NaN for a process that has exited. */
   ownMebibytes(): number {
-    return this.#statusKibibytes('RssAnon') / 1024;
-  }
-
-  /** Resident memory in MB: the process's own (heap and buffers), and the mapped files' pages, which the kernel can drop. */
-  memory(): { readonly ownMb: number; readonly mappedMb: number } {
-    const megabytes = (field: string): number => (this.#statusKibibytes(field) * 1024) / 1e6;
-    return { ownMb: megabytes('RssAnon'), mappedMb: megabytes('RssFile') };
-  }
-
-  /** Reads a field of proc(5)'s status. Returns NaN if it is missing, as it is for a process that has exited. */
-  #statusKibibytes(field: string): number {
     const status = readFileSync(`/proc/${this.#child.pid}/status`, 'utf8');
-    return Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(status)?.[1]);
+    return Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024;
   }
 
   async stop(): Promise<void> {
@@ -289,16 +243,4 @@ export function cpuSecondsOf(pid: number | undefined): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND;
-}
-
-/** Finds ports that were free a moment ago. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => {
-    const address = server.address();
-    return typeof address === 'object' && address !== null ? address.port : 0;
-  });
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
 }

@@ -1,11 +1,12 @@
 /** The job queues that bench/jobs.ts compares. Each acknowledges a write only after an fsync. */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { connect, type OperationResult, open, type Store } from '../../src/store/client/index.ts';
-import { Cluster, COTERIE, cpuSecondsOf, freePorts } from '../etcd/cluster.ts';
+import { connect, type OperationResult, open, type Store } from '../../src/exports/coterie.ts';
+import { freePorts } from '../../test/e2e/ports.ts';
+import { Cluster, COTERIE, cpuSecondsOf } from '../etcd/cluster.ts';
+import { installBullMq } from './install.ts';
 
 export interface BenchQueue {
   add(value: number): Promise<unknown>;
@@ -104,14 +105,6 @@ interface BullMq {
     handler: () => Promise<void>,
     options: object,
   ) => { on(event: 'completed', listener: () => void): unknown; close(): Promise<void> };
-}
-
-/** Installs BullMQ if it is missing. Returns the reason if it cannot run here. */
-export function installBullMq(): string | null {
-  if (spawnSync('redis-server', ['--version']).error !== undefined) return 'redis-server is not installed';
-  if (existsSync(join(import.meta.dirname, 'node_modules/bullmq'))) return null;
-  const install = ['ci', '--prefix', import.meta.dirname, '--ignore-scripts'];
-  return spawnSync('npm', install, { stdio: ['ignore', 2, 2] }).status === 0 ? null : `npm ${install.join(' ')} failed`;
 }
 
 /** Resolves with the reason if BullMQ cannot run here. */

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
-import { RpcServer, type RpcServerOptions, type ServiceDefinition } from '../../src/rpc/index.ts';
+import { RpcServer, type RpcServerOptions, type ServiceDefinition } from '../../src/exports/rpc.ts';
 import { startMember } from '../../src/store/server/index.ts';
 import { keyValueService } from '../../src/store/server/services/request-reply/key-value-service.ts';
 

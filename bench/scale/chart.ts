@@ -1,4 +1,4 @@
-import { grouped } from '../../src/runtimes/check/index.ts';
+import { grouped } from '../../src/exports/check.ts';
 import type { Point } from './simulated.ts';
 
 const [LEFT, TOP, WIDTH, HEIGHT] = [70, 50, 500, 340];

@@ -1,7 +1,8 @@
 /** The store and its callers, which are the same in the simulator and in real processes. */
 import assert from 'node:assert/strict';
-import { type Message, type NodeDefinition, type NodeId, Random } from '../../src/kernel/index.ts';
-import { type CallOutcome, membershipOf } from '../../src/protocols/index.ts';
+import { type Message, type NodeDefinition, type NodeId, Random } from '../../src/exports/kernel.ts';
+import { type CallOutcome, membershipOf } from '../../src/exports/protocols.ts';
+import { FORMAT } from '../../src/kernel/version.ts';
 import { fromByteString } from '../../src/store/api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../../src/store/api/command_pb.ts';
 import { TRUSTED } from '../../src/store/machine/auth/principal.ts';
@@ -37,7 +38,7 @@ export function namesOf({ nodes }: Load): NodeId[] {
 /** Uses long timeouts, because real processes share this machine's cores and must not suspect each other. */
 export function nodeFor(load: Load): NodeDefinition {
   const names = namesOf(load);
-  const initial = { ...membershipOf(names.slice(0, 3)), learners: names.slice(3) };
+  const initial = { ...membershipOf(names.slice(0, 3)), learners: names.slice(3), format: FORMAT };
   return shardableNode({ initial, timing: { electionMs: 1_000, retryMs: 1_000 } });
 }
 

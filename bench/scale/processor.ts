@@ -1,5 +1,4 @@
 import { GCProfiler } from 'node:v8';
-import { encodeParts } from '../../src/kernel/data/encode.ts';
 import {
   type Address,
   address,
@@ -11,11 +10,12 @@ import {
   type Resident,
   type TimerSetting,
   type Writing,
-} from '../../src/kernel/index.ts';
+} from '../../src/exports/kernel.ts';
+import { OUTSIDE } from '../../src/exports/sim.ts';
+import { encodeParts } from '../../src/kernel/data/encode.ts';
 import { FrameReader } from '../../src/runtimes/host/net/frame.ts';
 import { decodeMessageFrame, encodeMessageFrame } from '../../src/runtimes/host/net/message-frame.ts';
 import type { Engine } from '../../src/runtimes/sim/engine.ts';
-import { OUTSIDE } from '../../src/runtimes/sim/index.ts';
 import { Machine } from '../../src/runtimes/sim/machine.ts';
 
 /** Measured costs of the work that the simulator does not execute. */

@@ -6,8 +6,9 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import type { NodeId } from '../../src/kernel/index.ts';
-import { type Endpoint, Host } from '../../src/runtimes/host/index.ts';
+import type { NodeId } from '../../src/exports/kernel.ts';
+import { Host } from '../../src/runtimes/host/host.ts';
+import type { Endpoint } from '../../src/runtimes/host/net/endpoint.ts';
 import { Wal } from '../../src/runtimes/host/wal/wal.ts';
 import { ROUTER } from '../../src/store/sharding/map.ts';
 import { Callers, growthFor, type Load, namesOf, nodeFor, type Reading } from './load.ts';
@@ -19,21 +20,23 @@ const [SOCKETS, EXCHANGES, SYNCS] = [32, 500, 2_000];
 const WORK_US = 5_000_000;
 
 /** Many sockets are ready in each turn, as in a busy node. */
-export async function packetUs(): Promise<number> {
+export async function packetUs(effort: number): Promise<number> {
+  const exchanges = Math.ceil(effort * EXCHANGES);
   await using server = createServer({ noDelay: true }, (socket) => socket.pipe(socket)).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   const exchange = () => {
     const socket = connect({ host: '127.0.0.1', port, noDelay: true });
-    let left = EXCHANGES;
+    let left = exchanges;
     socket.on('data', (bytes) => (--left > 0 ? socket.write(bytes) : socket.end())).write(new Uint8Array(512));
     return once(socket, 'close');
   };
-  return (await warmUs(() => Promise.all(Array.from({ length: SOCKETS }, exchange)))) / (2 * SOCKETS * EXCHANGES);
+  return (await warmUs(() => Promise.all(Array.from({ length: SOCKETS }, exchange)))) / (2 * SOCKETS * exchanges);
 }
 
-export async function syncCosts(): Promise<Pick<Costs, 'syncUs' | 'diskMs'>> {
+export async function syncCosts(effort: number): Promise<Pick<Costs, 'syncUs' | 'diskMs'>> {
   await using directory = await mkdtempDisposable(PREFIX);
+  const syncs = Math.ceil(effort * SYNCS);
   const lengths: number[] = [];
   let durable = Promise.withResolvers<number>();
   const { wal } = await Wal.open({
@@ -44,14 +47,14 @@ export async function syncCosts(): Promise<Pick<Costs, 'syncUs' | 'diskMs'>> {
     onFailed: (error) => durable.reject(error),
   });
   const us = await warmUs(async () => {
-    for (let sync = 0; sync < SYNCS; sync += 1) {
+    for (let sync = 0; sync < syncs; sync += 1) {
       durable = Promise.withResolvers();
       wal.append('bench', new Uint8Array(4096));
       await durable.promise;
     }
   });
   await wal.close();
-  return { syncUs: us / SYNCS, diskMs: Float64Array.from(lengths).sort()[SYNCS] ?? 0 };
+  return { syncUs: us / syncs, diskMs: Float64Array.from(lengths).sort()[syncs] ?? 0 };
 }
 
 async function warmUs(work: () => Promise<unknown>): Promise<number> {
@@ -67,7 +70,7 @@ function processUs(): number {
 }
 
 /** Returns the CPU time per request of real nodes. Their throughput would only reflect how many cores they share. */
-export async function realRequestUs(load: Load): Promise<number> {
+export async function realRequestUs(load: Load, effort: number): Promise<number> {
   await using started = new AsyncDisposableStack();
   const { path } = started.use(await mkdtempDisposable(PREFIX));
   const children = namesOf(load).map((node) => {
@@ -76,14 +79,16 @@ export async function realRequestUs(load: Load): Promise<number> {
   });
   const peers = await Promise.all(children.map(heard));
   for (const child of children) child.send(peers);
-  const after = async (us: number): Promise<Reading> => {
+  const after = async (from: Reading): Promise<Reading> => {
     await setTimeout(200);
     for (const child of children) child.send('read');
     const readings = await Promise.all(children.map(heard<Reading>));
     const sum = (field: keyof Reading) => readings.reduce((total, reading) => total + reading[field], 0);
-    return sum('busyUs') < us * load.nodes ? after(us) : { answered: sum('answered'), busyUs: sum('busyUs') };
+    const to = { answered: sum('answered'), busyUs: sum('busyUs') };
+    return to.answered > from.answered && to.busyUs - from.busyUs >= effort * WORK_US * load.nodes ? to : after(from);
   };
-  const [from, to] = [await after(WORK_US), await after(2 * WORK_US)];
+  const from = await after({ answered: 0, busyUs: 0 });
+  const to = await after(from);
   return (to.busyUs - from.busyUs) / (to.answered - from.answered);
 }
 

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
-import { type NodeId, nodeOf, processOf } from '../../src/kernel/index.ts';
-import { Simulation } from '../../src/runtimes/sim/index.ts';
+import { type NodeId, nodeOf, processOf } from '../../src/exports/kernel.ts';
+import { Simulation } from '../../src/exports/sim.ts';
+import { FORMAT } from '../../src/kernel/version.ts';
 import { ROUTER } from '../../src/store/sharding/map.ts';
+import { Router } from '../../src/store/sharding/router/router.ts';
 import { Callers, growthFor, type Load, namesOf, nodeFor } from './load.ts';
 import { type Costs, Processor } from './processor.ts';
 
@@ -23,7 +25,7 @@ const REQUESTS_MIN = 10_000;
 const STEPS_PER_COLLECTION = 10_000;
 
 /** Measures throughput over `rounds` requests per caller. */
-export function simulate(load: Load, costs: Costs, rounds: number): Point {
+export function simulate(load: Load, costs: Costs, rounds: number, effort: number): Point {
   const { simulation, nodes } = storeFor(load, costs);
   for (const { processor, callers } of nodes) {
     processor.costs = costs;
@@ -32,14 +34,14 @@ export function simulate(load: Load, costs: Costs, rounds: number): Point {
   const answered = () => nodes.reduce((sum, { callers }) => sum + callers.answered, 0);
   const after = (requests: number) => {
     for (const goal = answered() + requests; answered() < goal; gc?.({ type: 'minor' }))
-      simulation.run({ steps: STEPS_PER_COLLECTION });
+      simulation.run({ steps: effort * STEPS_PER_COLLECTION });
     const busyUs = nodes.reduce((sum, { processor }) => sum + processor.busyUs, 0);
     const packets = nodes.reduce((sum, { processor }) => sum + processor.packetsRead, 0);
     return { answered: answered(), busyUs, packets, atUs: 1000 * simulation.nowMs };
   };
   gc?.();
   const from = after(WARMING_ROUNDS * load.nodes * load.callers);
-  const to = after(Math.max(REQUESTS_MIN, rounds * load.nodes * load.callers));
+  const to = after(Math.max(effort * REQUESTS_MIN, rounds * load.nodes * load.callers));
   const [requests, busyUs, us] = [to.answered - from.answered, to.busyUs - from.busyUs, to.atUs - from.atUs];
   return {
     ...load,
@@ -67,5 +69,9 @@ function storeFor(load: Load, { diskMs }: Costs) {
   });
   if (load.across !== null) simulation.at(ELECTED_MS, () => simulation.deliver('n0', ROUTER, growthFor(load)));
   assert.equal(simulation.run({ untilMs: PLACED_MS }), 'time');
+  for (const { processor } of load.across === null ? [] : nodes.values()) {
+    const router = processor.node.residents.get(ROUTER)?.process;
+    assert(router instanceof Router && router.clusterFormat === FORMAT, `routers must use format ${FORMAT}`);
+  }
   return { simulation, nodes: [...nodes.values()] };
 }

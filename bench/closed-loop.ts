@@ -23,7 +23,7 @@ export async function drive(
   const sorted = Float64Array.from(latencies).sort();
   const at = (share: number): number => (sorted[Math.floor(sorted.length * share)] ?? Number.NaN) * 1000;
   return {
-    perSecond: latencies.length / elapsedS,
+    perSecond: (latencies.length - failures) / elapsedS,
     p50Us: at(0.5),
     p99Us: at(0.99),
     failures,
@@ -38,7 +38,8 @@ async function loop(call: () => Promise<unknown>, inFlight: number, seconds: num
   const began = performance.now();
   const until = began + seconds * 1000;
   const caller = async (): Promise<void> => {
-    for (let from = performance.now(); from < until; ) {
+    let from = performance.now();
+    do {
       try {
         await call();
       } catch {
@@ -47,7 +48,7 @@ async function loop(call: () => Promise<unknown>, inFlight: number, seconds: num
       const now = performance.now();
       latencies.push(now - from);
       from = now;
-    }
+    } while (from < until);
   };
   await Promise.all(Array.from({ length: inFlight }, caller));
   return { latencies, failures, elapsedS: (performance.now() - began) / 1000 };

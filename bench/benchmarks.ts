@@ -1,0 +1,41 @@
+/** The benchmarks of `npm run bench -- NAME`. test/benchmarks.long.test.ts runs each with `--quick`. */
+
+interface Benchmark {
+  readonly question: string;
+  /** Default: the file of the benchmark's name, without flags. */
+  readonly command?: readonly [file: string, ...flags: string[]];
+  readonly nodeFlags?: readonly string[];
+  /** The program that Coterie is compared with, if it is installed. */
+  readonly peer?: 'etcd' | 'redis-server';
+}
+
+export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
+  Object.entries<Benchmark>({
+    etcd: { question: "How do speed and memory compare with etcd's?", peer: 'etcd' },
+    client: { question: 'How fast are puts and gets from Node, embedded and connected?', peer: 'etcd' },
+    failover: { question: 'How long do writes pause when the leader fails?', peer: 'etcd' },
+    jobs: { question: 'How fast is a queue, compared with BullMQ?', peer: 'redis-server' },
+    startup: { question: 'What do a command, an import and an idle store cost?', peer: 'etcd' },
+    recording: {
+      question: 'What does flight recording cost?',
+      command: [
+        'etcd.ts',
+        '--against-defaults',
+        '--serve-flag=--record',
+        '--reads=lease',
+        '--loads=put-1,put-1000,get-1000',
+      ],
+    },
+    sharded: { question: 'What do a sharded put and a two-shard transaction cost?' },
+    groups: { question: 'What do a thousand idle shards cost?' },
+    'bulk-load': { question: 'Do writes go on while a growing store splits and moves its ranges?' },
+    scale: {
+      question: 'How does throughput grow from 1 to 64 simulated nodes?',
+      // These let it collect garbage between the turns that it times.
+      nodeFlags: ['--expose-gc', '--min-semi-space-size=256', '--max-semi-space-size=256', '--no-incremental-marking'],
+    },
+    'request-reply': { question: 'How fast is request-reply, compared with grpc-js?' },
+    sim: { question: 'How many events and seeds does the simulator run per second?' },
+    check: { question: 'How much time and memory does the model checker need per state?' },
+  }),
+);
