@@ -2,6 +2,7 @@ import type { Address } from '../kernel/address.ts';
 import { CodecError } from '../kernel/data/codec.ts';
 import { decode } from '../kernel/data/decode.ts';
 import { encode } from '../kernel/data/encode.ts';
+import { FIRST_FORMAT } from '../kernel/format-gates.ts';
 import { isBytes } from '../kernel/realms.ts';
 import type { Command, Execute, Value } from './messages.ts';
 import { DEFAULT_LIMITS } from './options.ts';
@@ -12,8 +13,6 @@ import { NO_SESSION, SECRET_SESSION_MIN } from './sessions.ts';
  * command, which is too expensive for larger ones.
  */
 const PACKED_BODY_BYTES_MAX = 4_096;
-/** The first data format in which the commands of any client are packed. @internal */
-export const PACKS_ALL_FORMAT = 8;
 
 /**
  * Consecutive commands of one client in a packed batch: first the fields that they share, then `sequence, acknowledged,
@@ -36,7 +35,7 @@ export function batchOf(
   format = 0,
 ): Value {
   const isPacked = commands.length >= packedCommandsMin && commands.every(isSmall);
-  if (!isPacked || (format < PACKS_ALL_FORMAT && commands.every(isFromGateway)))
+  if (!isPacked || (format < FIRST_FORMAT.packAllCommands && commands.every(isFromGateway)))
     return { type: 'commands', timeMs, commands };
   const runs: Run[] = [];
   let run: Run | null = null;

@@ -1,3 +1,4 @@
+import { FIRST_FORMAT } from '../../kernel/format-gates.ts';
 import { type StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import {
   type DeleteRequest,
@@ -71,13 +72,12 @@ export function isIdempotent(request: StoreRequest): boolean {
   return isReadOnly(request) || isLeaseQuery(request);
 }
 
-/** The first format in which members know the fields `safeInteger` and `mustExist` of an increment. */
-const CHECKED_INCREMENT_FORMAT = 7;
-
 /** Returns whether some member of a cluster of this format would ignore the checks that an increment asks for. */
 export function isUnsupportedIncrement(request: StoreRequest, format: number): boolean {
   return (
-    request.type === 'increment' && (request.safeInteger || request.mustExist) && format < CHECKED_INCREMENT_FORMAT
+    request.type === 'increment' &&
+    (request.safeInteger || request.mustExist) &&
+    format < FIRST_FORMAT.checkedIncrements
   );
 }
 

@@ -2,6 +2,7 @@
 
 import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
+import { FIRST_FORMAT } from '../../kernel/format-gates.ts';
 import { MAX_KEY } from '../../kernel/storage.ts';
 import { type GroupId, partitionOf, type Shard } from '../api/shard.ts';
 import { includes, type Span } from '../api/span.ts';
@@ -24,7 +25,7 @@ export const BOUND_BYTES_MAX = 1_024;
 export interface Split {
   readonly kept: Shard;
   readonly heirs: readonly Shard[];
-  /** Set since `CANCEL_FORMAT`: the source keeps the copied rows until the map has changed. */
+  /** Set since `FIRST_FORMAT.cancelTransfers`: the source keeps the copied rows until the map has changed. */
   readonly isCancelable?: boolean;
 }
 
@@ -35,25 +36,13 @@ export interface Merge {
   readonly merged: Shard;
   /** False if an operator requested the merge. */
   readonly isAutomatic: boolean;
-  /** Set since `CANCEL_FORMAT`, once only the deletion of the sources remains. The new group may then split or merge. */
+  /** Set since `FIRST_FORMAT.cancelTransfers`, once only the deletion of the sources remains. The new group may then split or merge. */
   readonly isWidened?: boolean;
 }
 
-/** First cluster format with merges. Until the cluster has it, no merge command is logged and no merge field is stored. */
-export const MERGE_FORMAT = 7;
-
-/** First cluster format in which a split or merge can be canceled; see `split/release.ts`. */
-export const CANCEL_FORMAT = 8;
-
-/** First cluster format in which writes wait for a copy that falls behind; see `shard/write-throttle.ts`. */
-export const THROTTLE_FORMAT = 8;
-
-/** The first format in which every placer and leader can abandon a move. */
-const OPTIONAL_MOVE_FORMAT = 9;
-
 /** Returns whether a move that does not gain on the writers is abandoned. Any other slows the writers. */
 export function isOptionalMove(move: Move | null | undefined, format: number): boolean {
-  return move?.why === 'balance' && format >= OPTIONAL_MOVE_FORMAT;
+  return move?.why === 'balance' && format >= FIRST_FORMAT.optionalMoves;
 }
 
 /** A change of a group's voters that is in progress. */
@@ -90,7 +79,7 @@ export interface StoreMap {
   readonly merges?: readonly Merge[];
   /**
    * The range boundaries that the placer chose, and may therefore remove. Every other boundary counts as the operator's,
-   * including all that were made before `MERGE_FORMAT`, whose origin was not recorded.
+   * including all that were made before `FIRST_FORMAT.merges`, whose origin was not recorded.
    */
   readonly mergeable?: readonly string[];
   /** Number of revisions written by the groups that merges have deleted. */

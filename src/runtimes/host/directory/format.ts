@@ -1,17 +1,14 @@
 /**
  * The format number defines what a cluster's stored data and messages may contain. A cluster uses the format of its
  * oldest member, and moves to a newer one once all members are upgraded. docs/operations/upgrades.md lists the formats
- * and their releases.
+ * and their releases, and `kernel/format-gates.ts` what each turns on.
  */
 
 import { FORMAT } from '../../../kernel/version.ts';
 
 export { FORMAT };
-/** The format of 0.4. It adds the comparison of replicas' hashes to format 7. */
 export const FORMAT_0_4 = 8;
-/** The format of 0.3. It adds lease checkpoints and advertised URLs to format 6. */
 export const FORMAT_0_3 = 7;
-/** The format of 0.2. It adds native clients, packed batches, users, alarms and sharding to format 4. */
 export const FORMAT_0_2 = 6;
 /** The format assumed for a handshake or a membership that has no format field. */
 export const FORMAT_UNNAMED = 4;

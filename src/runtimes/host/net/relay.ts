@@ -4,7 +4,7 @@
  * Two nodes that exchange relayed messages have no connection, and so no handshake. Each relayed probe therefore
  * carries its sender's handshake, which the receiver checks as it would on a connection. A relayed message is accepted
  * only from the incarnation that passed this check, so a relay does not let in a node that has lost data. Every node on
- * a route must be a current member, and must read `RELAY_FORMAT`.
+ * a route must be a current member, and must read `FIRST_FORMAT.relay`.
  */
 import type { NodeId } from '../../../kernel/address.ts';
 import type { Message } from '../../../kernel/process.ts';
@@ -16,8 +16,6 @@ import { Timeout } from '../time.ts';
 import { FRAME_HEAD_BYTES, type Frame } from './frame.ts';
 import { checkGreeting, decodeGreeting, encodeGreeting, type HandshakeContext, helloTo } from './handshake.ts';
 
-/** The first format whose members relay. Older members are sent no packet of this file. */
-export const RELAY_FORMAT = 7;
 /** The process name to which packets are addressed. */
 export const RELAY = '\0relay';
 
@@ -29,11 +27,11 @@ export type RelayPacket =
 /** What the transport provides to its relay. */
 export interface RelayTransport {
   readonly node: NodeId;
-  /** Lists the peers that are connected and read `RELAY_FORMAT`. */
+  /** Lists the peers that are connected and read `FIRST_FORMAT.relay`. */
   connected(): readonly NodeId[];
   isMember(node: NodeId): boolean;
   handshakeContext(): HandshakeContext;
-  /** Sends a packet, unless the peer is not connected or does not read `RELAY_FORMAT`. */
+  /** Sends a packet, unless the peer is not connected or does not read `FIRST_FORMAT.relay`. */
   send(next: NodeId, packet: RelayPacket): void;
   onPayload(from: NodeId, payload: Buffer): void;
   readonly log: Log;

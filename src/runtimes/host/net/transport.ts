@@ -1,5 +1,6 @@
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { type Address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { Message } from '../../../kernel/process.ts';
 import { EMPTY_HISTORY, type IncarnationHistory } from '../directory/incarnations.ts';
 import type { KnownPeers } from '../directory/known-peers.ts';
@@ -14,7 +15,7 @@ import type { ClusterNames, HandshakeContext, Hello } from './handshake.ts';
 import { ListenError } from './listen-error.ts';
 import { type AddressedMessage, decodeMessageFrame, encodeMessageFrame } from './message-frame.ts';
 import { countRefusal } from './refusals.ts';
-import { isRelayPacket, RELAY, RELAY_FORMAT, Relay, type RelayPacket } from './relay.ts';
+import { isRelayPacket, RELAY, Relay, type RelayPacket } from './relay.ts';
 
 /** The options of a host that concern its connections to peers. */
 export interface PeerOptions {
@@ -659,5 +660,5 @@ function settle(peer: Peer, isAccepted: boolean): void {
 }
 
 function canRelay({ connection }: Peer): boolean {
-  return connection !== null && connection.format >= RELAY_FORMAT;
+  return connection !== null && connection.format >= FIRST_FORMAT.relay;
 }

@@ -2,13 +2,13 @@
 
 import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { describeKeys } from '../../api/calls/blocker.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import type { NodeState, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
 import {
   type CorruptAlarm,
   isQuarantined,
-  QUARANTINE_END_FORMAT,
   type ReplicaId,
   withoutAlarmsOf,
 } from '../../sharding/core/corrupt-alarms.ts';
@@ -117,7 +117,7 @@ export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
   const lifted = used.filter((replica) => replica.isQuarantined).map(({ group, node }) => ({ group, node }));
   // A core without a quorum removes the lost nodes as it begins, so only the survivors' versions matter then.
   const isUpgraded = nodes.every(
-    ({ format }) => format !== undefined && (format >= QUARANTINE_END_FORMAT || !core.hasQuorum),
+    ({ format }) => format !== undefined && (format >= FIRST_FORMAT.endQuarantine || !core.hasQuorum),
   );
   return {
     survivors,

@@ -1,6 +1,6 @@
 /** Recognizes a Coterie backup or an etcd snapshot by its content, and presents both in the same way. */
 import { open } from 'node:fs/promises';
-import { FORMAT_0_3 } from '../../../runtimes/host/directory/format.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { describePacking, PACKING_BYTES } from '../../../runtimes/host/packed-file.ts';
 import { bytesAt } from '../../../runtimes/host/read-at.ts';
 import { isBbolt } from '../../etcd/snapshot/bbolt.ts';
@@ -45,7 +45,7 @@ export async function checkRestoreFile(file: string, options: SnapshotOptions): 
     format: 'coterie',
     hasChecksum: true,
     usersNeedingPasswords: [],
-    isBefore04: backup.format <= FORMAT_0_3,
+    isBefore04: backup.format < FIRST_FORMAT.shortRevisions,
     source: backupSource(backup),
     state: backupState(backup),
   };

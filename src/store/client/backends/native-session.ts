@@ -1,5 +1,6 @@
 import { type Address, address } from '../../../kernel/address.ts';
 import { renewed } from '../../../kernel/data/renewed.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { type ArmedTimer, Node, type Resident } from '../../../kernel/node.ts';
 import { step } from '../../../kernel/process.ts';
 import { isBytes } from '../../../kernel/realms.ts';
@@ -7,7 +8,6 @@ import type { PaxosMessage } from '../../../replication/messages.ts';
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import { type CallOutcome, SessionClient, type SessionClientMessage } from '../../../replication/session-client.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
-import { FORMAT_0_3, FORMAT_0_4 } from '../../../runtimes/host/directory/format.ts';
 import {
   type NativeReply,
   RANDOM_SESSION_MIN,
@@ -132,7 +132,7 @@ export class NativeSession {
       case 'reply': {
         const [, session, sequence, reply] = message;
         const hasOtherCopies = (this.#client.calls.get(sequence)?.copies ?? 0) > 1;
-        return hasOtherCopies && format <= FORMAT_0_3 && isLocalRefusal(reply)
+        return hasOtherCopies && format < FIRST_FORMAT.loggedRefusals && isLocalRefusal(reply)
           ? this.give({ type: 'refused', of: sequence, session, reason: 'noLeader', definite: true }, from)
           : this.give({ type: 'reply', session, sequence, reply }, from);
       }
@@ -166,7 +166,7 @@ export class NativeSession {
    * client is told that its own preferred member is the leader, which spreads the load.
    */
   #onView(from: Address, { leader, round, format = 0 }: View): void {
-    if (format > FORMAT_0_4) this.#cancelling.add(from);
+    if (format >= FIRST_FORMAT.cancelNativeCalls) this.#cancelling.add(from);
     if (leader === null) return;
     if (!this.#hasRandomId) this.give({ type: 'leaderFound', leader: address(leader), round }, from);
     else if (from === this.#links.preferred) this.give({ type: 'leaderFound', leader: from, round }, from);

@@ -1,13 +1,11 @@
 import { assert } from '../../../kernel/assert.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { afterPrefix, type Storage } from '../../../kernel/storage.ts';
 import { InternalCommand, LeaseCheckpoint, type LeaseCheckpoints, StoreRequest } from '../../api/command_pb.ts';
 import { GrantedLease, type LeaseGrantRequest, type LeaseRevokeRequest } from '../../api/lease_pb.ts';
 import { WireError } from '../../api/wire.ts';
 import type { StoreLimits } from '../limits.ts';
 import { LeaseTimers } from './lease-timers.ts';
-
-/** First cluster data format version with lease checkpoints. Members of earlier versions cannot execute them. */
-const LEASE_CHECKPOINT_FORMAT = 7;
 
 /**
  * The lease table. Grants and checkpoints are replicated state. Exact deadlines exist only in the leader's memory:
@@ -137,7 +135,7 @@ export class Leases {
 
   /** Returns the earliest time at which `due` could return a command, or `Infinity`. */
   nextDueMs(format: number, limits: StoreLimits): number {
-    const checkAtMs = this.timers.nextCheckMs(format >= LEASE_CHECKPOINT_FORMAT);
+    const checkAtMs = this.timers.nextCheckMs(format >= FIRST_FORMAT.leaseCheckpoints);
     const logClockAtMs =
       this.checkpointed.size > 0 ? this.loggedMs + limits.leaseClockIntervalMs : Number.POSITIVE_INFINITY;
     return Math.min(checkAtMs, logClockAtMs) - this.clockOffsetMs;
@@ -154,7 +152,12 @@ export class Leases {
    */
   due(nowMs: number, format: number, limits: StoreLimits, isBusy: boolean): Uint8Array[] {
     const timeMs = nowMs + this.clockOffsetMs;
-    const { revocations, checkpoints } = this.timers.takeDue(timeMs, format >= LEASE_CHECKPOINT_FORMAT, limits, isBusy);
+    const { revocations, checkpoints } = this.timers.takeDue(
+      timeMs,
+      format >= FIRST_FORMAT.leaseCheckpoints,
+      limits,
+      isBusy,
+    );
     const commands = revocations.map((revocation) => StoreRequest.encode(revocation));
     // Checkpoints are deadlines in replicated time, which survives a restart only as far as it was logged. So while any
     // checkpoint exists, an idle store periodically logs an empty list of checkpoints just to record the time.

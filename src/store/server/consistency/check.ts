@@ -14,6 +14,7 @@
  */
 import { address, type NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { Message } from '../../../kernel/process.ts';
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { type Slot, slotAfter } from '../../../replication/log.ts';
@@ -33,8 +34,6 @@ import { type Page, pageAt, ROWS_PER_STEP, SECTIONS, type StoreReplica } from '.
 import { CATCH_UP_TIMEOUT_MS, PageHasher } from './page-hasher.ts';
 import { type Verdict, verdictOn } from './verdict.ts';
 
-/** First cluster format whose members answer hash requests and can execute the commands of CORRUPT alarms. */
-const CHECK_FORMAT = 8;
 const POLL_INTERVAL_MS = 1_000;
 const STEPS_PER_PAGE = 8;
 const ROWS_PER_STEP_MIN = 2;
@@ -125,7 +124,7 @@ export class ConsistencyCheck {
     this.#isRunning = true;
     while (this.#isNeeded) {
       await backgroundDelay(environment, POLL_INTERVAL_MS);
-      if (clusterFormat(core.learner.membership) >= CHECK_FORMAT && environment.now() >= this.#nextRoundAtMs)
+      if (clusterFormat(core.learner.membership) >= FIRST_FORMAT.hashChecks && environment.now() >= this.#nextRoundAtMs)
         await this.#runRound();
     }
     this.#isRunning = false;

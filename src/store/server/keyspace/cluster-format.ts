@@ -1,5 +1,6 @@
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { Membership } from '../../../replication/membership.ts';
-import { FORMAT_0_2, FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
+import { FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 
@@ -21,9 +22,6 @@ const FORMAT_4_COMMANDS: ReadonlySet<string> = new Set<StoreRequest['type']>([
   'leases',
 ]);
 
-/** The first format in which members can execute the renewal of an auth token. */
-const TOKEN_RENEWAL_FORMAT = 7;
-
 /** Returns the cluster's format: the version number of the message and disk formats that every member can read. */
 export function clusterFormat({ format = FORMAT_UNNAMED }: Membership): number {
   return format;
@@ -34,17 +32,17 @@ export function clusterFormat({ format = FORMAT_UNNAMED }: Membership): number {
  * session commands and batches that such clients cause.
  */
 export function acceptsNativeClients(membership: Membership): boolean {
-  return clusterFormat(membership) >= FORMAT_0_2;
+  return clusterFormat(membership) >= FIRST_FORMAT.nativeClients;
 }
 
 /** Whether the membership may hold advertised names and URLs, which members of version 0.2 cannot read. */
 export function storesUrls(membership: Membership): boolean {
-  return clusterFormat(membership) > FORMAT_0_2;
+  return clusterFormat(membership) >= FIRST_FORMAT.advertisedUrls;
 }
 
 /** @throws UnavailableError  if some member may be too old to execute this type of command */
 export function requireClusterSupport(commandType: string, membership: Membership): void {
-  if (clusterFormat(membership) >= FORMAT_0_2 || FORMAT_4_COMMANDS.has(commandType)) return;
+  if (clusterFormat(membership) >= FIRST_FORMAT.extendedCommands || FORMAT_4_COMMANDS.has(commandType)) return;
   throw notExecuted(
     `'${commandType}' requires version 0.2 or later on every member, and some are older or unreachable; ` +
       'upgrade the rest, or remove the members that are gone',
@@ -54,6 +52,10 @@ export function requireClusterSupport(commandType: string, membership: Membershi
 /** @throws UnavailableError  if some member may be too old to execute this write */
 export function requireRequestSupport(request: StoreRequest, membership: Membership): void {
   requireClusterSupport(request.type, membership);
-  if (request.type === 'auth' && request.action === 'renewToken' && clusterFormat(membership) < TOKEN_RENEWAL_FORMAT)
+  if (
+    request.type === 'auth' &&
+    request.action === 'renewToken' &&
+    clusterFormat(membership) < FIRST_FORMAT.tokenRenewal
+  )
     throw notExecuted('renewing a token requires version 0.3 or later on every member; upgrade the rest');
 }

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../kernel/address.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { MembershipChange } from '../../../replication/membership.ts';
 import type { GroupId } from '../../api/shard.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
@@ -6,9 +7,6 @@ import type { CommandResult, CoreCommand, GroupCommand } from '../../sharding/me
 import type { Job } from '../../sharding/router/jobs.ts';
 import { clusterFormat } from '../keyspace/cluster-format.ts';
 import type { MemberNode } from '../node.ts';
-
-/** First cluster format with the commands of restores and disaster recovery. */
-const RESTORE_FORMAT = 7;
 
 /** What the steps of a restore or a disaster recovery need from the member that executes them. */
 export interface AdminHost {
@@ -38,8 +36,8 @@ export function submit(host: AdminHost, group: GroupId, command: CoreCommand | G
 /** @throws StepRefusedError  if a member may be too old to execute the commands of `operation` */
 export function requireFormat({ core }: AdminHost, operation: string): void {
   const format = clusterFormat(core.learner.membership);
-  if (format >= RESTORE_FORMAT) return;
+  if (format >= FIRST_FORMAT.restores) return;
   throw new StepRefusedError(
-    `${operation} needs cluster format ${RESTORE_FORMAT}, but this cluster has format ${format}: upgrade every member first`,
+    `${operation} needs cluster format ${FIRST_FORMAT.restores}, but this cluster has format ${format}: upgrade every member first`,
   );
 }

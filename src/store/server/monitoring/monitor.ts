@@ -11,10 +11,10 @@ import {
   text,
   union,
 } from '../../../kernel/data/schema.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { Message } from '../../../kernel/process.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import type { ReplicaOutput } from '../../../replication/messages.ts';
-import { FORMAT_0_3, FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
 import { Histogram } from '../../../runtimes/host/histogram.ts';
 import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
@@ -310,7 +310,8 @@ export class Monitor implements Monitoring {
     this.peers.set(node, peer);
     peer.missedPings += 1;
     if (peer.missedPings >= MISSED_PINGS_MAX || !this.#isReachable(node)) peer.state = 'down';
-    if (host.formatOf(node) === FORMAT_UNNAMED) peer.state = 'connected';
+    const format = host.formatOf(node); // 0 if not connected
+    if (format > 0 && format < FIRST_FORMAT.monitorPings) peer.state = 'connected';
     else this.#send(node, { type: 'ping', sentAtMs: performance.now() }); // pinging a disconnected peer counts as a failed send in the metrics
   }
 
@@ -328,7 +329,7 @@ export class Monitor implements Monitoring {
   #readDetails(): MemberDetails {
     const { certificates = [], keepHistory } = this.sources.status();
     // Release 0.3 drops a reply with a kind that it does not know, and then shows this member as down.
-    const knowsLists = clusterFormat(this.sources.replica().learner.membership) > FORMAT_0_3;
+    const knowsLists = clusterFormat(this.sources.replica().learner.membership) >= FIRST_FORMAT.revocationLists;
     const known = certificates.filter(({ kind }) => kind !== 'crl' || knowsLists);
     return { version: VERSION, certificates: known, hasRetention: keepHistory !== undefined };
   }

@@ -8,9 +8,6 @@ import { isMember, type Membership } from '../../../replication/membership.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { CORE } from '../map.ts';
 
-/** The first format in which a discard or a disaster recovery can end the quarantine of a single replica. */
-export const QUARANTINE_END_FORMAT = 9;
-
 export interface ReplicaId {
   readonly group: GroupId;
   readonly node: NodeId;

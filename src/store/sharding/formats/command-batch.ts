@@ -21,8 +21,6 @@ import type { Attempt, CommandResult, CoreCommand, GroupCommand, RequestId, Rout
 import { NO_VOTE } from '../txn/decision.ts';
 import { isReply } from './replies.ts';
 
-/** First cluster format in which groups can execute a batch. */
-export const COMMAND_BATCH_FORMAT = 7;
 export const BATCH_COMMANDS_MAX = 255;
 /** Size limit of the responses in one reply. The router builds any further ones from history. */
 const RESPONSE_BYTES_MAX = 2 << 20;

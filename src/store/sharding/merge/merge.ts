@@ -1,6 +1,7 @@
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { LEASES, type Shard } from '../../api/shard.ts';
-import { CANCEL_FORMAT, CORE, hasHandedOff, type Merge } from '../map.ts';
+import { CORE, hasHandedOff, type Merge } from '../map.ts';
 import type { CommandResult } from '../messages.ts';
 import { type Continuation, sendCommand, sendQuery, type TaskContext } from '../router/task.ts';
 import type { TransferSource } from '../split/copy.ts';
@@ -59,7 +60,7 @@ export class MergeTask extends TransferTask {
   onWidened({ clusterFormat }: TaskContext, result: CommandResult): Continuation<unknown> {
     const cursor = result.type === 'loaded' ? result.below : '';
     if (cursor !== MAX_KEY) return this.widenReferences(cursor);
-    if (clusterFormat < CANCEL_FORMAT) return this.awaitVotes();
+    if (clusterFormat < FIRST_FORMAT.cancelTransfers) return this.awaitVotes();
     return this.after(sendCommand(CORE, { type: 'mergeWidened', group: this.merge.merged.group }), 'awaitVotes');
   }
 

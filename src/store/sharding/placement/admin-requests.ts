@@ -1,16 +1,9 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { formatBytes } from '../../../kernel/size.ts';
 import type { GroupId } from '../../api/shard.ts';
-import {
-  CANCEL_FORMAT,
-  CORE,
-  isRetired,
-  isSplittingOrMerging,
-  lastGroup,
-  type StoreMap,
-  shardsForSpan,
-} from '../map.ts';
+import { CORE, isRetired, isSplittingOrMerging, lastGroup, type StoreMap, shardsForSpan } from '../map.ts';
 import type { MapChange } from '../messages.ts';
 import { singleKeySpan } from '../txn/read-write-set.ts';
 import { diskBytesFor } from './disk-budget.ts';
@@ -155,7 +148,7 @@ function afterTransfers(
 }
 
 function onCancel(group: GroupId, map: StoreMap, { format, timeMs }: PlacerFacts): AdminReply {
-  if (format < CANCEL_FORMAT) return denied(CANCEL_NEEDS_UPGRADE);
+  if (format < FIRST_FORMAT.cancelTransfers) return denied(CANCEL_NEEDS_UPGRADE);
   if (isRetired(map, group)) return GRANTED;
   const transfer = transfersIn(map).find(({ targets }) => targets.includes(group));
   if (transfer === undefined && !map.groups.has(group)) return denied(`group ${group} does not exist`);
@@ -192,7 +185,7 @@ function bytesIn(group: GroupId, { groups }: ClusterView): number {
 
 /** Older members would ignore the mark and compute another map. */
 export function markCancelable(format: number): { readonly isCancelable?: true } {
-  return format < CANCEL_FORMAT ? {} : { isCancelable: true };
+  return format < FIRST_FORMAT.cancelTransfers ? {} : { isCancelable: true };
 }
 
 function tooFewNodes(replicas: readonly NodeId[], view: ClusterView): AdminReply {

@@ -1,16 +1,15 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { everyone, type Membership, type MembershipChange, membershipOf } from '../../../replication/membership.ts';
 import type { GroupId } from '../../api/shard.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import { type CorruptAlarm, quarantinedGroups } from '../core/corrupt-alarms.ts';
 import {
-  CANCEL_FORMAT,
   effectiveSettings,
   isOptionalMove,
   isRetired,
   isSplittingOrMerging,
-  MERGE_FORMAT,
   type Placement,
   type StoreMap,
 } from '../map.ts';
@@ -98,7 +97,9 @@ export class Placer {
     const { blocked } = this.transfers;
     if (query.type === 'overview') {
       const { version, retiredRevisions } = map;
-      const blockedTransfers = blocked.map((transfer) => describeBlocked(transfer, this.format >= CANCEL_FORMAT));
+      const blockedTransfers = blocked.map((transfer) =>
+        describeBlocked(transfer, this.format >= FIRST_FORMAT.cancelTransfers),
+      );
       return {
         version,
         ...clusterView,
@@ -236,7 +237,7 @@ export class Placer {
         ...(quarantined.length > 0 && { quarantined, isClosed: true }),
       };
     });
-    const mayMerge = this.format >= MERGE_FORMAT;
+    const mayMerge = this.format >= FIRST_FORMAT.merges;
     return {
       settings: effectiveSettings(map),
       nodes,
@@ -276,7 +277,9 @@ export class Placer {
     const clusterView = this.clusterView(map, nowMs);
     this.transfers.update(map, clusterView, this.leaderReports, nowMs);
     const cancellations =
-      this.format < CANCEL_FORMAT ? [] : this.transfers.planCancellations(clusterView, this.leaderReports, nowMs);
+      this.format < FIRST_FORMAT.cancelTransfers
+        ? []
+        : this.transfers.planCancellations(clusterView, this.leaderReports, nowMs);
     if (cancellations.length > 0 || map.settings === null) return cancellations;
     if (map.groups.size === 0) {
       const changes = planInitialShards(clusterView, versions);

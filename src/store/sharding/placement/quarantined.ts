@@ -1,5 +1,7 @@
 /** What an operator is told about quarantined replicas, and how one is discarded. See `../quarantine.ts`. */
-import { QUARANTINE_END_FORMAT, type ReplicaId } from '../core/corrupt-alarms.ts';
+
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
+import { type ReplicaId } from '../core/corrupt-alarms.ts';
 import { CORE, type StoreMap } from '../map.ts';
 import type { MapChange } from '../messages.ts';
 import { type ClusterView, Layout, without } from './layout.ts';
@@ -34,7 +36,7 @@ export function planDiscard(
   view: ClusterView,
   { format, nodeMapVersion }: { readonly format: number; readonly nodeMapVersion: number },
 ): MapChange | string | null {
-  if (format < QUARANTINE_END_FORMAT)
+  if (format < FIRST_FORMAT.endQuarantine)
     return 'discarding a replica requires version 0.5 or later on every member: upgrade the rest';
   const layout = new Layout(view);
   if (layout.isQuarantined(node, CORE))

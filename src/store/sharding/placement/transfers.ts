@@ -1,6 +1,8 @@
 /** A common view of splits and merges, for the placer and its replies to operators. */
+
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { type GroupId, LEASES } from '../../api/shard.ts';
-import { CANCEL_FORMAT, hasHandedOff, type StoreMap } from '../map.ts';
+import { hasHandedOff, type StoreMap } from '../map.ts';
 import type { Attempt } from '../messages.ts';
 import type { GroupMachine } from '../shard/machine.ts';
 import type { TransferStatus } from './messages.ts';
@@ -17,7 +19,7 @@ export interface Transfer {
   readonly hasHandedOff: boolean;
   /** The groups without which the transfer cannot finish. */
   readonly needs: readonly GroupId[];
-  /** False after the handoff, for enabling sharding, and for a split that began before `CANCEL_FORMAT`. */
+  /** False after the handoff, for enabling sharding, and for a split that began before `FIRST_FORMAT.cancelTransfers`. */
   readonly isCancelable: boolean;
 }
 
@@ -79,7 +81,7 @@ export function transferStatusOf(machine: GroupMachine, timeMs: number): Transfe
   const committedWith = othersIn([...participant.committed.values()]);
   const { phase } = splitState;
   return {
-    ...(clusterFormat >= CANCEL_FORMAT && (phase === 'held' || phase === 'ceded') && { phase }),
+    ...(clusterFormat >= FIRST_FORMAT.cancelTransfers && (phase === 'held' || phase === 'ceded') && { phase }),
     ...(preparedWith.length > 0 && { preparedWith }),
     ...(committedWith.length > 0 && { committedWith }),
   };

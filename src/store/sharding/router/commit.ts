@@ -14,6 +14,7 @@
  */
 
 import { assert } from '../../../kernel/assert.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import type { Operation } from '../../api/kv_pb.ts';
@@ -31,8 +32,6 @@ import { type Continuation, done, type Effect, PAUSE, sendCommand, sendQuery, Ta
  * all attempts that started earlier, so this is how long an attempt has to get its locks in a group with conflicts.
  */
 const KEPT_REFUSAL_TIMEOUTS = 15;
-const KEPT_REFUSAL_FORMAT = 7;
-const UNRELATED_LOCKS_FORMAT = 8;
 
 /** The result of a command in one shard, or the combined result of a cross-shard attempt. */
 export type ShardResult = { readonly shard: Shard; readonly result: CommandResult };
@@ -87,7 +86,7 @@ export class CoordinatorTask extends Task<ShardResult> {
     const { request, prepare } = this;
     this.isWaitingForLocks = false;
     this.votes ??= prepare.attempt.participants.map(() => null);
-    const skipsUnrelatedLocks = request.type === 'leaseRevoke' && clusterFormat >= UNRELATED_LOCKS_FORMAT;
+    const skipsUnrelatedLocks = request.type === 'leaseRevoke' && clusterFormat >= FIRST_FORMAT.skipUnrelatedLocks;
     const commands = this.undecided().map((shard) =>
       sendCommand(shard.group, {
         ...prepare,
@@ -220,7 +219,7 @@ export class FinishTask extends Task<unknown> {
   }
 
   drop({ clusterFormat, limits }: TaskContext): Continuation<unknown> {
-    const keepsRefusal = this.votes === null && clusterFormat >= KEPT_REFUSAL_FORMAT;
+    const keepsRefusal = this.votes === null && clusterFormat >= FIRST_FORMAT.keptRefusals;
     const keep = keepsRefusal && { keepMs: KEPT_REFUSAL_TIMEOUTS * limits.recoveryTimeoutMs };
     const { id, startRevision, participants } = this.attempt;
     return this.afterAll(

@@ -1,4 +1,5 @@
 import { address, type NodeId } from '../../../kernel/address.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { Part } from '../../../kernel/process.ts';
 import type { GroupId, Shard } from '../../api/shard.ts';
 import { ROUTER } from '../map.ts';
@@ -12,8 +13,6 @@ const HEARTBEATS_PER_TIMEOUT = 4;
  * as well try to finish it.
  */
 const FINISH_INTERVALS_MAX = 2 * HEARTBEATS_PER_TIMEOUT;
-/** First cluster format in which members accept heartbeats. */
-const HEARTBEAT_FORMAT = 7;
 
 /**
  * Keeps recovery from aborting a transaction that is slow but alive, as CockroachDB's transaction heartbeats do. Without
@@ -75,7 +74,7 @@ export class CoordinatorHeartbeats extends Part<Coordinating> {
         router.interrupt(frameId, frame);
     }
     for (const [node, ids] of attemptsByNode) {
-      if (node === router.node || router.clusterFormat >= HEARTBEAT_FORMAT)
+      if (node === router.node || router.clusterFormat >= FIRST_FORMAT.coordinatorHeartbeats)
         this.send(address(node, ROUTER), { type: 'coordinating', attemptIds: [...ids] });
     }
   }

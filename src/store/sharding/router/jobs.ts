@@ -1,3 +1,4 @@
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
 import type { StoreErrorCode, StoreRequest } from '../../api/command_pb.ts';
 import type { CompactRequest } from '../../api/kv_pb.ts';
@@ -23,9 +24,6 @@ import { WriteTask } from './write.ts';
  * single step, so the cost is quadratic.
  */
 const OPERATIONS_MAX = 4_096;
-
-/** First cluster format in which the core can tell which of several compactions at one revision came first. */
-const NAMED_COMPACTION_FORMAT = 7;
 
 /** The work that a node's other processes can ask of its router. */
 export type Job =
@@ -140,7 +138,7 @@ class CompactTask extends AuthorizedTask<CompactRequest> {
 
   onAuthorized({ clusterFormat }: TaskContext, { position, compacted }: SequencerReply): Continuation<RouterReply> {
     const { revision } = this.request;
-    const isNamed = clusterFormat >= NAMED_COMPACTION_FORMAT;
+    const isNamed = clusterFormat >= FIRST_FORMAT.namedCompactions;
     // A named request may be a retry of one that succeeded, which only the core knows.
     if (revision <= compacted && !isNamed) return done(refuse('compacted'));
     if (revision > position) return done(refuse('futureRevision'));

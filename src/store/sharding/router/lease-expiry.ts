@@ -11,6 +11,7 @@
  * next review, which paces the retries.
  */
 import { assert } from '../../../kernel/assert.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { successorsOfAll, uniqueInMapOrder } from '../map.ts';
@@ -21,8 +22,6 @@ import type { Router } from './router.ts';
 import { type Continuation, done, sendQuery, subtask, Task, type TaskContext } from './task.ts';
 import { WriteTask } from './write.ts';
 
-/** First cluster format in which one transaction may revoke several leases. */
-const LEASE_BATCH_FORMAT = 7;
 const LOOKUP_LEASES_MAX = 500;
 /** Queues that one call of `advance` examines. */
 const QUEUES_PER_STEP = 1_000;
@@ -109,7 +108,7 @@ export class LeaseExpiry {
     const recent = [...this.running.values()].filter(({ sinceMs }) => nowMs - sinceMs < OVERDUE_MS);
     const busyQueues = recent.flatMap((running) => (running.type === 'batch' ? running.queue : []));
     let probesLeft = parallelCommandsMax - recent.filter(({ type }) => type === 'probe').length;
-    const mayBatch = router.clusterFormat >= LEASE_BATCH_FORMAT;
+    const mayBatch = router.clusterFormat >= FIRST_FORMAT.leaseBatches;
     for (const [key, queue] of this.queues.entries().take(QUEUES_PER_STEP).toArray()) {
       if (busyQueues.length >= leaseBatchesMax) return;
       this.queues.delete(key);

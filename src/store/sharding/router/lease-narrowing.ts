@@ -15,6 +15,8 @@
  * No step takes a lock, so a failure at any point blocks no lease. A shard that does not reply keeps its references,
  * and all of them are checked once it is back. Rule 25 of docs/internals/sharding-protocol.md is the model-checked form.
  */
+
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import { successorsOfAll } from '../map.ts';
@@ -22,7 +24,6 @@ import type { CommandResult, NarrowingRequest, QueryReplies, ReferenceSet } from
 import type { Router } from './router.ts';
 import { type Continuation, done, type Effect, sendCommand, sendQuery, Task, type TaskContext } from './task.ts';
 
-const NARROWING_FORMAT = 8;
 /** A page is small, because a lease from before sharding is looked up in every shard. */
 const PAGE_LEASES_MAX = 250;
 /** Beyond this number of waiting leases, all leases are checked instead. */
@@ -69,7 +70,7 @@ export class LeaseNarrowing {
 
   /** Starts the tasks that are needed and not running. Requests wait here until the cluster can execute them. */
   advance(router: Router): void {
-    if (router.clusterFormat < NARROWING_FORMAT || router.map.shards.length === 0) return;
+    if (router.clusterFormat < FIRST_FORMAT.leaseNarrowing || router.map.shards.length === 0) return;
     if (this.leases.size > 0 && !router.named.has(SOME_LEASES))
       start(router, SOME_LEASES, new NarrowingTask(takeAll(this.shards), takeAll(this.leases)));
     if (this.sweptShards.size > 0 && !router.named.has(ALL_LEASES))

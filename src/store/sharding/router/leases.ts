@@ -1,3 +1,4 @@
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { fromByteString } from '../../api/byte-string.ts';
 import { StoreRequest, type StoreResponse } from '../../api/command_pb.ts';
 import { refuse } from '../../api/refusal.ts';
@@ -27,8 +28,6 @@ const CHECK_HEARTBEATS = { leader: 5, replica: 3 };
 const CHECK_RETRIES_MAX = 7;
 /** How long a keep-alive of an expired lease waits for the deletion of the lease's keys. */
 const REVOCATION_HEARTBEATS = 16;
-/** First cluster format in which every member answers the query `expiredLeases`. */
-const EXPIRED_LEASES_FORMAT = 7;
 
 /**
  * Serves a keep-alive, a time-to-live request or a lease listing from the lease group's leader, and from the shards
@@ -72,7 +71,7 @@ export class LeaseQueryTask extends AuthorizedTask<LeaseQuery> {
     this.keys = keys;
     const body = StoreRequest.encode(this.request);
     const query = sendQuery(LEASES.group, { type: 'lease', body, through: knownRevision });
-    return this.request.type === 'leaseKeepAlive' && clusterFormat >= EXPIRED_LEASES_FORMAT
+    return this.request.type === 'leaseKeepAlive' && clusterFormat >= FIRST_FORMAT.expiredLeases
       ? this.afterAllWithin(this.renewalTimeoutHeartbeats, [query], 'onRenewal')
       : this.after(query, 'onResponse');
   }

@@ -1,5 +1,6 @@
 import { type Address, address, type NodeId, nodeOf } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { Part } from '../../../kernel/process.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { readModeFields } from '../../../replication/reader.ts';
@@ -7,13 +8,7 @@ import { NO_SESSION } from '../../../replication/sessions.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
-import {
-  BATCH_COMMANDS_MAX,
-  type BatchedCommand,
-  COMMAND_BATCH_FORMAT,
-  encodeBatch,
-  isBatchable,
-} from '../formats/command-batch.ts';
+import { BATCH_COMMANDS_MAX, type BatchedCommand, encodeBatch, isBatchable } from '../formats/command-batch.ts';
 import { isReply, type Replies } from '../formats/replies.ts';
 import { commandV6, queryV6 } from '../formats/requests.ts';
 import { CORE, isRetired, replicaName } from '../map.ts';
@@ -263,7 +258,7 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
     const { group, isStale, sendCount } = call;
     const to = isStale ? this.chooseReplica(group, sendCount, router) : this.linkTo(group).leader;
     if (to === null) return this.probe(group, router);
-    if (router.clusterFormat >= COMMAND_BATCH_FORMAT && batchedCommand(call) !== null) {
+    if (router.clusterFormat >= FIRST_FORMAT.commandBatches && batchedCommand(call) !== null) {
       if (!this.resendBatch(call, to)) this.queue(id, call);
       return;
     }

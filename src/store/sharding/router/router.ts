@@ -2,6 +2,7 @@ import { type Address, address, type NodeId, nodeOf } from '../../../kernel/addr
 import { assert } from '../../../kernel/assert.ts';
 import { hash } from '../../../kernel/data/hash.ts';
 import { renewed } from '../../../kernel/data/renewed.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { type Boot, Process } from '../../../kernel/process.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import type { ReadMode, Timing } from '../../../replication/options.ts';
@@ -92,7 +93,6 @@ const GIVE_UP_MARGIN = { ms: 500, fraction: 0.25 };
 const CREDIT_WAIT_MAX = { ms: 3_500, fraction: 0.7 };
 /** Resolution of `ageFraction`. It is coarse so that the sum with a revision stays exact. */
 const AGE_FRACTIONS = 4_096;
-const COMPACT_PAST_LOCKS_FORMAT = 8;
 const PAUSE_MS = { min: 2, max: 10 };
 
 /**
@@ -234,7 +234,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
           BACKGROUND_TIMEOUT_MS,
         );
       case 'compactionBlocked': {
-        if (this.clusterFormat < COMPACT_PAST_LOCKS_FORMAT) return;
+        if (this.clusterFormat < FIRST_FORMAT.compactPastLocks) return;
         const job = { type: 'order', group: message.group, command: { type: 'compactPastLocks' } } as const;
         return this.startInBackground(`compact ${message.group}`, createTask(job, this));
       }

@@ -1,13 +1,17 @@
 /** A router's side of the backpressure on groups that are being copied; see `shard/write-throttle.ts`. */
+
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { GroupId, Shard } from '../../api/shard.ts';
 import { rowCostBytes } from '../limits.ts';
-import { isOptionalMove, type StoreMap, THROTTLE_FORMAT } from '../map.ts';
+import { isOptionalMove, type StoreMap } from '../map.ts';
 import type { QueryReplies } from '../messages.ts';
 import { type Continuation, done, sendQuery, Task, type TaskContext } from './task.ts';
 
 /** Returns the shards whose leaders must admit each write, because they are splitting, merging or must move. */
 export function findThrottled({ map, clusterFormat }: TaskContext, shards: readonly Shard[]): readonly Shard[] {
-  return clusterFormat < THROTTLE_FORMAT ? [] : shards.filter(({ group }) => isBeingCopied(map, group, clusterFormat));
+  return clusterFormat < FIRST_FORMAT.writeThrottle
+    ? []
+    : shards.filter(({ group }) => isBeingCopied(map, group, clusterFormat));
 }
 
 export function isBeingCopied({ splits, merges, groups }: StoreMap, group: GroupId, format: number): boolean {

@@ -3,13 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { processOf } from '../../../exports/kernel.ts';
 import { membershipOf } from '../../../exports/protocols.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { type GroupId, LEASES } from '../../api/shard.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { compact, put, range, txn } from '../../machine/requests.ts';
 import { ByHand } from '../by-hand.fixture.ts';
 import { NODES } from '../cluster.fixture.ts';
-import { CANCEL_FORMAT, CORE, replicaName } from '../map.ts';
+import { CORE, replicaName } from '../map.ts';
 import type { Overview } from '../placement/messages.ts';
 import { GroupReplica } from '../shard/replica.ts';
 
@@ -20,7 +21,7 @@ const RANGES = { before: ',h,p', split: ',d,h,p', merge: ',p' };
 
 /** Three shards, of which the first splits or merges with the second. */
 class Store extends ByHand {
-  constructor(format: number = CANCEL_FORMAT) {
+  constructor(format: number = FIRST_FORMAT.cancelTransfers) {
     super({ initial: { ...membershipOf(NODES), format } }, { isGrown: false });
     this.grow(['h', 'p']);
     this.settle();
@@ -88,7 +89,7 @@ class Store extends ByHand {
 }
 
 for (const type of ['split', 'merge'] as const) {
-  for (const format of [CANCEL_FORMAT - 1, CANCEL_FORMAT]) {
+  for (const format of [FIRST_FORMAT.cancelTransfers - 1, FIRST_FORMAT.cancelTransfers]) {
     test(`in format ${format}, a ${type} waits for a transaction in doubt without stopping keys or compaction`, () => {
       const store = new Store(format);
       const restart = store.leaveInDoubt();
@@ -240,7 +241,7 @@ test('a merged shard can split while the deletion of a source waits for a group 
 });
 
 test('nothing can be canceled before every member supports it', () => {
-  const store = new Store(CANCEL_FORMAT - 1);
+  const store = new Store(FIRST_FORMAT.cancelTransfers - 1);
   store.runUntil('split', LOW, 'hold');
   assert.match(store.wish({ type: 'cancel', group: NEW }) ?? '', /requires version 0.4/);
 });

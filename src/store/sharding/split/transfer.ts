@@ -1,7 +1,8 @@
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { LEASES, type Shard } from '../../api/shard.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
-import { CORE, THROTTLE_FORMAT } from '../map.ts';
+import { CORE } from '../map.ts';
 import { type CommandResult, type InheritedState, type QueryReplies, revisionInResult } from '../messages.ts';
 import {
   type Continuation,
@@ -101,7 +102,8 @@ export abstract class TransferTask extends Task<unknown> {
     if (this.inherited !== null) return this.open(this.inherited);
     // Hand off the keys once a copy pass fits in one page. After too many passes, hand them off anyway: writes to these
     // keys then wait until the remaining rows are copied. The core's writers cannot be slowed.
-    const isThrottled = clusterFormat >= THROTTLE_FORMAT && this.sources.every(({ kept }) => kept.group !== CORE);
+    const isThrottled =
+      clusterFormat >= FIRST_FORMAT.writeThrottle && this.sources.every(({ kept }) => kept.group !== CORE);
     const passesMax = limits.splitPassesMax * (isThrottled ? THROTTLED_PASSES_FACTOR : 1);
     const isCaughtUp = (pagesRead <= 1 && this.passes > 1) || this.passes >= passesMax;
     if (!isCaughtUp) return this.beginPass();

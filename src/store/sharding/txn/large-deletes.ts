@@ -7,6 +7,7 @@
  * No progress is stored. The range is locked, so the keys that it still contains are exactly those left to delete.
  */
 import { assert } from '../../../kernel/assert.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { fromByteString } from '../../api/byte-string.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { readWriteSetOf, requestSpan } from '../../api/read-write-set.ts';
@@ -15,9 +16,6 @@ import { overlap, type Span } from '../../api/span.ts';
 import type { ShardingLimits } from '../limits.ts';
 import type { Decision } from './decision.ts';
 import type { ShardData } from './local-evaluation.ts';
-
-/** First cluster format in which a commit may take several commands. */
-const DIVIDED_COMMIT_FORMAT = 7;
 
 type Write = Decision['writes'][number];
 
@@ -29,7 +27,7 @@ export function deleteLimit({
   readonly clusterFormat: number;
   readonly limits: ShardingLimits;
 }): { readonly deleteKeysMax?: number } {
-  return clusterFormat >= DIVIDED_COMMIT_FORMAT ? { deleteKeysMax } : {};
+  return clusterFormat >= FIRST_FORMAT.dividedCommits ? { deleteKeysMax } : {};
 }
 
 export function hasRangeDelete(request: StoreRequest): boolean {

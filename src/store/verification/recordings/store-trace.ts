@@ -1,9 +1,10 @@
 import { decode } from '../../../kernel/data/decode.ts';
 import { encode } from '../../../kernel/data/encode.ts';
 import { anything } from '../../../kernel/data/schema.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { Effect, Event } from '../../../kernel/process.ts';
 import type { Trace, TraceStep } from '../../../kernel/trace.ts';
-import { batchOf, commandsOf, PACKS_ALL_FORMAT } from '../../../replication/batch.ts';
+import { batchOf, commandsOf } from '../../../replication/batch.ts';
 import type { Value } from '../../../replication/messages.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
@@ -31,7 +32,12 @@ function blank(data: unknown): unknown {
     return [STATE_ROW, encode(blank(decode(data[1])))];
   if (Array.isArray(data)) return isRow(data) ? [data[0], blankRow(data[1])] : data.map(blank);
   if (isPacked(data))
-    return batchOf(blank(commandsOf(data)) as ReturnType<typeof commandsOf>, data.timeMs, 0, PACKS_ALL_FORMAT);
+    return batchOf(
+      blank(commandsOf(data)) as ReturnType<typeof commandsOf>,
+      data.timeMs,
+      0,
+      FIRST_FORMAT.packAllCommands,
+    );
   if ('storage' in data && 'key' in data && 'value' in data) {
     const [, value] = blank([data.key, data.value]) as readonly unknown[]; // the result of a storage read
     return { ...data, value };

@@ -8,6 +8,7 @@
  * unconfirmed, so that the client tries another member: this one may be cut off from a healthy cluster.
  */
 import { hash } from 'node:crypto';
+import { FIRST_FORMAT } from '../../../../kernel/format-gates.ts';
 import { countRefusal, type ListenerKind } from '../../../../runtimes/host/net/refusals.ts';
 import type { Credentials } from '../../../api/auth_pb.ts';
 import { UnavailableError } from '../../../api/calls/errors.ts';
@@ -20,7 +21,7 @@ import type { Call, CallHandler, Interceptor, Origin } from '../../transport/cal
 import type { HttpRequest } from '../../transport/http/site.ts';
 import { errorFailure, Failure, NO_LEADER, refusalFailure } from '../failure.ts';
 import type { Caller } from '../registry.ts';
-import { BCRYPT_FORMAT, type PasswordScheme, verifyPassword } from './passwords.ts';
+import { type PasswordScheme, verifyPassword } from './passwords.ts';
 import { type AccessRule, accessRule } from './rules.ts';
 import { TokenRenewals } from './token-renewals.ts';
 
@@ -65,7 +66,7 @@ export class Authenticator {
 
   /** The scheme of new password hashes. It is scrypt while some member may be too old to verify bcrypt. */
   get passwordScheme(): PasswordScheme {
-    return this.#member.clusterFormat >= BCRYPT_FORMAT ? this.#passwordScheme : 'scrypt';
+    return this.#member.clusterFormat >= FIRST_FORMAT.bcrypt ? this.#passwordScheme : 'scrypt';
   }
 
   /** Enforces each method's access rule before its handler runs. */

@@ -9,8 +9,6 @@ import type { BcryptTask } from './bcrypt.thread.ts';
 export type PasswordScheme = 'scrypt' | 'bcrypt';
 
 export const PASSWORD_LENGTH_MAX = 1_024;
-/** The first format in which members can verify bcrypt hashes. */
-export const BCRYPT_FORMAT = 7;
 /** bcrypt ignores the rest of a longer password. */
 const BCRYPT_PASSWORD_BYTES_MAX = 72;
 /** etcd's default. */
@@ -88,7 +86,7 @@ export async function verifyPassword(
   });
 }
 
-/** Returns whether a hash has etcd's format. Such hashes are stored only from `BCRYPT_FORMAT` on. */
+/** Returns whether a hash has etcd's format. Such hashes are stored only from `FIRST_FORMAT.bcrypt` on. */
 export function isBcryptHash(hash: string): boolean {
   return BCRYPT_HASH.test(hash);
 }
