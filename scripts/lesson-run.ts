@@ -8,9 +8,9 @@
 import { importModule } from '../src/cli/modules/import-module.ts';
 import { describeRun } from '../src/exports/check.ts';
 import { runOfTrace } from '../src/runtimes/check/process/run-trace.ts';
-import { checkedSystem, type ProtocolModule } from '../src/studio/system.ts';
-import { runWalkthrough } from '../src/studio/walkthrough.ts';
-import { workingRun } from '../src/studio/working-run.ts';
+import { runWalkthrough } from '../src/studio/lessons/walkthrough.ts';
+import { workingRun } from '../src/studio/lessons/working-run.ts';
+import { checkedSystem, type ProtocolModule } from '../src/studio/runs/system.ts';
 
 for (const argument of process.argv.slice(2)) {
   const [name = '', goal] = argument.split(':');

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
-import { nearest } from '../kernel/nearest.ts';
-import { argumentWords, flagWords, shellLine } from '../kernel/shell.ts';
+import { nearest } from '../kernel/text/nearest.ts';
+import { argumentWords, flagWords, shellLine } from '../kernel/text/shell.ts';
 import { splitList } from '../runtimes/host/net/endpoint.ts';
 import { type Command, type Flag, UsageError } from './command.ts';
 import { notBoolean, parseBoolean } from './values/boolean.ts';

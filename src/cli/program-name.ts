@@ -7,7 +7,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { shellLine } from '../kernel/shell.ts';
+import { shellLine } from '../kernel/text/shell.ts';
 import { displayPath } from './output/thrown.ts';
 
 const PACKAGE = fileURLToPath(new URL('../../', import.meta.url));

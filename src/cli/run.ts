@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { nearest } from '../kernel/nearest.ts';
 import { errorMessage } from '../kernel/realms.ts';
+import { nearest } from '../kernel/text/nearest.ts';
 import { VERSION } from '../kernel/version.ts';
 import type { ErrorCode } from '../store/client/kv/errors.ts';
 import { type Arguments, parse } from './arguments.ts';

@@ -1,7 +1,7 @@
 /** Settings are flags that may also come from a `COTERIE_*` environment variable or a JSON config file. */
 
 import { isRecord } from '../kernel/is-object.ts';
-import { nearest } from '../kernel/nearest.ts';
+import { nearest } from '../kernel/text/nearest.ts';
 import { fieldPath, withoutSchema } from '../lab/located-json/parts.ts';
 import type { Arguments } from './arguments.ts';
 import { type Command, type Flag, UsageError } from './command.ts';

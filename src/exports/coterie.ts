@@ -31,13 +31,6 @@ export type { StoreStatus } from '../store/client/backends/backend.ts';
 export { type ConnectOptions, connect } from '../store/client/connect.ts';
 export type { OpenConsoleOptions } from '../store/client/console/open-option.ts';
 export type { Bytes } from '../store/client/kv/bytes.ts';
-export type {
-  CallOptions,
-  CountOptions,
-  GetOptions,
-  IncrementOptions,
-  ReadOptions,
-} from '../store/client/kv/call-options.ts';
 export type { Change, WatchOptions } from '../store/client/kv/change.ts';
 export type { Clock } from '../store/client/kv/clock.ts';
 export type { ConditionResult, DeleteOptions, PutOptions } from '../store/client/kv/conditional-writes.ts';
@@ -76,9 +69,16 @@ export {
   type ReadShape,
   type Txn,
 } from '../store/client/kv/operations.ts';
+export type {
+  CallOptions,
+  CountOptions,
+  GetOptions,
+  IncrementOptions,
+  ReadOptions,
+} from '../store/client/kv/options/call-options.ts';
 export type { DeleteResult, OperationResult, PutResult, TxnResult } from '../store/client/kv/results.ts';
 export type { Selection } from '../store/client/kv/selection.ts';
-export type { Transaction, TransactionRangeOptions } from '../store/client/kv/transaction.ts';
+export type { Transaction, TransactionRangeOptions } from '../store/client/kv/transact/transaction.ts';
 export type { TxnBuilder } from '../store/client/kv/txn-builder.ts';
 export { type OpenOptions, open } from '../store/client/open.ts';
 export type {
@@ -104,16 +104,16 @@ export type {
   Semaphore,
   Term,
 } from '../store/client/recipes/lock/lock.ts';
-export type { Job } from '../store/client/recipes/queue/held-job.ts';
-export type { WorkerEvents } from '../store/client/recipes/queue/job-events.ts';
-export type { JobState } from '../store/client/recipes/queue/job-keys.ts';
-export type { FailedJob } from '../store/client/recipes/queue/job-record.ts';
-export type { ResultOptions } from '../store/client/recipes/queue/job-results.ts';
-export type { JobDetails, JobStatus } from '../store/client/recipes/queue/job-status.ts';
-export type { AddOptions, DuplicateOption, NewJob } from '../store/client/recipes/queue/new-jobs.ts';
+export type { JobDetails, JobStatus } from '../store/client/recipes/queue/admin/job-status.ts';
+export type { ResultOptions } from '../store/client/recipes/queue/producer/job-results.ts';
+export type { AddOptions, DuplicateOption, NewJob } from '../store/client/recipes/queue/producer/new-jobs.ts';
+export type { QueueInTransaction } from '../store/client/recipes/queue/producer/queue-in-transaction.ts';
 export type { JobHandler, Queue, QueueOptions, WorkOptions } from '../store/client/recipes/queue/queue.ts';
-export type { QueueInTransaction } from '../store/client/recipes/queue/queue-in-transaction.ts';
-export type { CloseOptions, Worker } from '../store/client/recipes/queue/worker.ts';
+export type { JobState } from '../store/client/recipes/queue/records/job-keys.ts';
+export type { FailedJob } from '../store/client/recipes/queue/records/job-record.ts';
+export type { Job } from '../store/client/recipes/queue/worker/held-job.ts';
+export type { WorkerEvents } from '../store/client/recipes/queue/worker/job-events.ts';
+export type { CloseOptions, Worker } from '../store/client/recipes/queue/worker/worker.ts';
 export type { RateLimit } from '../store/client/recipes/rate-limiter/permits.ts';
 export type { RateLimiter, RateLimitResult } from '../store/client/recipes/rate-limiter/rate-limiter.ts';
 export type { SchemaResult, StandardSchema } from '../store/client/recipes/standard-schema.ts';

@@ -22,19 +22,16 @@ export * from '../kernel/data/print.ts';
 export * from '../kernel/data/sorted-map.ts';
 export { NondeterminismError } from '../kernel/determinism/error.ts';
 export * from '../kernel/logarithm.ts';
-export * from '../kernel/memory-storage.ts';
 export * from '../kernel/node.ts';
-export type { PinnedState, StorageState } from '../kernel/observed-storage.ts';
-export { type FoundRow, ObservedStorage } from '../kernel/observed-storage.ts';
-export * from '../kernel/own-storage.ts';
 export type * from '../kernel/picture.ts';
 export * from '../kernel/process.ts';
 export * from '../kernel/random.ts';
-export * from '../kernel/recording.ts';
-export * from '../kernel/replay.ts';
-export { restoreState, saveState } from '../kernel/saved-state.ts';
 export * from '../kernel/spec.ts';
-export type { StagingArea } from '../kernel/staging.ts';
+export * from '../kernel/storage/memory-storage.ts';
+export type { PinnedState, StorageState } from '../kernel/storage/observed-storage.ts';
+export { type FoundRow, ObservedStorage } from '../kernel/storage/observed-storage.ts';
+export * from '../kernel/storage/own-storage.ts';
+export type { StagingArea } from '../kernel/storage/staging.ts';
 export {
   afterPrefix,
   DamagedRowError,
@@ -43,7 +40,10 @@ export {
   type Staging,
   type Storage,
   type View,
-} from '../kernel/storage.ts';
+} from '../kernel/storage/storage.ts';
 export * from '../kernel/thrown.ts';
 export * from '../kernel/timers.ts';
-export * from '../kernel/trace.ts';
+export * from '../kernel/traces/recording.ts';
+export * from '../kernel/traces/replay.ts';
+export { restoreState, saveState } from '../kernel/traces/saved-state.ts';
+export * from '../kernel/traces/trace.ts';

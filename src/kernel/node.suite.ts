@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Address, address } from './address.ts';
 import { type AnyProcess, type Boot, type NodeDefinition, Process, type Timer } from './process.ts';
-import { MAX_KEY, type Storage } from './storage.ts';
+import { MAX_KEY, type Storage } from './storage/storage.ts';
 
 /** A node under test, and the outputs that it may produce. */
 export interface Scenario {

@@ -27,7 +27,7 @@ import {
   processesOf,
   type Timer,
 } from './process.ts';
-import type { Storage } from './storage.ts';
+import type { Storage } from './storage/storage.ts';
 
 /**
  * An effect that is visible outside the process: a message or an output. It is held back until the log records that the

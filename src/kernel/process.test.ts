@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type Address, address } from './address.ts';
-import { MemoryStorage } from './memory-storage.ts';
 import { type AnyProcess, type NodeDefinition, Process, processesOf } from './process.ts';
 import { World } from './spec.ts';
+import { MemoryStorage } from './storage/memory-storage.ts';
 
 class Server extends Process<never> {
   leads = false;

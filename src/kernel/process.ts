@@ -1,7 +1,7 @@
 import type { Address, NodeId } from './address.ts';
 import { print } from './data/print.ts';
 import { requireSynchronous } from './determinism/handler.ts';
-import type { Storage } from './storage.ts';
+import type { Storage } from './storage/storage.ts';
 
 /**
  * A message between processes: plain data, discriminated by `type`. Do not modify a message after sending or receiving

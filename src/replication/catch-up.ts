@@ -23,10 +23,10 @@
 
 import type { Address, NodeId } from '../kernel/address.ts';
 import { assert } from '../kernel/assert.ts';
-import { entriesWithDamage } from '../kernel/damaged-entries.ts';
 import { encode } from '../kernel/data/encode.ts';
 import { decodeRow } from '../kernel/data/stored.ts';
-import { afterPrefix, type DamagedRowError, MAX_KEY, type View } from '../kernel/storage.ts';
+import { entriesWithDamage } from '../kernel/storage/damaged-entries.ts';
+import { afterPrefix, type DamagedRowError, MAX_KEY, type View } from '../kernel/storage/storage.ts';
 import { compareBallots } from './ballot.ts';
 import { FetchTimeout } from './fetch-timeout.ts';
 import { type Learner, pinnedThrough } from './learner.ts';

@@ -1,7 +1,7 @@
 import { assert } from '../kernel/assert.ts';
 import { finite, tuple } from '../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../kernel/data/stored.ts';
-import { catchDamage, type Storage } from '../kernel/storage.ts';
+import { catchDamage, type Storage } from '../kernel/storage/storage.ts';
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { commandsOf } from './batch.ts';
 import { NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';

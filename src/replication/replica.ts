@@ -2,7 +2,7 @@ import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
 import { equal } from '../kernel/data/equal.ts';
 import { loadStored } from '../kernel/data/stored.ts';
 import { type Boot, Process } from '../kernel/process.ts';
-import { DamagedRowError, type Storage } from '../kernel/storage.ts';
+import { DamagedRowError, type Storage } from '../kernel/storage/storage.ts';
 import { Acceptor } from './acceptor.ts';
 import { type Ballot, compareBallots, isSameBallot } from './ballot.ts';
 import { CatchUp } from './catch-up.ts';

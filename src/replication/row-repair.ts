@@ -11,7 +11,7 @@
  * leader first hands over. Without any reply the replica only retries, because no peer could send a snapshot either.
  */
 import type { NodeId } from '../kernel/address.ts';
-import { catchDamage, DamagedRowError, type View } from '../kernel/storage.ts';
+import { catchDamage, DamagedRowError, type View } from '../kernel/storage/storage.ts';
 import { keyAfter } from './catch-up.ts';
 import { NO_SLOT, type Slot, slotAfter } from './log.ts';
 import type { Snapshot, SnapshotRows } from './messages.ts';

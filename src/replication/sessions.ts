@@ -3,7 +3,7 @@ import { hash } from '../kernel/data/hash.ts';
 import { renewed } from '../kernel/data/renewed.ts';
 import { list, map, number, tuple } from '../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../kernel/data/stored.ts';
-import { afterPrefix, type Storage } from '../kernel/storage.ts';
+import { afterPrefix, type Storage } from '../kernel/storage/storage.ts';
 import type { Execute } from './messages.ts';
 import type { Limits } from './options.ts';
 import type { Outcome } from './state-machine.ts';

@@ -2,7 +2,7 @@ import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
 import { equal } from '../kernel/data/equal.ts';
 import { print } from '../kernel/data/print.ts';
 import type { Invariant, Spec, World } from '../kernel/spec.ts';
-import { afterPrefix } from '../kernel/storage.ts';
+import { afterPrefix } from '../kernel/storage/storage.ts';
 import { compareBallots, formatBallot, isSameBallot } from './ballot.ts';
 import { NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';
 import { everyone, isAcceptQuorum, isMember, isVoter, type Membership } from './membership.ts';

@@ -1,6 +1,6 @@
 import type { Address } from '../kernel/address.ts';
 import type { Message } from '../kernel/process.ts';
-import type { View } from '../kernel/storage.ts';
+import type { View } from '../kernel/storage/storage.ts';
 
 /** The context in which a command is executed: its slot, the replicated time and the caller. */
 export interface Moment {

@@ -1,11 +1,11 @@
 import type { NodeId } from '../kernel/address.ts';
-import type { TraceHeader } from '../kernel/trace.ts';
+import type { TraceHeader } from '../kernel/traces/trace.ts';
 import { largerProtocolOf, type Protocol, protocolOf } from '../lab/scenarios/protocol.ts';
 import { settingOf } from '../lab/scenarios/setting.ts';
 import { type Plan, protocolTrial, type Trial } from '../lab/scenarios/trial.ts';
 import { shardableNode } from '../store/sharding/node.ts';
 import { STORE, type StoreGroup, storeProtocol, storeTrial } from '../store/verification/scenarios/system.ts';
-import type { ProtocolModule } from './system.ts';
+import type { ProtocolModule } from './runs/system.ts';
 
 export type Exports = Readonly<Record<string, unknown>>;
 

@@ -3,13 +3,13 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { formatTrace, type Trace } from '../exports/kernel.ts';
 import { finish } from '../lab/scenarios/trial.ts';
-import { findLargestJump, oddsUpTo } from './likely.ts';
+import { findLargestJump, oddsUpTo } from './analysis/likely.ts';
+import { searchFrom } from './analysis/search.ts';
+import { tracedSeed } from './analysis/simulate.ts';
 import { type Loader, trialOf } from './loader.ts';
 import { openLink } from './open.ts';
 import { formatLink, linkTo, NO_LINK, parseLink } from './run-link.ts';
-import { searchFrom } from './search.ts';
-import { tracedSeed } from './simulate.ts';
-import { StepKind } from './timeline.ts';
+import { StepKind } from './views/timeline.ts';
 
 const LOADER: Loader = {
   module: (name) => import(`../protocols/${name.includes('/') ? name : `${name}/index`}.ts`),

@@ -1,23 +1,23 @@
 import { equal } from '../kernel/data/equal.ts';
-import { replayTrace } from '../kernel/replay.ts';
-import { parseTrace, type Trace, type TraceStep } from '../kernel/trace.ts';
+import { replayTrace } from '../kernel/traces/replay.ts';
+import { parseTrace, type Trace, type TraceStep } from '../kernel/traces/trace.ts';
 import { explanationOf } from '../lab/course/explanation.ts';
 import { isOfOtherVersion } from '../lab/scenarios/other-version.ts';
 import type { WorldState } from '../runtimes/check/process/layout.ts';
 import type { ProcessModel } from '../runtimes/check/process/process-model.ts';
 import { runOfTrace, stepsOf, traceOfRun } from '../runtimes/check/process/run-trace.ts';
 import { STORE } from '../store/verification/scenarios/system.ts';
-import type { Checkpoint } from './branch.ts';
-import { Branches } from './branches.ts';
 import { LabRun } from './lab/lab-run.ts';
 import type { Solution } from './lab/solution.ts';
-import { ListedRun } from './listed-run.ts';
 import { checkedModule, type Loader, tracedProtocol } from './loader.ts';
 import { goToLinked } from './position.ts';
-import { RecordedStatesRun } from './recorded-states-run.ts';
-import type { Run } from './run.ts';
 import type { LinkedEdit, RunLink } from './run-link.ts';
-import { checkedSystem, type ProtocolModule, type StudioModel, type System, simulatedSystem } from './system.ts';
+import type { Checkpoint } from './runs/branch.ts';
+import { Branches } from './runs/branches.ts';
+import { ListedRun } from './runs/listed-run.ts';
+import { RecordedStatesRun } from './runs/recorded-states-run.ts';
+import type { Run } from './runs/run.ts';
+import { checkedSystem, type ProtocolModule, type StudioModel, type System, simulatedSystem } from './runs/system.ts';
 
 /**
  * Opens the run and step that a link names. `simulate` is called for links with a seed, and can be slow.

@@ -1,7 +1,7 @@
-import type { TraceStep } from '../kernel/trace.ts';
+import type { TraceStep } from '../kernel/traces/trace.ts';
 import { lastStepNumber, positionAfterStep, stepNumberAt } from '../lab/scenarios/step-numbers.ts';
-import type { Branch, Run } from './run.ts';
 import type { RunLink } from './run-link.ts';
+import type { Branch, Run } from './runs/run.ts';
 
 /** Goes to the step that a link names, after its edits have been followed. */
 export function goToLinked(run: Run, { step, at, edits }: Pick<RunLink, 'step' | 'at' | 'edits'>): void {

@@ -1,6 +1,6 @@
-import { formatTrace, type Trace } from '../kernel/trace.ts';
+import { formatTrace, type Trace } from '../kernel/traces/trace.ts';
 import { positionAfterStep, stepNumberAt } from '../lab/scenarios/step-numbers.ts';
-import type { Run } from './run.ts';
+import type { Run } from './runs/run.ts';
 
 /** The contents of a studio URL's fragment: everything needed to reproduce a run and open it at the same step. */
 export interface RunLink {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { SECTIONS } from '../../src/studio/page/site-header.ts';
+import { SECTIONS } from '../../src/studio/page/site/site-header.ts';
 
 interface CrawledSite {
   /** The title and the text of each page, hidden or not, by its address below the root. */

@@ -1,4 +1,4 @@
-import { nearest } from '../../kernel/nearest.ts';
+import { nearest } from '../../kernel/text/nearest.ts';
 import { checkLab } from '../../lab/course/check-lab.ts';
 import type { Lab } from '../../lab/course/lab.ts';
 import { LABS } from '../../lab/course/labs/index.ts';

@@ -1,5 +1,5 @@
 /** Formats the results of `lab test` for students, for graders' scripts and for Gradescope. */
-import { printable } from '../../kernel/printable.ts';
+import { printable } from '../../kernel/text/printable.ts';
 import type { TestResult } from '../../lab/course/grade.ts';
 import type { Lab } from '../../lab/course/lab.ts';
 import { describeMeasurement } from '../../lab/course/measurement.ts';

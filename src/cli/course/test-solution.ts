@@ -1,10 +1,10 @@
 /** `lab test`: finds the lab and the solution, runs the tests, and saves and prints the results. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { nearest } from '../../kernel/nearest.ts';
 import { errorMessage } from '../../kernel/realms.ts';
-import { argumentWords, flagWords, shellLine } from '../../kernel/shell.ts';
-import { formatTrace } from '../../kernel/trace.ts';
+import { nearest } from '../../kernel/text/nearest.ts';
+import { argumentWords, flagWords, shellLine } from '../../kernel/text/shell.ts';
+import { formatTrace } from '../../kernel/traces/trace.ts';
 import { gradeTest, type TestResult } from '../../lab/course/grade.ts';
 import { type Lab, LabError, type LabTest } from '../../lab/course/lab.ts';
 import { FAILURES_DIRECTORY } from '../../lab/course/workspace.ts';

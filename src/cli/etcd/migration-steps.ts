@@ -1,7 +1,7 @@
 /** Refuses to start on etcd's data, and prints the commands that migrate it. */
 import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { flagWords, shellLine } from '../../kernel/shell.ts';
+import { flagWords, shellLine } from '../../kernel/text/shell.ts';
 import { IDENTITY_FILE } from '../../runtimes/host/directory/directory.ts';
 import { checkLookAlike } from '../../runtimes/host/directory/look-alike.ts';
 import { describeMixedData, holdsEtcdData, type Migration } from '../../store/etcd/etcd-data.ts';

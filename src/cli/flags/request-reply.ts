@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises';
 import { errorMessage } from '../../kernel/realms.ts';
-import { flagWords, shellWord } from '../../kernel/shell.ts';
+import { flagWords, shellWord } from '../../kernel/text/shell.ts';
 import { isAdvertisable, isWildcard } from '../../runtimes/host/net/endpoint.ts';
 import type { RequestReplyOptions } from '../../store/server/request-reply.ts';
 import { advertisedHosts } from '../../store/server/transport/udp/advertised-hosts.ts';

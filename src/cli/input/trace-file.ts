@@ -1,4 +1,4 @@
-import { parseTrace, type Trace, TraceError } from '../../kernel/trace.ts';
+import { parseTrace, type Trace, TraceError } from '../../kernel/traces/trace.ts';
 import { type CommandFailure, UsageError } from '../command.ts';
 import { readText } from './text-input.ts';
 

@@ -1,4 +1,4 @@
-import { splitLines } from '../../kernel/text-file.ts';
+import { splitLines } from '../../kernel/text/text-file.ts';
 import { compare, op, type Txn } from '../../store/client/kv/operations.ts';
 import type { Selection } from '../../store/client/kv/selection.ts';
 import { UsageError } from '../command.ts';

@@ -1,8 +1,8 @@
 import { type Address, address, type NodeId, nodeOf } from '../../kernel/address.ts';
 import { classNameOf } from '../../kernel/data/plain.ts';
-import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import { type AnyProcess, type NodeDefinition, processesOf, step } from '../../kernel/process.ts';
-import type { Trace } from '../../kernel/trace.ts';
+import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
+import type { Trace } from '../../kernel/traces/trace.ts';
 import { type RunningProgram, startProgram } from '../../lab/external/child/index.ts';
 import { type Declaration, declarationOf } from '../../lab/external/declaration.ts';
 import { externalNode, ProgramError, withRecordedStates } from '../../lab/external/index.ts';

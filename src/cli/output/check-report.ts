@@ -1,4 +1,4 @@
-import { printable } from '../../kernel/printable.ts';
+import { printable } from '../../kernel/text/printable.ts';
 import { counted, grouped } from '../../runtimes/check/counted.ts';
 import { describedStart, describedStep, describedSteps, describeResult } from '../../runtimes/check/describe.ts';
 import { lastState, type Model } from '../../runtimes/check/model.ts';

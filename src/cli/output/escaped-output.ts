@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { printable, printableLines } from '../../kernel/printable.ts';
+import { printable, printableLines } from '../../kernel/text/printable.ts';
 import type { Terminal } from '../terminal.ts';
 
 /**

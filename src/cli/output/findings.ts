@@ -1,4 +1,4 @@
-import { printable, printableLines } from '../../kernel/printable.ts';
+import { printable, printableLines } from '../../kernel/text/printable.ts';
 import type { Finding } from '../../store/admin/findings.ts';
 
 /** Formats each finding as one line, followed by its indented remedy. */

@@ -1,4 +1,4 @@
-import { printable } from '../../kernel/printable.ts';
+import { printable } from '../../kernel/text/printable.ts';
 import type { LogFields } from '../../runtimes/host/log.ts';
 import { withProgramName } from '../program-name.ts';
 import { toJsonLine } from './json.ts';

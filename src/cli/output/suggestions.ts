@@ -1,4 +1,4 @@
-import { flagWords, shellLine } from '../../kernel/shell.ts';
+import { flagWords, shellLine } from '../../kernel/text/shell.ts';
 import { schemesOf } from '../../runtimes/host/net/endpoint.ts';
 import type { Suggestions } from '../../store/admin/findings.ts';
 import type { Arguments } from '../arguments.ts';

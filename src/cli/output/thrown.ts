@@ -1,6 +1,6 @@
 import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { printable } from '../../kernel/printable.ts';
+import { printable } from '../../kernel/text/printable.ts';
 import { describeFrame, framesOf, type StackFrame } from '../../kernel/thrown.ts';
 import { CommandFailure } from '../command.ts';
 

@@ -3,7 +3,7 @@ import { assert } from '../../kernel/assert.ts';
 import type { Lab } from '../../lab/course/lab.ts';
 import { LABS } from '../../lab/course/labs/index.ts';
 import { assignmentOf, commonText, protocolPage } from '../../lab/course/workspace.ts';
-import { handoutAddress, type ListedLesson, SETUP_PAGE } from '../../studio/syllabus.ts';
+import { handoutAddress, type ListedLesson, SETUP_PAGE } from '../../studio/lessons/syllabus.ts';
 import { syllabus } from './syllabus.ts';
 
 const PROTOCOL_PAGE = 'labs/protocol.html';

@@ -1,6 +1,6 @@
 /** `studio TRACE --solution DIRECTORY`: connects the trace of a failed test to the solution that the flags name. */
 import { isRecord } from '../../kernel/is-object.ts';
-import type { Trace } from '../../kernel/trace.ts';
+import type { Trace } from '../../kernel/traces/trace.ts';
 import { explanationOf, testOf } from '../../lab/course/explanation.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Flag, UsageError } from '../command.ts';

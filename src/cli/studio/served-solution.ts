@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { NodeId } from '../../kernel/address.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
-import type { Trace } from '../../kernel/trace.ts';
+import type { Trace } from '../../kernel/traces/trace.ts';
 import { explanationOf, findFailure } from '../../lab/course/explanation.ts';
 import { type Lab, LabError, type LabTest } from '../../lab/course/lab.ts';
 import { executeSteps, findChangedStep, resumeProcess } from '../../lab/course/resume.ts';

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { errorMessage } from '../../kernel/realms.ts';
-import { formatTrace, type Trace } from '../../kernel/trace.ts';
+import { formatTrace, type Trace } from '../../kernel/traces/trace.ts';
 import type { HostCheck } from '../../store/api/security/host-check.ts';
 import { SOLUTION_PATH } from '../../studio/lab/solution.ts';
 import { siteFile } from './site.ts';

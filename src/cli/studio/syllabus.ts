@@ -4,7 +4,7 @@ import { assert } from '../../kernel/assert.ts';
 import { LABS } from '../../lab/course/labs/index.ts';
 import { assignmentOf } from '../../lab/course/workspace.ts';
 import { COURSE } from '../../protocols/course.ts';
-import type { ListedLab, ListedQuestion, ListedUnit } from '../../studio/syllabus.ts';
+import type { ListedLab, ListedQuestion, ListedUnit } from '../../studio/lessons/syllabus.ts';
 import { entries } from '../commands/lab/protocols.ts';
 
 const QUESTIONS = new URL('../../../questions/', import.meta.url);

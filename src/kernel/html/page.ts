@@ -1,4 +1,4 @@
-import { printableLines } from '../printable.ts';
+import { printableLines } from '../text/printable.ts';
 import { COLOURS } from './colours.ts';
 
 export function escapeHtml(text: string): string {

@@ -3,7 +3,7 @@
 import { isNodeId } from '../../kernel/address.ts';
 import { print } from '../../kernel/data/print.ts';
 import { isObject } from '../../kernel/is-object.ts';
-import { nearest } from '../../kernel/nearest.ts';
+import { nearest } from '../../kernel/text/nearest.ts';
 import { isTexts } from '../scenarios/fields.ts';
 import { APP, type Lab, LabError } from './lab.ts';
 

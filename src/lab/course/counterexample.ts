@@ -1,7 +1,7 @@
 /** Describes a failed run for the terminal. The studio shows all of it. */
 
-import { printable } from '../../kernel/printable.ts';
-import type { MessageFate, Trace, TraceStep } from '../../kernel/trace.ts';
+import { printable } from '../../kernel/text/printable.ts';
+import type { MessageFate, Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import { counted } from '../../runtimes/check/describe.ts';
 import { describeStep } from '../scenarios/describe-trace.ts';
 import { APP } from './lab.ts';

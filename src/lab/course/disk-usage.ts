@@ -1,5 +1,5 @@
 import type { NodeId } from '../../kernel/address.ts';
-import type { TraceStep } from '../../kernel/trace.ts';
+import type { TraceStep } from '../../kernel/traces/trace.ts';
 import { recordText } from '../external/reply.ts';
 
 /** The size of each node's records. It reads each step of a growing trace once, so a test can ask after every step. */

@@ -1,6 +1,6 @@
 /** Locates a failure in the steps of a trace, for the studio, which runs this file in the browser. */
 import { isRecord } from '../../kernel/is-object.ts';
-import type { Trace, TraceStep } from '../../kernel/trace.ts';
+import type { Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import type { Operation } from '../histories/history.ts';
 import { checkLinearizability } from '../histories/linearizability.ts';
 import { type ClientEvent, checkDestination, checkHistory, checkReply, pendingRequest, showJson } from './history.ts';

@@ -1,4 +1,4 @@
-import type { Trace } from '../../kernel/trace.ts';
+import type { Trace } from '../../kernel/traces/trace.ts';
 import { type Program, ProgramError, withRecordedStates } from '../external/index.ts';
 import { App } from './application.ts';
 import { describeCounterexample } from './counterexample.ts';

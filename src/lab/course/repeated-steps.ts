@@ -1,6 +1,6 @@
 /** Finds the steps of a run that only repeat earlier ones, such as retries and heartbeats. */
 
-import type { TraceStep } from '../../kernel/trace.ts';
+import type { TraceStep } from '../../kernel/traces/trace.ts';
 import { counted, grouped } from '../../runtimes/check/describe.ts';
 import { describeStep } from '../scenarios/describe-trace.ts';
 import { APP } from './lab.ts';

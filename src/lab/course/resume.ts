@@ -3,11 +3,11 @@ import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
 import { clone } from '../../kernel/data/clone.ts';
 import { equal } from '../../kernel/data/equal.ts';
-import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import { type AnyProcess, type NodeDefinition, processesOf, step } from '../../kernel/process.ts';
-import { recordedNodes, snapshotOf, updatesBetween } from '../../kernel/recorded-state.ts';
-import { Replay } from '../../kernel/replay.ts';
-import type { ProcessStep, Trace, TraceStep } from '../../kernel/trace.ts';
+import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
+import { recordedNodes, snapshotOf, updatesBetween } from '../../kernel/traces/recorded-state.ts';
+import { Replay } from '../../kernel/traces/replay.ts';
+import type { ProcessStep, Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import { ProgramError } from '../external/index.ts';
 import { APP, LabError } from './lab.ts';
 

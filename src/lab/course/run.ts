@@ -1,4 +1,4 @@
-import type { Trace, TraceStep } from '../../kernel/trace.ts';
+import type { Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import type { Program } from '../external/index.ts';
 import type { Cluster } from './cluster.ts';
 import { type Lab, LabError, type LabTest, TestFailure } from './lab.ts';

@@ -4,7 +4,7 @@ import { address, type NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
 import type { SentMessage } from '../../kernel/node.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
-import type { TraceStep } from '../../kernel/trace.ts';
+import type { TraceStep } from '../../kernel/traces/trace.ts';
 import { explore } from '../../runtimes/check/explore.ts';
 import type { Model } from '../../runtimes/check/model.ts';
 import type { Action } from '../../runtimes/check/process/action.ts';

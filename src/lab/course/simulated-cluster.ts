@@ -2,7 +2,7 @@ import { address, type NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
 import { isObject } from '../../kernel/is-object.ts';
 import { Random } from '../../kernel/random.ts';
-import type { TraceStep } from '../../kernel/trace.ts';
+import type { TraceStep } from '../../kernel/traces/trace.ts';
 import { grouped } from '../../runtimes/check/describe.ts';
 import { type DirectedLink, type Fault, linksBetween, scheduleFault } from '../../runtimes/sim/faults.ts';
 import type { Mishap } from '../../runtimes/sim/options.ts';

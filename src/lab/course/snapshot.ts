@@ -4,7 +4,7 @@ import { clone } from '../../kernel/data/clone.ts';
 import { equal } from '../../kernel/data/equal.ts';
 import type { SentMessage } from '../../kernel/node.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
-import type { ProcessStep, TraceStep } from '../../kernel/trace.ts';
+import type { ProcessStep, TraceStep } from '../../kernel/traces/trace.ts';
 import type { NodeState, SetTimer } from '../../runtimes/check/process/node-state.ts';
 import { NEVER_BOOTED } from '../../runtimes/check/process/node-state.ts';
 import type { Simulation } from '../../runtimes/sim/simulation.ts';

@@ -1,5 +1,5 @@
 /** Reads the clients' history from the steps of a trace. The studio runs this file in the browser. */
-import type { TraceStep } from '../../kernel/trace.ts';
+import type { TraceStep } from '../../kernel/traces/trace.ts';
 import type { Operation } from '../histories/history.ts';
 import type { ClientEvent } from './history.ts';
 import { APP, type Body } from './lab.ts';

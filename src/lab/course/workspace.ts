@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorMessage } from '../../kernel/realms.ts';
-import { withoutByteOrderMark } from '../../kernel/text-file.ts';
+import { withoutByteOrderMark } from '../../kernel/text/text-file.ts';
 import { type Lab, LabError, type TextSource } from './lab.ts';
 
 export const LANGUAGES = ['typescript', 'python', 'other'] as const;

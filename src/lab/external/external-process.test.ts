@@ -16,7 +16,7 @@ import {
   step,
 } from '../../exports/kernel.ts';
 import { Simulation } from '../../exports/sim.ts';
-import { recordedNodes, snapshotOf } from '../../kernel/recorded-state.ts';
+import { recordedNodes, snapshotOf } from '../../kernel/traces/recorded-state.ts';
 import { ParsedJson } from './exact-json.ts';
 import { type ExternalOptions, externalNode, type Program, withRecordedStates } from './index.ts';
 

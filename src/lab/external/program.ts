@@ -1,4 +1,4 @@
-import { printable } from '../../kernel/printable.ts';
+import { printable } from '../../kernel/text/printable.ts';
 
 /** A program that implements nodes with the line protocol of `docs/lab/external-nodes.md`. */
 export interface Program {

@@ -1,8 +1,8 @@
 import { type Address, type NodeId, nodeOf } from '../../kernel/address.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
-import { snapshotOf, updatesBetween } from '../../kernel/recorded-state.ts';
-import { Replay } from '../../kernel/replay.ts';
-import type { Trace } from '../../kernel/trace.ts';
+import { snapshotOf, updatesBetween } from '../../kernel/traces/recorded-state.ts';
+import { Replay } from '../../kernel/traces/replay.ts';
+import type { Trace } from '../../kernel/traces/trace.ts';
 
 /** Why a trace with recorded states is shown, but cannot be continued. */
 export const SHOWN_AS_RECORDED =

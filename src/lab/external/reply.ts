@@ -4,9 +4,9 @@ import { equalInOrder } from '../../kernel/data/equal.ts';
 import type { Json } from '../../kernel/data/json.ts';
 import { print } from '../../kernel/data/print.ts';
 import { isRecord } from '../../kernel/is-object.ts';
-import { nearest } from '../../kernel/nearest.ts';
-import { printableLines } from '../../kernel/printable.ts';
 import type { Message } from '../../kernel/process.ts';
+import { nearest } from '../../kernel/text/nearest.ts';
+import { printableLines } from '../../kernel/text/printable.ts';
 import { ParsedJson, writeJson } from './exact-json.ts';
 import { excerpt, LOG_TO_STDERR, ProgramError } from './program.ts';
 

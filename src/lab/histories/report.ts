@@ -1,5 +1,5 @@
 import { print } from '../../kernel/data/print.ts';
-import { printable } from '../../kernel/printable.ts';
+import { printable } from '../../kernel/text/printable.ts';
 import { describeOperation, type Operation } from './history.ts';
 import type { Counterexample, LinearizabilityResult } from './linearizability.ts';
 import type { SequentialModel } from './sequential-model.ts';

@@ -1,11 +1,11 @@
 import { type Address, address, type NodeId, nodeOf } from '../../kernel/address.ts';
 import { equal } from '../../kernel/data/equal.ts';
 import { print } from '../../kernel/data/print.ts';
-import { MemoryStorage } from '../../kernel/memory-storage.ts';
-import { withStorages } from '../../kernel/own-storage.ts';
 import type { Timer } from '../../kernel/process.ts';
-import { Replay } from '../../kernel/replay.ts';
-import type { ProcessStep, Trace, TraceStep } from '../../kernel/trace.ts';
+import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
+import { withStorages } from '../../kernel/storage/own-storage.ts';
+import { Replay } from '../../kernel/traces/replay.ts';
+import type { ProcessStep, Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import { CLIENTS, nodesInTrace, type Protocol } from './protocol.ts';
 import { TracedWorld } from './traced-world.ts';
 

@@ -1,13 +1,13 @@
 import type { NodeId } from '../../kernel/address.ts';
 import { diff } from '../../kernel/data/diff.ts';
 import { print } from '../../kernel/data/print.ts';
-import { describeChoice, describeChoices } from '../../kernel/describe-choice.ts';
-import { printable } from '../../kernel/printable.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
-import { UNKNOWN_CAUSE } from '../../kernel/recorded-state.ts';
-import { type Repeated, type Replay, type ReplayResult, replayTrace } from '../../kernel/replay.ts';
+import { printable } from '../../kernel/text/printable.ts';
 import { describeFrame, framesOf, type StackFrame } from '../../kernel/thrown.ts';
-import type { ProcessStep, Trace, TraceStep } from '../../kernel/trace.ts';
+import { describeChoice, describeChoices } from '../../kernel/traces/describe-choice.ts';
+import { UNKNOWN_CAUSE } from '../../kernel/traces/recorded-state.ts';
+import { type Repeated, type Replay, type ReplayResult, replayTrace } from '../../kernel/traces/replay.ts';
+import type { ProcessStep, Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import { describeChange } from '../../runtimes/check/describe-change.ts';
 import { describeTimer } from '../../runtimes/check/process/action.ts';
 import { describeEffect, describeError } from '../../runtimes/check/process/describe-step.ts';

@@ -1,6 +1,6 @@
 import { print } from '../../kernel/data/print.ts';
 import { isRecord } from '../../kernel/is-object.ts';
-import { isMisspelling } from '../../kernel/nearest.ts';
+import { isMisspelling } from '../../kernel/text/nearest.ts';
 import { fieldPath } from '../located-json/parts.ts';
 
 /** An invalid scenario. The message gives the location, what was expected and what was found. */

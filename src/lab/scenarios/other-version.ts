@@ -3,8 +3,8 @@
  * inputs and effects. Re-executing the steps requires the same protocol code, which another version may not have.
  */
 
-import { printable } from '../../kernel/printable.ts';
-import type { TraceHeader } from '../../kernel/trace.ts';
+import { printable } from '../../kernel/text/printable.ts';
+import type { TraceHeader } from '../../kernel/traces/trace.ts';
 import { VERSION } from '../../kernel/version.ts';
 
 export type Stamp = Pick<TraceHeader, 'writtenBy'>;

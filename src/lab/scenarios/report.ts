@@ -1,6 +1,6 @@
 import { formatDuration } from '../../kernel/duration.ts';
-import { printable } from '../../kernel/printable.ts';
-import type { Trace, TraceStep } from '../../kernel/trace.ts';
+import { printable } from '../../kernel/text/printable.ts';
+import type { Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import { counted, grouped } from '../../runtimes/check/describe.ts';
 import type { StartedFault } from '../../runtimes/sim/aimed-faults.ts';
 import { causalPast } from './causal-past.ts';

@@ -5,7 +5,7 @@
  * trace: a restart is a boot, a recovery and a start. Those lines share a number. In any other trace, each line is a
  * step. A position is a count of lines: position 0 is before the first line.
  */
-import type { Trace } from '../../kernel/trace.ts';
+import type { Trace } from '../../kernel/traces/trace.ts';
 
 /** Returns the number of the step that contains the line before `position`. */
 export function stepNumberAt({ header, steps }: Trace, position: number): number {

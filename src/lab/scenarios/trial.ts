@@ -3,7 +3,7 @@ import { guarded } from '../../kernel/determinism/guard.ts';
 import type { Message } from '../../kernel/process.ts';
 import { Random } from '../../kernel/random.ts';
 import { framesOf, type StackFrame } from '../../kernel/thrown.ts';
-import type { Trace } from '../../kernel/trace.ts';
+import type { Trace } from '../../kernel/traces/trace.ts';
 import type { AimedFault, StartedFault } from '../../runtimes/sim/aimed-faults.ts';
 import type { Domains } from '../../runtimes/sim/domains.ts';
 import { lastFaultEndsAtMs } from '../../runtimes/sim/faults.ts';

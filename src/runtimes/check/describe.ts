@@ -1,6 +1,6 @@
 import { diff } from '../../kernel/data/diff.ts';
 import { print } from '../../kernel/data/print.ts';
-import { printable } from '../../kernel/printable.ts';
+import { printable } from '../../kernel/text/printable.ts';
 import { describeFrame } from '../../kernel/thrown.ts';
 import { counted, grouped } from './counted.ts';
 import { describeChange } from './describe-change.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rootCertificates } from 'node:tls';
-import { splitLines } from '../../kernel/text-file.ts';
+import { splitLines } from '../../kernel/text/text-file.ts';
 import { decodeText } from './decode-text.ts';
 import { savedForms } from './encodings.fixture.ts';
 import { authoritiesOf, readTrust } from './tls/certificates.ts';

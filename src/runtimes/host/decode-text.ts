@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { detectEncoding, splitLines, withoutByteOrderMark } from '../../kernel/text-file.ts';
+import { detectEncoding, splitLines, withoutByteOrderMark } from '../../kernel/text/text-file.ts';
 import { describePacking } from './packed-file.ts';
 
 export interface DecodedText {

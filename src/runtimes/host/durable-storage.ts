@@ -1,4 +1,4 @@
-import type { Storage } from '../../kernel/storage.ts';
+import type { Storage } from '../../kernel/storage/storage.ts';
 
 /** A `Storage` as the host sees it, with the method that implements `Part.flush`. */
 export interface DurableStorage extends Storage {

@@ -1,5 +1,5 @@
 import { unpooled } from '../../kernel/data/unpooled.ts';
-import { MemoryStorage } from '../../kernel/memory-storage.ts';
+import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
 import type { DurableStorage, StorageEngine } from './durable-storage.ts';
 
 /** Opens a storage engine on first use, because most protocols never use a storage. */

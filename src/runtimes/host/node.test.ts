@@ -1,7 +1,7 @@
 import { after } from 'node:test';
 import { setTimeout as passed } from 'node:timers/promises';
-import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import { nodeSuite, type Scenario } from '../../kernel/node.suite.ts';
+import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
 import type { StorageEngine } from './durable-storage.ts';
 import type { Host } from './host.ts';
 import { MemoryDisk } from './memory-disk.fixture.ts';

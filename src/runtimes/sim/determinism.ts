@@ -2,7 +2,6 @@ import { clone } from '../../kernel/data/clone.ts';
 import { guarded, installTraps } from '../../kernel/determinism/guard.ts';
 import { handlerOf } from '../../kernel/determinism/handler.ts';
 import { kindOfEvent, type RepeatableStep, StepRepeater } from '../../kernel/determinism/repeat.ts';
-import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import {
   type AnyProcess,
   type Boot,
@@ -13,6 +12,7 @@ import {
   step,
 } from '../../kernel/process.ts';
 import { Random } from '../../kernel/random.ts';
+import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
 import type { SimulationOptions } from './options.ts';
 
 /** After the first step of each kind, one in this many is repeated. The seed decides which. */

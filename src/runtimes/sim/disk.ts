@@ -1,6 +1,6 @@
 import { clone, cloneAsSent } from '../../kernel/data/clone.ts';
 import { encode } from '../../kernel/data/encode.ts';
-import { MemoryStorage } from '../../kernel/memory-storage.ts';
+import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
 import { drawUs } from './delay.ts';
 import type { Engine } from './engine.ts';
 import type { Delay } from './options.ts';

@@ -9,7 +9,7 @@ import type { Resident, SentMessage } from '../../kernel/node.ts';
 import type { AnyProcess, Effect, Event, Message, StepContext } from '../../kernel/process.ts';
 import { Random } from '../../kernel/random.ts';
 import type { PendingTimer } from '../../kernel/timers.ts';
-import type { TraceHeader } from '../../kernel/trace.ts';
+import type { TraceHeader } from '../../kernel/traces/trace.ts';
 import { VERSION } from '../../kernel/version.ts';
 import { type FaultInjector, NO_EFFECTS } from './aimed-faults.ts';
 import { Checks } from './checks.ts';

@@ -1,8 +1,8 @@
 import { type Address, address, type NodeId } from '../../kernel/address.ts';
 import { encode } from '../../kernel/data/encode.ts';
 import { Node, type Nursery, type Resident, type Runtime, type TimerSetting, type Writing } from '../../kernel/node.ts';
-import { HeldStorage } from '../../kernel/own-storage.ts';
 import type { Effect, Event, Message, NodeDefinition, StepContext } from '../../kernel/process.ts';
+import { HeldStorage } from '../../kernel/storage/own-storage.ts';
 import { type PendingTimer, type Time, Timers } from '../../kernel/timers.ts';
 import type { NodeClock } from './clock.ts';
 import { toUs } from './delay.ts';

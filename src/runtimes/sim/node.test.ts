@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { ProcessFailure, Simulation } from '../../exports/sim.ts';
 import { nodeSuite } from '../../kernel/node.suite.ts';
 import { Random } from '../../kernel/random.ts';
-import { replayTrace } from '../../kernel/replay.ts';
+import { replayTrace } from '../../kernel/traces/replay.ts';
 
 const SEEDS = 200;
 /** Flushes are the slowest thing that a scenario waits for. */

@@ -11,8 +11,8 @@ import type {
   TraceHeader,
   TraceNote,
   TraceStep,
-} from '../../kernel/trace.ts';
-import { corruptionStep } from '../../kernel/trace.ts';
+} from '../../kernel/traces/trace.ts';
+import { corruptionStep } from '../../kernel/traces/trace.ts';
 
 /** Records a run as a trace. Steps are deep-copied, so later mutations do not affect them. */
 export class Recorder {

@@ -3,7 +3,7 @@ import { print } from '../../kernel/data/print.ts';
 import type { SentMessage } from '../../kernel/node.ts';
 import type { AnyProcess, Message, NodeDefinition } from '../../kernel/process.ts';
 import { World } from '../../kernel/spec.ts';
-import type { Trace } from '../../kernel/trace.ts';
+import type { Trace } from '../../kernel/traces/trace.ts';
 import { FaultInjector, type StartedFault } from './aimed-faults.ts';
 import { NodeClock } from './clock.ts';
 import { toUs } from './delay.ts';

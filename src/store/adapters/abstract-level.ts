@@ -2,8 +2,8 @@ import { type AbstractDatabaseOptions, AbstractIterator, AbstractLevel } from 'a
 import { NO_BOUND, prefixEnd } from '../client/kv/bytes.ts';
 import type { KeyValue } from '../client/kv/key-value.ts';
 import { op } from '../client/kv/operations.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { scan } from '../client/kv/scan.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
 import type { Store } from '../client/store.ts';
 
 export interface CoterieLevelOptions<K, V> extends AbstractDatabaseOptions<K, V> {

@@ -3,9 +3,9 @@ import { describe } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import type { KeyValue } from '../client/kv/key-value.ts';
 import { compare, op } from '../client/kv/operations.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { scan } from '../client/kv/scan.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
 import type { Store } from '../client/store.ts';
 
 export interface CoterieSessionsOptions {

@@ -7,9 +7,9 @@
  */
 import type { KeyValue } from '../client/kv/key-value.ts';
 import { op } from '../client/kv/operations.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { scan } from '../client/kv/scan.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
 import { warnOnce } from '../client/kv/warnings.ts';
 import type { Store } from '../client/store.ts';
 import { decodeEntry, encodeEntry } from './cache-entry.ts';

@@ -1,6 +1,6 @@
 import { compare, op } from '../client/kv/operations.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
 import type { Store } from '../client/store.ts';
 
 /**

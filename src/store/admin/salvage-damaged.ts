@@ -4,7 +4,7 @@
  * key a lost row held.
  */
 
-import { afterPrefix, catchDamage, type Storage } from '../../kernel/storage.ts';
+import { afterPrefix, catchDamage, type Storage } from '../../kernel/storage/storage.ts';
 import { commandsOf } from '../../replication/batch.ts';
 import { slotAfter } from '../../replication/log.ts';
 import { toByteString } from '../api/byte-string.ts';

@@ -1,4 +1,4 @@
-import type { DamagedRowError } from '../../kernel/storage.ts';
+import type { DamagedRowError } from '../../kernel/storage/storage.ts';
 import type { StoreErrorCode, StoreRefusal } from './command_pb.ts';
 
 /**

@@ -1,5 +1,5 @@
 /** A shard and the keys that it owns. Clients need both to hold back the requests for a shard that is down. */
-import { MAX_KEY } from '../../kernel/storage.ts';
+import { MAX_KEY } from '../../kernel/storage/storage.ts';
 import type { Span } from './span.ts';
 
 export type GroupId = number;

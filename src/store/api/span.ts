@@ -1,4 +1,4 @@
-import { MAX_KEY } from '../../kernel/storage.ts';
+import { MAX_KEY } from '../../kernel/storage/storage.ts';
 import { toByteString } from './byte-string.ts';
 
 /** A key range as etcd's requests encode it. See `spanOf`. */

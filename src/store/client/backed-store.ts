@@ -1,10 +1,10 @@
 import type { QueueStatus } from '../api/calls/queue-stats.ts';
 import { BackedKeyValueStore } from './kv/backed-key-value-store.ts';
-import { CALL_OPTIONS, type CallOptions } from './kv/call-options.ts';
 import type { KeyValue } from './kv/key-value.ts';
 import { positive } from './kv/operations.ts';
+import { CALL_OPTIONS, type CallOptions } from './kv/options/call-options.ts';
+import { warnOfUnknownOptions } from './kv/options/unknown-options.ts';
 import { backgroundIterator, traced } from './kv/traces.ts';
-import { warnOfUnknownOptions } from './kv/unknown-options.ts';
 import { warnOnce } from './kv/warnings.ts';
 import { type Collection, StoredCollection } from './recipes/collection/collection.ts';
 import { type CronOptions, cron, type Run } from './recipes/cron/cron.ts';
@@ -23,7 +23,7 @@ import {
   type Term,
 } from './recipes/lock/lock.ts';
 import { type Queue, type QueueOptions, StoredQueue } from './recipes/queue/queue.ts';
-import type { Worker } from './recipes/queue/worker.ts';
+import type { Worker } from './recipes/queue/worker/worker.ts';
 import type { RateLimit } from './recipes/rate-limiter/permits.ts';
 import { type RateLimiter, RateLimiters } from './recipes/rate-limiter/rate-limiter.ts';
 import type { StandardSchema } from './recipes/standard-schema.ts';

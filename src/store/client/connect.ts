@@ -21,7 +21,7 @@ import { describe } from './kv/bytes.ts';
 import { localClock } from './kv/clock.ts';
 import { InvalidArgumentError } from './kv/errors.ts';
 import { positive } from './kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from './kv/unknown-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from './kv/options/unknown-options.ts';
 import { simulatedConnect } from './simulated-connect.ts';
 import type { Store } from './store.ts';
 

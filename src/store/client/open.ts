@@ -1,4 +1,4 @@
-import { printable } from '../../kernel/printable.ts';
+import { printable } from '../../kernel/text/printable.ts';
 import { formatEndpoint, schemesOf } from '../../runtimes/host/net/endpoint.ts';
 import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
 import { type SecurityOptions, WITHOUT_TLS } from '../api/security/options.ts';
@@ -10,9 +10,9 @@ import { toRetentionPolicy } from './embedded/keep-history.ts';
 import { toMemoryBytes } from './embedded/memory-option.ts';
 import { toTimingSettings } from './embedded/timing-options.ts';
 import { describe } from './kv/bytes.ts';
-import type { CallOptions } from './kv/call-options.ts';
 import { DirectoryError, InvalidArgumentError } from './kv/errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from './kv/unknown-options.ts';
+import type { CallOptions } from './kv/options/call-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from './kv/options/unknown-options.ts';
 import { warnOnce } from './kv/warnings.ts';
 import type { Store } from './store.ts';
 

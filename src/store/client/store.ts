@@ -1,15 +1,15 @@
 import type { QueueStatus } from '../api/calls/queue-stats.ts';
 import type { StoreStatus } from './backends/backend.ts';
-import type { CallOptions } from './kv/call-options.ts';
 import type { KeyValue } from './kv/key-value.ts';
 import type { KeyValueStore } from './kv/key-value-store.ts';
+import type { CallOptions } from './kv/options/call-options.ts';
 import type { Collection } from './recipes/collection/collection.ts';
 import type { CronOptions, Run } from './recipes/cron/cron.ts';
 import type { CronStatus } from './recipes/cron/cron-admin.ts';
 import type { ListOptions } from './recipes/listing.ts';
 import type { ElectOptions, Held, HoldOptions, IfAvailable, Semaphore, Term } from './recipes/lock/lock.ts';
 import type { Queue, QueueOptions } from './recipes/queue/queue.ts';
-import type { Worker } from './recipes/queue/worker.ts';
+import type { Worker } from './recipes/queue/worker/worker.ts';
 import type { RateLimit } from './recipes/rate-limiter/permits.ts';
 import type { RateLimiter } from './recipes/rate-limiter/rate-limiter.ts';
 import type { StandardSchema } from './recipes/standard-schema.ts';

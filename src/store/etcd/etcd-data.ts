@@ -2,7 +2,7 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage } from '../../kernel/realms.ts';
-import { flagWords } from '../../kernel/shell.ts';
+import { flagWords } from '../../kernel/text/shell.ts';
 import { ownerOf } from '../../runtimes/host/directory/directory.ts';
 import { checkLookAlike } from '../../runtimes/host/directory/look-alike.ts';
 import { isMissing } from '../../runtimes/host/disk.ts';

@@ -21,7 +21,7 @@ import {
   type Scalar,
   type YAMLMap,
 } from 'yaml';
-import { splitLines } from '../../kernel/text-file.ts';
+import { splitLines } from '../../kernel/text/text-file.ts';
 
 export type YamlValue = string | null | readonly YamlValue[] | ReadonlyMap<string, YamlValue>;
 

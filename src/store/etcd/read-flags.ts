@@ -1,6 +1,6 @@
 /** Reads etcd's settings from the command line, the environment or the config file, with etcd's precedence. */
 
-import { nearest } from '../../kernel/nearest.ts';
+import { nearest } from '../../kernel/text/nearest.ts';
 import { EtcdConfigError } from './errors.ts';
 import { FlagValues } from './flag-values.ts';
 import { OBSOLETE_FLAGS, SPELLINGS, typeOf } from './flags.ts';

@@ -1,6 +1,6 @@
 import { bigint, list } from '../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../kernel/data/stored.ts';
-import type { Storage, View } from '../../kernel/storage.ts';
+import type { Storage, View } from '../../kernel/storage/storage.ts';
 import type { SetAlarmRequest } from '../api/command_pb.ts';
 
 /** Key of the list of members that have raised NOSPACE. While it is not empty, requests that need space are refused. */

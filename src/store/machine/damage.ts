@@ -3,7 +3,7 @@
  * index. A damaged data row fails the command if this is the only replica. With other replicas the error is rethrown,
  * because they would execute the command and the states would diverge.
  */
-import { catchDamage, DamagedRowError } from '../../kernel/storage.ts';
+import { catchDamage, DamagedRowError } from '../../kernel/storage/storage.ts';
 import type { Moment } from '../../replication/state-machine.ts';
 import type { StoreRefusal } from '../api/command_pb.ts';
 import { refuseDamaged } from '../api/refusal.ts';

@@ -1,4 +1,4 @@
-import { afterPrefix, MAX_KEY } from '../../kernel/storage.ts';
+import { afterPrefix, MAX_KEY } from '../../kernel/storage/storage.ts';
 import type { Outcome } from '../../replication/state-machine.ts';
 import type { StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import type { StoreMachine } from './machine.ts';

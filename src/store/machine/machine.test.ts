@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryStorage } from '../../kernel/memory-storage.ts';
+import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
 import { StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import { Compare, type KeyValue, type RangeResponse, type TxnRequest } from '../api/kv_pb.ts';
 import { LeaseGrantRequest, LeaseRevokeRequest } from '../api/lease_pb.ts';

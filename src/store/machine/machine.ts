@@ -1,5 +1,5 @@
 import { assert } from '../../kernel/assert.ts';
-import { catchDamage, type Storage, type View } from '../../kernel/storage.ts';
+import { catchDamage, type Storage, type View } from '../../kernel/storage/storage.ts';
 import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../replication/state-machine.ts';
 import { Asker, type StoreRefusal, type StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import type { RangeRequest, TxnRequest } from '../api/kv_pb.ts';

@@ -1,5 +1,5 @@
 /** Reads and adapts the state machine's data independently of a cluster, for backups and restores. */
-import { afterPrefix, type Storage, type View } from '../../kernel/storage.ts';
+import { afterPrefix, type Storage, type View } from '../../kernel/storage/storage.ts';
 import { ALARMS } from './alarms.ts';
 import { Tokens } from './auth/tokens.ts';
 import { LEASE_PREFIX } from './lease/leases.ts';

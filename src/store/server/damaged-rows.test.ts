@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { connect } from '../../exports/coterie.ts';
-import { MAX_KEY } from '../../kernel/storage.ts';
+import { MAX_KEY } from '../../kernel/storage/storage.ts';
 import { LEASE_PREFIX, leaseDigits } from '../machine/lease/leases.ts';
 import { rowKey } from '../machine/mvcc/row.ts';
 import { lastRow } from '../machine/mvcc/versions.ts';

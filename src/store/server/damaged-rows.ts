@@ -1,4 +1,4 @@
-import { DamagedRowError } from '../../kernel/storage.ts';
+import { DamagedRowError } from '../../kernel/storage/storage.ts';
 import type { Replica } from '../../replication/replica.ts';
 import { damageOf } from '../../replication/row-repair.ts';
 import { notExecuted } from '../api/calls/errors.ts';

@@ -1,6 +1,6 @@
 import type { Address, NodeId } from '../../kernel/address.ts';
 import type { AnyProcess, Message } from '../../kernel/process.ts';
-import type { View } from '../../kernel/storage.ts';
+import type { View } from '../../kernel/storage/storage.ts';
 import type { Activity } from '../../runtimes/host/activity.ts';
 import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 

@@ -3,7 +3,7 @@
 import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
 import { FIRST_FORMAT } from '../../kernel/format-gates.ts';
-import { MAX_KEY } from '../../kernel/storage.ts';
+import { MAX_KEY } from '../../kernel/storage/storage.ts';
 import { type GroupId, partitionOf, type Shard } from '../api/shard.ts';
 import { includes, type Span } from '../api/span.ts';
 import { REPLICA } from '../machine/process-names.ts';

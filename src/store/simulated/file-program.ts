@@ -8,7 +8,7 @@ import { exitIfDone, handleUncaught, SIGNAL_EXIT_BASE, sendSignal } from '../../
 import { outsidePrograms, type Program, type ProgramFile } from '../../runtimes/programs/program.ts';
 import { describe } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { exitError, ProgramMachine, type RunContext } from './program-machine.ts';
 import type { SimulatedProgram, StartOptions } from './types.ts';
 

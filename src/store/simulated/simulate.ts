@@ -4,7 +4,7 @@ import { currentProgram } from '../../runtimes/programs/program.ts';
 import { FAULT_KINDS } from '../../runtimes/sim/swarm.ts';
 import { describe } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { SIMULATED_CONNECT } from '../client/simulated-connect.ts';
 import { type Repetition, runOnce } from './cluster.ts';
 import { connectOf } from './program-machine.ts';

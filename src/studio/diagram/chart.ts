@@ -1,4 +1,4 @@
-import { StepKind, type Timeline } from '../timeline.ts';
+import { StepKind, type Timeline } from '../views/timeline.ts';
 
 /** The horizontal axis: steps evenly spaced, or positioned by time. */
 export type Order = 'step' | 'time';

@@ -1,4 +1,4 @@
-import { MessageEnd, StepKind } from '../timeline.ts';
+import { MessageEnd, StepKind } from '../views/timeline.ts';
 import { type Chart, lowerBound } from './chart.ts';
 import type { Frame, View } from './frame.ts';
 import { messageSegment, relationOf } from './messages.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, Random, type TraceStep } from '../../exports/kernel.ts';
-import { type Timeline, timelineOf } from '../timeline.ts';
+import { type Timeline, timelineOf } from '../views/timeline.ts';
 import { drawMap } from './map.ts';
 import { shortRun } from './run.fixture.ts';
 

@@ -1,5 +1,5 @@
 import { escapeHtml } from '../../kernel/html/page.ts';
-import { StepKind, type Timeline } from '../timeline.ts';
+import { StepKind, type Timeline } from '../views/timeline.ts';
 import { rankMessageTypes } from './chart.ts';
 import { widthOf } from './shapes.ts';
 

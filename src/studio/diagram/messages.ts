@@ -1,4 +1,4 @@
-import { MessageEnd } from '../timeline.ts';
+import { MessageEnd } from '../views/timeline.ts';
 import { Batches } from './batches.ts';
 import { type Chart, lowerBound } from './chart.ts';
 import { COLUMN, SHADES, shadeIndex } from './density.ts';

@@ -1,4 +1,4 @@
-import { StepKind, type Timeline } from '../timeline.ts';
+import { StepKind, type Timeline } from '../views/timeline.ts';
 
 /** The causal relation of a step to the current step. */
 export const Relation = {

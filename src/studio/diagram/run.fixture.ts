@@ -1,6 +1,6 @@
 import { type Address, address, type Message, type Trace, type TraceStep } from '../../exports/kernel.ts';
 import { COLOURS } from '../../kernel/html/colours.ts';
-import { type Timeline, timelineOf } from '../timeline.ts';
+import { type Timeline, timelineOf } from '../views/timeline.ts';
 import { type Theme, themeOf } from './theme.ts';
 
 /** The light colour scheme. */

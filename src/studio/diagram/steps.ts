@@ -1,4 +1,4 @@
-import { StepKind } from '../timeline.ts';
+import { StepKind } from '../views/timeline.ts';
 import { Batches } from './batches.ts';
 import { type Chart, type Interval, lowerBound } from './chart.ts';
 import { axisPosition, type Frame, type View } from './frame.ts';

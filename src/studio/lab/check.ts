@@ -3,8 +3,8 @@
  * asks for a series of short searches, and the user can stop between them.
  */
 import { address, type NodeId } from '../../kernel/address.ts';
-import { snapshotOf } from '../../kernel/recorded-state.ts';
-import type { TraceStep } from '../../kernel/trace.ts';
+import { snapshotOf } from '../../kernel/traces/recorded-state.ts';
+import type { TraceStep } from '../../kernel/traces/trace.ts';
 import { APP } from '../../lab/course/lab.ts';
 import { counted } from '../../runtimes/check/counted.ts';
 import type { Budgets } from '../../runtimes/check/process/options.ts';

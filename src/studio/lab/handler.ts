@@ -2,7 +2,7 @@
  * Guesses which lines of a solution handle a step. The solution runs in another process and may be in any language, so
  * this goes by the names that the skeletons use, and by indentation.
  */
-import type { ProcessStep } from '../../kernel/trace.ts';
+import type { ProcessStep } from '../../kernel/traces/trace.ts';
 import { APP } from '../../lab/course/lab.ts';
 import type { SourceFile } from '../source/file.ts';
 import type { ExecutedMethod, StepSource } from '../source/handler.ts';

@@ -1,19 +1,19 @@
 import { address } from '../../kernel/address.ts';
 import { equal } from '../../kernel/data/equal.ts';
 import { Random } from '../../kernel/random.ts';
-import { recordedNodes, snapshotOf } from '../../kernel/recorded-state.ts';
-import type { Trace, TraceStep } from '../../kernel/trace.ts';
+import { recordedNodes, snapshotOf } from '../../kernel/traces/recorded-state.ts';
+import type { Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import { type Explanation, type LocatedFailure, testOf, withExplanation } from '../../lab/course/explanation.ts';
 import { APP } from '../../lab/course/lab.ts';
 import { clientEventsOf, type TracedEvent } from '../../lab/course/traced-history.ts';
 import type { Budgets } from '../../runtimes/check/process/options.ts';
 import { processModel } from '../../runtimes/check/process/process-model.ts';
-import type { GrowingBranch } from '../branch.ts';
-import { Branches, isStartupStep } from '../branches.ts';
-import { RandomScheduler } from '../chance.ts';
-import type { Branch, Choice, Moment, PropertyMoment, Violation } from '../run.ts';
+import { RandomScheduler } from '../analysis/chance.ts';
 import type { LinkedEdit } from '../run-link.ts';
-import { checkedSystem, type System } from '../system.ts';
+import type { GrowingBranch } from '../runs/branch.ts';
+import { Branches, isStartupStep } from '../runs/branches.ts';
+import type { Branch, Choice, Moment, PropertyMoment, Violation } from '../runs/run.ts';
+import { checkedSystem, type System } from '../runs/system.ts';
 import { inputOf, isAtApplication, type NextEvent, NextEvents } from './next-events.ts';
 import type { Solution } from './solution.ts';
 

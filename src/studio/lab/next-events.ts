@@ -6,20 +6,20 @@ import { address, type NodeId } from '../../kernel/address.ts';
 import { equal } from '../../kernel/data/equal.ts';
 import { print } from '../../kernel/data/print.ts';
 import type { SentMessage } from '../../kernel/node.ts';
-import type { TraceStep } from '../../kernel/trace.ts';
+import type { TraceStep } from '../../kernel/traces/trace.ts';
 import { pendingRequest } from '../../lab/course/history.ts';
 import { APP } from '../../lab/course/lab.ts';
 import type { TracedEvent } from '../../lab/course/traced-history.ts';
 import { type Action, describeAction } from '../../runtimes/check/process/action.ts';
 import type { WorldState } from '../../runtimes/check/process/layout.ts';
 import { stepsOf } from '../../runtimes/check/process/run-trace.ts';
-import type { GrowingBranch } from '../branch.ts';
-import { indexSentMessages, messagesInFlight, toChoice } from '../events.ts';
-import type { Scene } from '../player.ts';
-import type { Choice } from '../run.ts';
-import type { StudioModel } from '../system.ts';
-import { messageOf } from '../timeline.ts';
-import { stateAt } from '../world.ts';
+import type { GrowingBranch } from '../runs/branch.ts';
+import { indexSentMessages, messagesInFlight, toChoice } from '../runs/events.ts';
+import type { Scene } from '../runs/player.ts';
+import type { Choice } from '../runs/run.ts';
+import type { StudioModel } from '../runs/system.ts';
+import { stateAt } from '../runs/world.ts';
+import { messageOf } from '../views/timeline.ts';
 
 export interface NextEvent {
   readonly choice: Choice;

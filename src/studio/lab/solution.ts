@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../../kernel/address.ts';
 import type { SentMessage } from '../../kernel/node.ts';
-import type { TraceStep } from '../../kernel/trace.ts';
+import type { TraceStep } from '../../kernel/traces/trace.ts';
 import type { SearchOptions } from '../../lab/course/cluster.ts';
 import type { LocatedFailure } from '../../lab/course/explanation.ts';
 import type { TracedEvent } from '../../lab/course/traced-history.ts';

@@ -1,9 +1,9 @@
-import type { Trace } from '../../kernel/trace.ts';
+import type { Trace } from '../../kernel/traces/trace.ts';
 import type { Budgets } from '../../runtimes/check/process/options.ts';
-import type { OddsAt } from '../likely.ts';
-import type { Edit, Run } from '../run.ts';
-import type { SearchOutcome } from '../search.ts';
-import type { NothingFound } from '../verdict.ts';
+import type { OddsAt } from '../analysis/likely.ts';
+import type { SearchOutcome } from '../analysis/search.ts';
+import type { NothingFound } from '../analysis/verdict.ts';
+import type { Edit, Run } from '../runs/run.ts';
 import { allowedModules } from './consent.ts';
 import type { Job, WorkerMessage, WorkRequest } from './work.ts';
 

@@ -1,8 +1,8 @@
 import { html } from 'htm/preact';
 import { render, type VNode } from 'preact';
 import { errorMessage } from '../../kernel/realms.ts';
-import { detectEncoding } from '../../kernel/text-file.ts';
-import type { CourseProps } from './course.ts';
+import { detectEncoding } from '../../kernel/text/text-file.ts';
+import type { CourseProps } from './site/course.ts';
 
 let leave: (() => void) | null = null;
 
@@ -12,7 +12,7 @@ async function show(): Promise<void> {
     leave?.();
     const name = new URLSearchParams(location.hash.slice(1)).get('lesson');
     if (name !== null) showLoading();
-    if (name !== null) return (await import('./open-lesson.ts')).openLesson(name);
+    if (name !== null) return (await import('./lessons/open-lesson.ts')).openLesson(name);
     const { hash } = location;
     const page = await pageAt(hash);
     if (location.hash !== hash) return; // the user has moved on while the page loaded
@@ -21,20 +21,20 @@ async function show(): Promise<void> {
     render(page, document.body);
   } else {
     showLoading();
-    const { showAddress, leaveRun } = await import('./show-run.ts');
+    const { showAddress, leaveRun } = await import('./debugger/show-run.ts');
     leave = leaveRun;
     await showAddress();
   }
 }
 
 async function pageAt(hash: string): Promise<VNode> {
-  if (hash === '#syllabus') return withUnits((await import('./course.ts')).Syllabus);
-  if (hash === '#lessons') return withUnits((await import('./course.ts')).Lessons);
-  if (hash === '#labs') return withUnits((await import('./guides.ts')).Labs);
-  if (hash === '#own') return html`<${(await import('./guides.ts')).OwnProtocol} />`;
-  if (hash !== '#store') return html`<${(await import('./home.ts')).Home} />`;
+  if (hash === '#syllabus') return withUnits((await import('./site/course.ts')).Syllabus);
+  if (hash === '#lessons') return withUnits((await import('./site/course.ts')).Lessons);
+  if (hash === '#labs') return withUnits((await import('./site/guides.ts')).Labs);
+  if (hash === '#own') return html`<${(await import('./site/guides.ts')).OwnProtocol} />`;
+  if (hash !== '#store') return html`<${(await import('./site/home.ts')).Home} />`;
   const scenarios = await (await fetch('./scenarios.json')).json();
-  return html`<${(await import('./guides.ts')).StoreScenarios} scenarios=${scenarios} />`;
+  return html`<${(await import('./site/guides.ts')).StoreScenarios} scenarios=${scenarios} />`;
 }
 
 async function withUnits(page: (props: CourseProps) => VNode): Promise<VNode> {
@@ -56,7 +56,7 @@ function showError(error: unknown): void {
 
 /** Opens a trace file that was dropped on the page. */
 async function open(file: File): Promise<void> {
-  const { showTrace, leaveRun } = await import('./show-run.ts');
+  const { showTrace, leaveRun } = await import('./debugger/show-run.ts');
   leave = leaveRun;
   const bytes = new Uint8Array(await file.arrayBuffer());
   const encoding = detectEncoding(bytes);

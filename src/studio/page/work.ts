@@ -1,16 +1,16 @@
 /** Web worker for the studio's long jobs: simulating, model checking and estimating failure probabilities. */
 import { installTraps } from '../../kernel/determinism/guard.ts';
 import { errorMessage } from '../../kernel/realms.ts';
-import type { Trace } from '../../kernel/trace.ts';
+import type { Trace } from '../../kernel/traces/trace.ts';
 import type { Budgets } from '../../runtimes/check/process/options.ts';
-import { findCounterexample, searchWhole } from '../lesson.ts';
-import { type OddsAt, oddsUpTo } from '../likely.ts';
+import { type OddsAt, oddsUpTo } from '../analysis/likely.ts';
+import { failingStart, type SearchOutcome, searchFrom } from '../analysis/search.ts';
+import { tracedSeed } from '../analysis/simulate.ts';
+import { findCounterexample, searchWhole } from '../lessons/lesson.ts';
+import { workingTrace } from '../lessons/working-run.ts';
 import { checkedModule, type Loader, trialOf } from '../loader.ts';
 import { openTrace } from '../open.ts';
-import type { Edit } from '../run.ts';
-import { failingStart, type SearchOutcome, searchFrom } from '../search.ts';
-import { tracedSeed } from '../simulate.ts';
-import { workingTrace } from '../working-run.ts';
+import type { Edit } from '../runs/run.ts';
 import { loaderAt } from './files.ts';
 
 export type Job =

@@ -2,8 +2,8 @@
  * Finds out which methods run in a step. The step is replayed on a copy of the system, while the methods of the
  * process and of the objects in its state are wrapped.
  */
-import type { ProcessStep } from '../../kernel/trace.ts';
-import type { Scene } from '../player.ts';
+import type { ProcessStep } from '../../kernel/traces/trace.ts';
+import type { Scene } from '../runs/player.ts';
 
 /** Limits on the work for one step, which matter only for processes as large as the store's. */
 const OBJECTS_MAX = 5_000;

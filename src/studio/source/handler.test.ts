@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { type AnyProcess, address, type Event, Replay } from '../../exports/kernel.ts';
-import { Scene } from '../player.ts';
+import { Scene } from '../runs/player.ts';
 import { dispatchOf } from './dispatch.ts';
 import { parseSource, tokenize } from './file.ts';
 import { type StepSource, sourceOfStep } from './handler.ts';

@@ -4,9 +4,9 @@
  * through the methods that only pass it on.
  */
 import type { Event } from '../../kernel/process.ts';
-import type { ProcessStep } from '../../kernel/trace.ts';
+import type { ProcessStep } from '../../kernel/traces/trace.ts';
 import { withoutText } from '../../lab/source-text.ts';
-import type { Scene } from '../player.ts';
+import type { Scene } from '../runs/player.ts';
 import { type Call, callsOf } from './calls.ts';
 import { type Dispatch, dispatchOf, type SelectedBranch } from './dispatch.ts';
 import type { SourceFile } from './file.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaseLostError } from '../../../src/exports/coterie.ts';
-import { HeldJob } from '../../../src/store/client/recipes/queue/held-job.ts';
-import { Endings } from '../../../src/store/client/recipes/queue/job-endings.ts';
-import { QueuePolicy } from '../../../src/store/client/recipes/queue/queue-policy.ts';
+import { HeldJob } from '../../../src/store/client/recipes/queue/worker/held-job.ts';
+import { Endings } from '../../../src/store/client/recipes/queue/worker/job-endings.ts';
+import { QueuePolicy } from '../../../src/store/client/recipes/queue/worker/queue-policy.ts';
 import type { Plan } from './plan.ts';
 import { planOf, simulateQueue } from './run.ts';
 

@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { newBackupPath, pruneBackups, repeatBackups } from '../../../store/admin/backups.ts';
 import { downloadBackup } from '../../../store/admin/maintenance.ts';
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';

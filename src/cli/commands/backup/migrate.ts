@@ -1,4 +1,4 @@
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { migrateCluster } from '../../../store/migrations/index.ts';
 import type { Command } from '../../command.ts';
 import { printResult } from '../../output/json.ts';

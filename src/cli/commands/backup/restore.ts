@@ -1,5 +1,5 @@
-import { printable } from '../../../kernel/printable.ts';
-import { shellLine } from '../../../kernel/shell.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+import { shellLine } from '../../../kernel/text/shell.ts';
 import { schemesOf, splitList } from '../../../runtimes/host/net/endpoint.ts';
 import { checkRestoreFile, type RestoreFile } from '../../../store/admin/restore/restore-file.ts';
 import {

@@ -1,6 +1,6 @@
 /** The `snapshot` commands of etcdutl, with its flags, and the conversion of a backup to etcd's format. */
 import { stat } from 'node:fs/promises';
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { checkRestoreFile, type RestoreFile } from '../../../store/admin/restore/restore-file.ts';
 import { toByteString } from '../../../store/api/byte-string.ts';
 import { convertBackup } from '../../../store/etcd/snapshot/convert.ts';

@@ -1,4 +1,4 @@
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { forceNewCluster as recover, TlsProbeError } from '../../../store/admin/force-new-cluster.ts';
 import { type Command, CommandFailure } from '../../command.ts';
 import { parseConnectOptions } from '../../flags/store-access.ts';

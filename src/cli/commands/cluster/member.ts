@@ -1,5 +1,5 @@
-import { printable } from '../../../kernel/printable.ts';
-import { flagWords } from '../../../kernel/shell.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+import { flagWords } from '../../../kernel/text/shell.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { describeMember } from '../../../store/client/backends/remote.ts';
 import { credentialsFor } from '../../../store/client/connect.ts';

@@ -1,4 +1,4 @@
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { bytesToJson } from '../../../store/client/kv/bytes.ts';
 import type { Command } from '../../command.ts';
 import { counted } from '../../output/columns.ts';

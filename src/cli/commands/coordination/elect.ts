@@ -1,4 +1,4 @@
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import type { KeyValue } from '../../../store/client/kv/key-value.ts';
 import type { Store } from '../../../store/client/store.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';

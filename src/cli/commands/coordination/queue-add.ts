@@ -1,7 +1,7 @@
-import { printable } from '../../../kernel/printable.ts';
-import { PRIORITY_MAX } from '../../../store/client/recipes/queue/job-keys.ts';
-import type { AddOptions, NewJob } from '../../../store/client/recipes/queue/new-jobs.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+import type { AddOptions, NewJob } from '../../../store/client/recipes/queue/producer/new-jobs.ts';
 import type { Queue } from '../../../store/client/recipes/queue/queue.ts';
+import { PRIORITY_MAX } from '../../../store/client/recipes/queue/records/job-keys.ts';
 import type { Store } from '../../../store/client/store.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';

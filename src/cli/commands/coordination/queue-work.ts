@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { JobError, NonRetryableError } from '../../../store/client/kv/errors.ts';
-import type { Job } from '../../../store/client/recipes/queue/held-job.ts';
-import { describeFailure } from '../../../store/client/recipes/queue/job-failure.ts';
-import { RESULT_BYTES_MAX } from '../../../store/client/recipes/queue/job-outcomes.ts';
 import type { QueueOptions } from '../../../store/client/recipes/queue/queue.ts';
-import { isFatal } from '../../../store/client/recipes/queue/worker-errors.ts';
+import { RESULT_BYTES_MAX } from '../../../store/client/recipes/queue/records/job-outcomes.ts';
+import type { Job } from '../../../store/client/recipes/queue/worker/held-job.ts';
+import { describeFailure } from '../../../store/client/recipes/queue/worker/job-failure.ts';
+import { isFatal } from '../../../store/client/recipes/queue/worker/worker-errors.ts';
 import { type Arguments, wholeNumber } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { parseDeadLetter, queueKeys, TIMEOUT, withQueue } from '../../flags/queue-access.ts';

@@ -1,9 +1,9 @@
-import { printable, printableLines } from '../../../kernel/printable.ts';
+import { printable, printableLines } from '../../../kernel/text/printable.ts';
 import type { QueueStatus } from '../../../store/api/calls/queue-stats.ts';
 import { JobError } from '../../../store/client/kv/errors.ts';
-import { JobState } from '../../../store/client/recipes/queue/job-keys.ts';
-import type { JobDetails } from '../../../store/client/recipes/queue/job-status.ts';
+import type { JobDetails } from '../../../store/client/recipes/queue/admin/job-status.ts';
 import type { Queue } from '../../../store/client/recipes/queue/queue.ts';
+import { JobState } from '../../../store/client/recipes/queue/records/job-keys.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { withQueue } from '../../flags/queue-access.ts';

@@ -1,5 +1,5 @@
 import { relative, resolve } from 'node:path';
-import { shellLine } from '../../../kernel/shell.ts';
+import { shellLine } from '../../../kernel/text/shell.ts';
 import { LABS } from '../../../lab/course/labs/index.ts';
 import { totalPoints } from '../../../lab/course/score.ts';
 import { createWorkspace, LANGUAGES } from '../../../lab/course/workspace.ts';

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,

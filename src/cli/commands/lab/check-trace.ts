@@ -1,4 +1,4 @@
-import { formatTrace, type Trace, type TraceStep } from '../../../kernel/trace.ts';
+import { formatTrace, type Trace, type TraceStep } from '../../../kernel/traces/trace.ts';
 import { describeWriter, isOfOtherVersion } from '../../../lab/scenarios/other-version.ts';
 import type { Run } from '../../../runtimes/check/model.ts';
 import type { Action } from '../../../runtimes/check/process/action.ts';

@@ -7,7 +7,7 @@ import { after, describe, test } from 'node:test';
 import { explore, processModel } from '../../../exports/check.ts';
 import { NondeterminismError, Process } from '../../../exports/kernel.ts';
 import { Simulation } from '../../../exports/sim.ts';
-import { searchWhole } from '../../../studio/lesson.ts';
+import { searchWhole } from '../../../studio/lessons/lesson.ts';
 import { startRun } from '../../../studio/open.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 

@@ -1,8 +1,8 @@
-import { printable } from '../../../kernel/printable.ts';
-import { recordedNodes } from '../../../kernel/recorded-state.ts';
-import type { ReplayResult } from '../../../kernel/replay.ts';
-import { argumentWords, flagWords, shellLine } from '../../../kernel/shell.ts';
-import { formatTrace, type Trace, type TraceStep } from '../../../kernel/trace.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+import { argumentWords, flagWords, shellLine } from '../../../kernel/text/shell.ts';
+import { recordedNodes } from '../../../kernel/traces/recorded-state.ts';
+import type { ReplayResult } from '../../../kernel/traces/replay.ts';
+import { formatTrace, type Trace, type TraceStep } from '../../../kernel/traces/trace.ts';
 import { SHOWN_AS_RECORDED } from '../../../lab/external/recorded-states.ts';
 import { type DescribedStep, describeStep, describeTrace, formatStep } from '../../../lab/scenarios/describe-trace.ts';
 import { describeWriter, isOfOtherVersion, type Stamp, whyNotExecuted } from '../../../lab/scenarios/other-version.ts';

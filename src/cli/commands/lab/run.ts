@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Spec } from '../../../kernel/spec.ts';
-import { detectEncoding } from '../../../kernel/text-file.ts';
+import { detectEncoding } from '../../../kernel/text/text-file.ts';
 import type { Protocol } from '../../../lab/scenarios/protocol.ts';
 import { protocolTrial } from '../../../lab/scenarios/trial.ts';
 import type { TextFile } from '../../../protocols/entry.ts';

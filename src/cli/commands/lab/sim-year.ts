@@ -1,6 +1,6 @@
 import { formatDuration } from '../../../kernel/duration.ts';
-import { printable } from '../../../kernel/printable.ts';
-import { argumentWords, shellLine } from '../../../kernel/shell.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+import { argumentWords, shellLine } from '../../../kernel/text/shell.ts';
 import { MACHINES_MAX } from '../../../lab/scenarios/limits.ts';
 import { grouped } from '../../../runtimes/check/counted.ts';
 import { htmlReport } from '../../../store/verification/year/html-report.ts';

@@ -1,6 +1,6 @@
-import { printable } from '../../../kernel/printable.ts';
-import { shellLine } from '../../../kernel/shell.ts';
-import { formatTrace, type Trace } from '../../../kernel/trace.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+import { shellLine } from '../../../kernel/text/shell.ts';
+import { formatTrace, type Trace } from '../../../kernel/traces/trace.ts';
 import { THROWN } from '../../../lab/scenarios/causal-past.ts';
 import { describeTrace, formatStep } from '../../../lab/scenarios/describe-trace.ts';
 import { nodesInTrace } from '../../../lab/scenarios/protocol.ts';

@@ -2,9 +2,9 @@ import { writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { equal } from '../../../kernel/data/equal.ts';
 import { print } from '../../../kernel/data/print.ts';
-import { nearest } from '../../../kernel/nearest.ts';
-import { printable } from '../../../kernel/printable.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
+import { nearest } from '../../../kernel/text/nearest.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import {
   type Call,
   HistoryError,

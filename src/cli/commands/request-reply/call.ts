@@ -1,5 +1,5 @@
 import type { RpcClient, RpcClientOptions } from '../../../compat/rpc/client.ts';
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import type { CallOptions } from '../../../rpc/call.ts';
 import type { Client } from '../../../rpc/stub.ts';
 import type { KeyValue } from '../../../rpc/stubs/key_value_pb.ts';

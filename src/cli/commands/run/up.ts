@@ -1,8 +1,8 @@
 import { extname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { printable } from '../../../kernel/printable.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
-import { flagWords, shellLine } from '../../../kernel/shell.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+import { flagWords, shellLine } from '../../../kernel/text/shell.ts';
 import { LocalCluster } from '../../../store/admin/local-cluster.ts';
 import {
   LOCAL_HOST,

@@ -1,5 +1,5 @@
-import { printable } from '../../../kernel/printable.ts';
-import { argumentWords, flagWords, shellLine } from '../../../kernel/shell.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+import { argumentWords, flagWords, shellLine } from '../../../kernel/text/shell.ts';
 import { authService, type Permission, PermissionType } from '../../../store/api/auth_pb.ts';
 import type { Method } from '../../../store/api/codec.ts';
 import { isUnbounded } from '../../../store/api/span.ts';

@@ -1,4 +1,4 @@
-import { flagWords, shellLine } from '../../../kernel/shell.ts';
+import { flagWords, shellLine } from '../../../kernel/text/shell.ts';
 import { isAdvertisable, splitList } from '../../../runtimes/host/net/endpoint.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, UsageError } from '../../command.ts';

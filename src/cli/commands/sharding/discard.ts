@@ -1,4 +1,4 @@
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { isQuarantined } from '../../../store/sharding/core/corrupt-alarms.ts';
 import { wholeNumber } from '../../arguments.ts';
 import { type Command, CommandFailure } from '../../command.ts';

@@ -1,7 +1,7 @@
 import { ANY_DURATION } from '../../../kernel/duration.ts';
-import { printable } from '../../../kernel/printable.ts';
 import { formatBytes } from '../../../kernel/size.ts';
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { describeKey } from '../../../store/api/calls/describe-key.ts';
 import { LEASES } from '../../../store/api/shard.ts';
 import { describeChanges } from '../../../store/server/describe-shards.ts';

@@ -1,6 +1,6 @@
 import type { KeyOrder } from '../../../kernel/data/sorted-map.ts';
-import { stagingOf } from '../../../kernel/staging.ts';
-import { afterPrefix, MAX_KEY, type Storage, type View } from '../../../kernel/storage.ts';
+import { stagingOf } from '../../../kernel/storage/staging.ts';
+import { afterPrefix, MAX_KEY, type Storage, type View } from '../../../kernel/storage/storage.ts';
 import { convertRows } from './stored-data.ts';
 
 type Entry = readonly [string, Uint8Array];

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import type { Departure } from '../../../kernel/process.ts';
-import type { Storage } from '../../../kernel/storage.ts';
+import type { Storage } from '../../../kernel/storage/storage.ts';
 import type { ReplicaOutput, ReplicaRecord } from '../../../replication/messages.ts';
 import type { Timing } from '../../../replication/options.ts';
 import { Replica as CurrentReplica, type ReplicaOptions } from '../../../replication/replica.ts';

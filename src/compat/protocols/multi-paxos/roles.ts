@@ -1,8 +1,8 @@
 /** Roles for a replica built with the arguments of version 0.1. Each is a thin subclass of the current role. */
 import type { Address } from '../../../kernel/address.ts';
 import type { Departure } from '../../../kernel/process.ts';
-import { stagingOf } from '../../../kernel/staging.ts';
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { stagingOf } from '../../../kernel/storage/staging.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { Acceptor } from '../../../replication/acceptor.ts';
 import type { Ballot } from '../../../replication/ballot.ts';
 import { CatchUp } from '../../../replication/catch-up.ts';

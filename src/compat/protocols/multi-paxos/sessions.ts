@@ -1,4 +1,4 @@
-import type { Storage } from '../../../kernel/storage.ts';
+import type { Storage } from '../../../kernel/storage/storage.ts';
 import { DEFAULT_LIMITS, type Limits } from '../../../replication/options.ts';
 import { Sessions as CurrentSessions, type Execution, NO_SESSION } from '../../../replication/sessions.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';

@@ -1,4 +1,4 @@
-import { afterPrefix } from '../../../kernel/storage.ts';
+import { afterPrefix } from '../../../kernel/storage/storage.ts';
 import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../../replication/state-machine.ts';
 import { outcomeOf, replyOf } from './outcome.ts';
 import { ROWS } from './replica-storage.ts';

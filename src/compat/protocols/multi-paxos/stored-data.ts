@@ -1,7 +1,7 @@
 /** Converts the records and rows that a replica of version 0.1 stored. Slots, ballots and sessions keep their numbers. */
 import { decode } from '../../../kernel/data/decode.ts';
 import { encode } from '../../../kernel/data/encode.ts';
-import type { View } from '../../../kernel/storage.ts';
+import type { View } from '../../../kernel/storage/storage.ts';
 import type { Membership } from '../../../replication/membership.ts';
 import type { ReplicaRecord, Value } from '../../../replication/messages.ts';
 import { completeMembership, type OldMembership } from './membership.ts';

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { assert } from '../../../kernel/assert.ts';
-import { printableLines } from '../../../kernel/printable.ts';
+import { printableLines } from '../../../kernel/text/printable.ts';
 import { excerpt, LOG_TO_STDERR, ProgramError } from '../program.ts';
 import { parseReplyLine } from '../reply.ts';
 import { type Channel, openChannel } from './channel.ts';

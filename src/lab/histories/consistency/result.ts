@@ -1,5 +1,5 @@
 import { print } from '../../../kernel/data/print.ts';
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import type { Operation } from '../history.ts';
 import { type Edge, INITIAL_WRITE, type Precedence } from '../order/precedence.ts';
 import { describeCycle, type Names, type Step } from '../order/story.ts';

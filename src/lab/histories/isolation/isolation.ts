@@ -1,4 +1,4 @@
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { findCycles } from './cycles.ts';
 import { type Dependency, describeDependencies, type Observed, processOrder, realTimeOrder } from './dependency.ts';
 import { observeListAppend } from './list-append.ts';

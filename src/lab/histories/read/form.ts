@@ -1,5 +1,5 @@
 import { print } from '../../../kernel/data/print.ts';
-import { isMisspelling } from '../../../kernel/nearest.ts';
+import { isMisspelling } from '../../../kernel/text/nearest.ts';
 import { HistoryError } from '../history.ts';
 
 /** A parsed value and the line on which it starts. */

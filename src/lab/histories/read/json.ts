@@ -1,6 +1,6 @@
 import { isNestedTooDeeply, NESTED_TOO_DEEPLY } from '../../../kernel/data/nesting.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
-import { splitLines } from '../../../kernel/text-file.ts';
+import { splitLines } from '../../../kernel/text/text-file.ts';
 import { HistoryError } from '../history.ts';
 import { type Form, malformed } from './form.ts';
 

@@ -1,5 +1,5 @@
 import { toJson } from '../../../kernel/data/json.ts';
-import { withoutByteOrderMark } from '../../../kernel/text-file.ts';
+import { withoutByteOrderMark } from '../../../kernel/text/text-file.ts';
 import { HistoryError, type Operation } from '../history.ts';
 import type { Call } from './call.ts';
 import { readEdn } from './edn.ts';

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { print } from '../../../kernel/data/print.ts';
-import { describeChoices } from '../../../kernel/describe-choice.ts';
 import type { SentMessage } from '../../../kernel/node.ts';
 import type { Timer } from '../../../kernel/process.ts';
+import { describeChoices } from '../../../kernel/traces/describe-choice.ts';
 import type { Doings, NodeEvent } from './node-stepper.ts';
 
 /**

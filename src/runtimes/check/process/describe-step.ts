@@ -2,7 +2,7 @@ import { address, type NodeId } from '../../../kernel/address.ts';
 import { diff } from '../../../kernel/data/diff.ts';
 import { print } from '../../../kernel/data/print.ts';
 import type { Effect } from '../../../kernel/process.ts';
-import type { TraceStep } from '../../../kernel/trace.ts';
+import type { TraceStep } from '../../../kernel/traces/trace.ts';
 import { describeChange } from '../describe-change.ts';
 import { type Action, describeTimer } from './action.ts';
 import { COUNTERS, type WorldState } from './layout.ts';

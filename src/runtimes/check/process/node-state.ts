@@ -1,8 +1,8 @@
 import type { Address } from '../../../kernel/address.ts';
 import type { Offspring } from '../../../kernel/child-processes.ts';
-import type { MemoryStorage } from '../../../kernel/memory-storage.ts';
 import type { Departing, SentMessage, Writing } from '../../../kernel/node.ts';
 import type { AnyProcess, Message, Timer } from '../../../kernel/process.ts';
+import type { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 
 /** The complete state of a node between two events. It is immutable plain data. */
 export interface NodeState {

@@ -4,9 +4,7 @@ import { clone } from '../../../kernel/data/clone.ts';
 import { equalInOrder } from '../../../kernel/data/equal.ts';
 import { hashHex } from '../../../kernel/data/hash.ts';
 import { print } from '../../../kernel/data/print.ts';
-import { describeChoice } from '../../../kernel/describe-choice.ts';
 import { guarded } from '../../../kernel/determinism/guard.ts';
-import { MemoryStorage } from '../../../kernel/memory-storage.ts';
 import {
   type ArmedTimer,
   keyOf,
@@ -18,7 +16,6 @@ import {
   type TimerSetting,
   type Writing,
 } from '../../../kernel/node.ts';
-import { StorageHandle, withStorages } from '../../../kernel/own-storage.ts';
 import {
   type AnyProcess,
   type Effect,
@@ -28,7 +25,10 @@ import {
   step,
 } from '../../../kernel/process.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
-import type { TraceStep } from '../../../kernel/trace.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
+import { StorageHandle, withStorages } from '../../../kernel/storage/own-storage.ts';
+import { describeChoice } from '../../../kernel/traces/describe-choice.ts';
+import type { TraceStep } from '../../../kernel/traces/trace.ts';
 import {
   type Flush,
   type Held,

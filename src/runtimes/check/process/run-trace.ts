@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { NondeterminismError } from '../../../kernel/determinism/error.ts';
-import type { Trace, TraceStep } from '../../../kernel/trace.ts';
-import { corruptionStep } from '../../../kernel/trace.ts';
+import type { Trace, TraceStep } from '../../../kernel/traces/trace.ts';
+import { corruptionStep } from '../../../kernel/traces/trace.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import type { Run, Step } from '../model.ts';
 import { type Action, describeAction } from './action.ts';

@@ -1,8 +1,8 @@
 import { type Address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
-import { MemoryStorage } from '../../../kernel/memory-storage.ts';
-import { withStorages } from '../../../kernel/own-storage.ts';
 import type { AnyProcess } from '../../../kernel/process.ts';
 import { World } from '../../../kernel/spec.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
+import { withStorages } from '../../../kernel/storage/own-storage.ts';
 import type { WorldState } from './layout.ts';
 import type { NodeState } from './node-state.ts';
 import type { TransitionCache } from './transition-cache.ts';

@@ -5,7 +5,7 @@ import { count, record, text } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
 import { isRecord } from '../../../kernel/is-object.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
-import { withoutByteOrderMark } from '../../../kernel/text-file.ts';
+import { withoutByteOrderMark } from '../../../kernel/text/text-file.ts';
 import { isMissing, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
 import { FORMAT, OPENED_FORMATS } from './format.ts';
 import { EMPTY_HISTORY, type IncarnationHistory, incarnationHistoryV4, withNewIncarnation } from './incarnations.ts';

@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Random } from '../../../kernel/random.ts';
-import { DamagedRowError, MAX_KEY } from '../../../kernel/storage.ts';
+import { DamagedRowError, MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { temporaryDirectory } from '../test-host.fixture.ts';
 import { LmdbEngine, StorageOpenError } from './engine.ts';
 

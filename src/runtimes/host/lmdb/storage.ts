@@ -1,8 +1,8 @@
 import type { Database, RangeOptions, Transaction } from 'lmdb';
 import { type KeyOrder, SortedMap } from '../../../kernel/data/sorted-map.ts';
-import { entriesThrough, getThrough, type Layer } from '../../../kernel/layers.ts';
-import { StagingArea } from '../../../kernel/staging.ts';
-import { afterPrefix, catchDamage, DamagedRowError, MAX_KEY, type View } from '../../../kernel/storage.ts';
+import { entriesThrough, getThrough, type Layer } from '../../../kernel/storage/layers.ts';
+import { StagingArea } from '../../../kernel/storage/staging.ts';
+import { afterPrefix, catchDamage, DamagedRowError, MAX_KEY, type View } from '../../../kernel/storage/storage.ts';
 import type { DurableStorage } from '../durable-storage.ts';
 import { DAMAGE_REMEDY, explainDamage } from './check.ts';
 import { CHECKSUM_BYTES, findOriginalKey, isOriginalValue, verifyValue, type Write } from './writes.ts';

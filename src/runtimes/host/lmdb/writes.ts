@@ -8,7 +8,7 @@
  */
 
 import { crc32 } from 'node:zlib';
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 
 export type Write = readonly [string, Uint8Array | null];
 

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Address, address } from '../../../kernel/address.ts';
 import { type AnyProcess, type Boot, type NodeDefinition, Process } from '../../../kernel/process.ts';
-import { RecordingReplay } from '../../../kernel/recording.ts';
-import { replayTrace } from '../../../kernel/replay.ts';
-import type { Storage } from '../../../kernel/storage.ts';
-import { formatTrace, parseTrace, type TraceStep } from '../../../kernel/trace.ts';
+import type { Storage } from '../../../kernel/storage/storage.ts';
+import { RecordingReplay } from '../../../kernel/traces/recording.ts';
+import { replayTrace } from '../../../kernel/traces/replay.ts';
+import { formatTrace, parseTrace, type TraceStep } from '../../../kernel/traces/trace.ts';
 import { openHost, temporaryDirectory } from '../test-host.fixture.ts';
 import { readRecording } from './recording-ring.ts';
 

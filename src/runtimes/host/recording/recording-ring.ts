@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { type Address, address, type NodeId } from '../../../kernel/address.ts';
 import { decode } from '../../../kernel/data/decode.ts';
 import { encode } from '../../../kernel/data/encode.ts';
-import type { FoundRow } from '../../../kernel/observed-storage.ts';
 import type { Event, Message } from '../../../kernel/process.ts';
-import type { RecordedStep } from '../../../kernel/recording.ts';
-import type { NodeStep } from '../../../kernel/trace.ts';
+import type { FoundRow } from '../../../kernel/storage/observed-storage.ts';
+import type { RecordedStep } from '../../../kernel/traces/recording.ts';
+import type { NodeStep } from '../../../kernel/traces/trace.ts';
 import { CorruptFrameError, FRAME_HEAD_BYTES, FrameReader, sealFrame } from '../net/frame.ts';
 
 /**

@@ -3,7 +3,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { brandErrors } from '../../../kernel/error-brand.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
-import { splitLines } from '../../../kernel/text-file.ts';
+import { splitLines } from '../../../kernel/text/text-file.ts';
 import { decodeText } from '../decode-text.ts';
 import { withoutRootDot } from '../net/endpoint.ts';
 

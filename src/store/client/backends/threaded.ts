@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { resolve as absolutePath } from 'node:path';
 import type { Worker } from 'node:worker_threads';
-import { printable } from '../../../kernel/printable.ts';
 import { isError } from '../../../kernel/realms.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
 import { startThread } from '../../../runtimes/host/installation.ts';
 import { onAbort } from '../../api/calls/abort.ts';

@@ -1,6 +1,6 @@
 /** Groups errors whose messages differ only in ids and numbers. Different status or error codes make different groups. */
 import { hash } from 'node:crypto';
-import type { StateKey } from '../recipes/queue/job-keys.ts';
+import type { StateKey } from '../recipes/queue/records/job-keys.ts';
 
 const COMPARED_CHARACTERS_MAX = 2_000;
 const PLACEHOLDER = '#';

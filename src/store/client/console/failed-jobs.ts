@@ -5,7 +5,7 @@ import type { KeyValue } from '../kv/key-value.ts';
 import { keysRead } from '../kv/results.ts';
 import { scan } from '../kv/scan.ts';
 import { firstKeys } from '../recipes/queue/batches.ts';
-import type { JobKeys, StateKey } from '../recipes/queue/job-keys.ts';
+import type { JobKeys, StateKey } from '../recipes/queue/records/job-keys.ts';
 import type { Store } from '../store.ts';
 import { errorGroupOf } from './error-groups.ts';
 import { URL_KEY_BYTES_MAX } from './key-links.ts';

@@ -5,7 +5,7 @@ import { allowedHostsProblem } from '../../api/security/allowed-hosts.ts';
 import { checkCrossSite, hostCheck } from '../../api/security/host-check.ts';
 import { describe } from '../kv/bytes.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../kv/unknown-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../kv/options/unknown-options.ts';
 import type { Store } from '../store.ts';
 import type { ConsoleStore } from './context.ts';
 import { readForm } from './form.ts';

@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { createConsole } from '../../../exports/console.ts';
 import { connect, open, type Store } from '../../../exports/coterie.ts';
-import { printableLines } from '../../../kernel/printable.ts';
+import { printableLines } from '../../../kernel/text/printable.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { UNAUTHENTICATED } from '../../machine/auth/principal.ts';
 import { hostCheckFor } from '../../server/security.ts';

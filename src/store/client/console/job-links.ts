@@ -4,7 +4,7 @@ import { type Html, html } from '../../../kernel/html/template.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { toBytes, toText } from '../kv/bytes.ts';
 import { keyPrefix } from '../recipes/names.ts';
-import { JobKeys } from '../recipes/queue/job-keys.ts';
+import { JobKeys } from '../recipes/queue/records/job-keys.ts';
 import { type PageContext, requiredParameter } from './context.ts';
 import { type Parameters, url } from './html.ts';
 import { digestOf, URL_KEY_BYTES_MAX } from './key-links.ts';

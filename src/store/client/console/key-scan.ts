@@ -1,5 +1,5 @@
 /** Bounded reads of the keys that a viewer may see. Keys are byte strings here, as in `Span`. */
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import { justAfter, type Span, spanOf } from '../../api/span.ts';
 import type { KeyValue } from '../kv/key-value.ts';

@@ -3,7 +3,7 @@ import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { ConsoleMode } from '../../api/console.ts';
 import { describe } from '../kv/bytes.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../kv/unknown-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../kv/options/unknown-options.ts';
 
 export interface OpenConsoleOptions {
   /**

@@ -1,5 +1,5 @@
 /** Works out which keys a viewer may read and write. The store enforces that: this only guides the pages. */
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import type { Permission } from '../../api/auth_pb.ts';
 import type { Span } from '../../api/span.ts';
 import { mergePermissions } from '../../machine/auth/permissions.ts';

@@ -2,10 +2,10 @@
 import { type Content, html } from '../../../kernel/html/template.ts';
 import { CONSOLE_ACTION } from '../../api/console.ts';
 import { keyPrefix } from '../recipes/names.ts';
-import type { StateKey } from '../recipes/queue/job-keys.ts';
-import { DEFAULT_KEEP_MS, JobOutcomes } from '../recipes/queue/job-outcomes.ts';
-import { discardJob } from '../recipes/queue/remove-job.ts';
-import { retryJob } from '../recipes/queue/retry-job.ts';
+import { discardJob } from '../recipes/queue/admin/remove-job.ts';
+import { retryJob } from '../recipes/queue/admin/retry-job.ts';
+import type { StateKey } from '../recipes/queue/records/job-keys.ts';
+import { DEFAULT_KEEP_MS, JobOutcomes } from '../recipes/queue/records/job-outcomes.ts';
 import { mayWrite, numberParameter, type PageContext, requiredParameter, type Viewer } from './context.ts';
 import { changeFailedJobs } from './failed-jobs.ts';
 import type { View } from './frame.ts';

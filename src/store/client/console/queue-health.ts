@@ -4,8 +4,8 @@ import { keysRead } from '../kv/results.ts';
 import { reader } from '../recipes/listing.ts';
 import { keyPrefix } from '../recipes/names.ts';
 import { firstKeys } from '../recipes/queue/batches.ts';
-import { JobKeys, timeMs } from '../recipes/queue/job-keys.ts';
-import { parseWorkerName } from '../recipes/queue/worker-name.ts';
+import { JobKeys, timeMs } from '../recipes/queue/records/job-keys.ts';
+import { parseWorkerName } from '../recipes/queue/worker/worker-name.ts';
 import type { Store } from '../store.ts';
 import { url } from './html.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { op, type Store } from '../../../exports/coterie.ts';
 import { sortableTimestamp } from '../recipes/names.ts';
-import { readThroughput, ThroughputCounter } from '../recipes/queue/throughput.ts';
+import { readThroughput, ThroughputCounter } from '../recipes/queue/records/throughput.ts';
 import { failJob, linkTo, type Reply } from './console.fixture.ts';
 import { FAILED_LIMITS } from './failed-jobs.ts';
 import { jobUrl, queueKeys } from './job-links.ts';

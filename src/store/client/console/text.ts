@@ -5,8 +5,8 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type Content, type Html, html } from '../../../kernel/html/template.ts';
-import { printable } from '../../../kernel/printable.ts';
 import { formatBytes } from '../../../kernel/size.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { type Bytes, toText } from '../kv/bytes.ts';
 

@@ -1,7 +1,7 @@
 /** Draws the jobs that ended in each minute as stacked bars. Labels are HTML, so they keep their size on any screen. */
 import { type Content, type Html, html } from '../../../kernel/html/template.ts';
 import { note } from '../../pages/elements.ts';
-import { MINUTE_MS, type Throughput } from '../recipes/queue/throughput.ts';
+import { MINUTE_MS, type Throughput } from '../recipes/queue/records/throughput.ts';
 
 const HEIGHT = 100;
 const MINUTE_WIDTH = 10;

@@ -10,8 +10,8 @@
  *   data.
  */
 
-import { printable } from '../../../kernel/printable.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
 import { isQuarantinedMember } from '../../api/calls/member-warnings.ts';

@@ -20,16 +20,6 @@ import { findDuplicateKey } from '../../machine/txn/overlap.ts';
 import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
 import type { Backend, ClientRequest, StoreStatus } from '../backends/backend.ts';
 import { type Bytes, describe, toText } from './bytes.ts';
-import {
-  CALL_OPTIONS,
-  type CallOptions,
-  type CountOptions,
-  GET_OPTIONS,
-  type GetOptions,
-  type IncrementOptions,
-  READ_OPTIONS,
-  type ReadOptions,
-} from './call-options.ts';
 import { rejectForCaller, withCallerStack } from './caller-stack.ts';
 import { type Change, WATCH_OPTIONS, type WatchOptions } from './change.ts';
 import type { Clock } from './clock.ts';
@@ -58,16 +48,26 @@ import {
   type Txn,
   wholeNumber,
 } from './operations.ts';
-import { asWrite, nestingDepth, warnIfInBody } from './outside-writes.ts';
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  type CountOptions,
+  GET_OPTIONS,
+  type GetOptions,
+  type IncrementOptions,
+  READ_OPTIONS,
+  type ReadOptions,
+} from './options/call-options.ts';
+import { warnOfUnknownOptions } from './options/unknown-options.ts';
+import { checkWriteOptions } from './options/unsafe-options.ts';
 import { type DeleteResult, type PutResult, type TxnResult, toKeyValue, toKeyValues, toTxnResult } from './results.ts';
 import { type Selection, toKeyRange } from './selection.ts';
 import { traced } from './traces.ts';
-import { closeTransactions, transact } from './transact.ts';
-import type { Transaction } from './transaction.ts';
+import { asWrite, nestingDepth, warnIfInBody } from './transact/outside-writes.ts';
+import { closeTransactions, transact } from './transact/transact.ts';
+import type { Transaction } from './transact/transaction.ts';
 import { hasTtl, SharedLeases } from './ttl.ts';
 import { TxnBuilder } from './txn-builder.ts';
-import { warnOfUnknownOptions } from './unknown-options.ts';
-import { checkWriteOptions } from './unsafe-options.ts';
 import { warnOnce } from './warnings.ts';
 import { watchChanges } from './watch.ts';
 

@@ -1,7 +1,8 @@
 /** What a watch takes and yields. `watch.ts` implements it. */
-import type { CallOptions } from './call-options.ts';
+
 import type { KeyValue } from './key-value.ts';
-import type { OptionNames } from './unknown-options.ts';
+import type { CallOptions } from './options/call-options.ts';
+import type { OptionNames } from './options/unknown-options.ts';
 
 export interface WatchOptions extends CallOptions {
   /**

@@ -4,11 +4,11 @@ import { compareBytes } from '../../api/byte-string.ts';
 import type { Compare } from '../../api/kv_pb.ts';
 import type { KeyRange } from '../../api/span.ts';
 import { describe, toText } from './bytes.ts';
-import type { CallOptions } from './call-options.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { KeyValue } from './key-value.ts';
 import { compare, DELETE_OPTIONS, type DeleteShape, PUT_OPTIONS, type PutShape } from './operations.ts';
-import type { OptionNames } from './unknown-options.ts';
+import type { CallOptions } from './options/call-options.ts';
+import type { OptionNames } from './options/unknown-options.ts';
 
 export interface DeleteOptions extends DeleteShape, CallOptions {
   /**

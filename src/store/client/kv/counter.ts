@@ -1,11 +1,11 @@
 /** The rules that `store.increment` and `tx.increment` share. */
 import { decimalIn, isSafeInteger } from '../../machine/txn/decimal.ts';
 import { describe, toText } from './bytes.ts';
-import type { IncrementOptions } from './call-options.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
+import type { IncrementOptions } from './options/call-options.ts';
+import type { OptionNames } from './options/unknown-options.ts';
+import { checkWriteOptions } from './options/unsafe-options.ts';
 import { validTtl } from './ttl.ts';
-import type { OptionNames } from './unknown-options.ts';
-import { checkWriteOptions } from './unsafe-options.ts';
 
 const OPTIONS: OptionNames<IncrementOptions> = { ttlMs: true, signal: true };
 

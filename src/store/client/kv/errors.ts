@@ -1,5 +1,5 @@
 import { brandErrors } from '../../../kernel/error-brand.ts';
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import type { ListenErrorCode } from '../../../runtimes/host/net/listen-error.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
 import { withCallerStack } from './caller-stack.ts';

@@ -1,13 +1,13 @@
 import type { Operation } from '../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
 import { type Bytes, describe, toKey } from './bytes.ts';
-import type { GetOptions, ReadOptions } from './call-options.ts';
-import { inGroups } from './commit-if.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import type { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 import { op, wholeNumber } from './operations.ts';
+import type { GetOptions, ReadOptions } from './options/call-options.ts';
 import { keysRead, type OperationResult } from './results.ts';
+import { inGroups } from './transact/commit-if.ts';
 
 /** Bytes of keys per request, well below the request size limit. */
 const BATCH_BYTES_MAX = 512 * 1024;

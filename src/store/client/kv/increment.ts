@@ -5,12 +5,12 @@
 
 import { IncrementRequest, type IncrementResponse } from '../../api/command_pb.ts';
 import { type Bytes, toKey } from './bytes.ts';
-import type { CallOptions, IncrementOptions } from './call-options.ts';
 import { incrementRefusal, validateIncrement } from './counter.ts';
 import { RefusedError } from './errors.ts';
 import type { KeyValueStore } from './key-value-store.ts';
-import { retryOnConflict } from './transact.ts';
-import type { Transaction } from './transaction.ts';
+import type { CallOptions, IncrementOptions } from './options/call-options.ts';
+import { retryOnConflict } from './transact/transact.ts';
+import type { Transaction } from './transact/transaction.ts';
 
 type Send = (request: IncrementRequest, options: CallOptions) => Promise<IncrementResponse>;
 

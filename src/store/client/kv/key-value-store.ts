@@ -1,14 +1,14 @@
 import type { Bytes } from './bytes.ts';
-import type { CallOptions, CountOptions, GetOptions, IncrementOptions, ReadOptions } from './call-options.ts';
 import type { Change, WatchOptions } from './change.ts';
 import type { Clock } from './clock.ts';
 import type { ConditionResult, DeleteOptions, PutOptions } from './conditional-writes.ts';
 import type { KeyValue } from './key-value.ts';
 import type { Lease, LeaseOptions } from './lease.ts';
 import type { RangeOptions, Txn } from './operations.ts';
+import type { CallOptions, CountOptions, GetOptions, IncrementOptions, ReadOptions } from './options/call-options.ts';
 import type { DeleteResult, PutResult, TxnResult } from './results.ts';
 import type { Selection } from './selection.ts';
-import type { Transaction } from './transaction.ts';
+import type { Transaction } from './transact/transaction.ts';
 import type { TxnBuilder } from './txn-builder.ts';
 
 /** The part of `Store` that recipes are written against: keys, transactions, watches and leases. */

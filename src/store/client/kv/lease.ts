@@ -1,10 +1,10 @@
 import { DEFAULT_TIMING, driftFactor } from '../../../replication/options.ts';
-import type { CallOptions } from './call-options.ts';
 import type { Clock } from './clock.ts';
 import { LeaseLostError } from './errors.ts';
+import type { CallOptions } from './options/call-options.ts';
+import type { OptionNames } from './options/unknown-options.ts';
 import { StoppedError } from './stopped.ts';
 import { inBackground } from './traces.ts';
-import type { OptionNames } from './unknown-options.ts';
 
 /**
  * A lease with a TTL. Keys attached to the lease are deleted when it expires or is revoked. It never expires earlier

@@ -3,13 +3,13 @@ import type { KeyRange } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { isReadOnly } from '../../machine/validate.ts';
 import { type Bytes, describe, toBytes, toKey } from './bytes.ts';
-import { type CallOptions, READ_OPTIONS, type ReadOptions } from './call-options.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { Lease } from './lease.ts';
+import { type CallOptions, READ_OPTIONS, type ReadOptions } from './options/call-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from './options/unknown-options.ts';
+import { checkWriteOptions } from './options/unsafe-options.ts';
 import { type Selection, toDeletedRange, toKeyRange } from './selection.ts';
 import { type ExpiringPut, validTtl } from './ttl.ts';
-import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
-import { checkWriteOptions } from './unsafe-options.ts';
 
 /** Options of a range read, for `op.get` and `store.range`. */
 export interface ReadShape {

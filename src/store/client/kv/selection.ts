@@ -4,7 +4,7 @@ import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { type Bytes, describe, NO_BOUND, prefixEnd, toBytes, toKey, toText } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
-import { BOUNDS_ADVICE, givenUnknownNames, refuseRestrictions, unsupported } from './unsafe-options.ts';
+import { BOUNDS_ADVICE, givenUnknownNames, refuseRestrictions, unsupported } from './options/unsafe-options.ts';
 import { warnOnce } from './warnings.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { Compare, Operation } from '../../api/kv_pb.ts';
-import type { CallOptions } from './call-options.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { Txn } from './operations.ts';
+import type { CallOptions } from './options/call-options.ts';
 import type { TxnResult } from './results.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { printable } from '../../../kernel/printable.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 
 /** The `code` of a process warning. docs/guide/integration.md explains each. */
 export type WarningCode =

@@ -1,10 +1,10 @@
 import { findNames, type QueueStatus, type ReadRanges, readQueueStatus } from '../../api/calls/queue-stats.ts';
 import { describe, toBytes } from '../kv/bytes.ts';
-import type { ReadOptions } from '../kv/call-options.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
 import type { KeyValueStore } from '../kv/key-value-store.ts';
 import { wholeNumber } from '../kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../kv/unknown-options.ts';
+import type { ReadOptions } from '../kv/options/call-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../kv/options/unknown-options.ts';
 import { type CronStatus, readCronStatus } from './cron/cron-admin.ts';
 
 /** Options of `Store.queues` and `Store.crons`. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { MemoryStorage } from '../../../kernel/memory-storage.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 import { Permission, PermissionType } from '../../api/auth_pb.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { AuthRequest, StoreRequest } from '../../api/command_pb.ts';

@@ -1,5 +1,5 @@
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
-import type { Storage } from '../../../kernel/storage.ts';
+import type { Storage } from '../../../kernel/storage/storage.ts';
 import type { Moment } from '../../../replication/state-machine.ts';
 import type { AuthRequest, StoreErrorCode, StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import { refuse } from '../../api/refusal.ts';

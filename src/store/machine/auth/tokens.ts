@@ -2,7 +2,7 @@ import { assert } from '../../../kernel/assert.ts';
 import { text } from '../../../kernel/data/schema.ts';
 import { SortedMap } from '../../../kernel/data/sorted-map.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
-import { afterPrefix, type Storage } from '../../../kernel/storage.ts';
+import { afterPrefix, type Storage } from '../../../kernel/storage/storage.ts';
 
 const TOKENS = 'mtoken';
 const TIME_DIGITS = 16;

@@ -1,6 +1,6 @@
 import { assert } from '../../../kernel/assert.ts';
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
-import { afterPrefix, type Storage } from '../../../kernel/storage.ts';
+import { afterPrefix, type Storage } from '../../../kernel/storage/storage.ts';
 import { InternalCommand, LeaseCheckpoint, type LeaseCheckpoints, StoreRequest } from '../../api/command_pb.ts';
 import { GrantedLease, type LeaseGrantRequest, type LeaseRevokeRequest } from '../../api/lease_pb.ts';
 import { WireError } from '../../api/wire.ts';

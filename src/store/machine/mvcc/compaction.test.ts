@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryStorage } from '../../../kernel/memory-storage.ts';
-import { afterPrefix } from '../../../kernel/storage.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
+import { afterPrefix } from '../../../kernel/storage/storage.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { WatchCreate } from '../../api/watch_pb.ts';
 import { read, rowsExceptIndex, execute as run } from '../execute.fixture.ts';

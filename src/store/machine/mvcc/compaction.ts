@@ -1,6 +1,6 @@
 import { assert } from '../../../kernel/assert.ts';
-import { entriesWithDamage, type UnverifiedEntry } from '../../../kernel/damaged-entries.ts';
-import { afterPrefix, type View } from '../../../kernel/storage.ts';
+import { entriesWithDamage, type UnverifiedEntry } from '../../../kernel/storage/damaged-entries.ts';
+import { afterPrefix, type View } from '../../../kernel/storage/storage.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import { CompactionProgress } from '../../api/command_pb.ts';
 import { ROWS, rowAfter, rowKey } from './row.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryStorage } from '../../../kernel/memory-storage.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 import { fromByteString as bytes, toByteString } from '../../api/byte-string.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import { Compare, DeleteRequest, PutRequest, RangeRequest } from '../../api/kv_pb.ts';

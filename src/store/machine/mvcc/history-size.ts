@@ -5,7 +5,7 @@
  * and another that of the old rows. A sample tends to miss rare large rows. That makes the estimate from the live rows
  * too high and the estimate from the old rows too low, so the lower of the two errs towards no warning.
  */
-import { afterPrefix } from '../../../kernel/storage.ts';
+import { afterPrefix } from '../../../kernel/storage/storage.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import type { Version } from './index-nodes.ts';

@@ -1,4 +1,4 @@
-import { afterPrefix, DamagedRowError, lostRowError, type Storage } from '../../../kernel/storage.ts';
+import { afterPrefix, DamagedRowError, lostRowError, type Storage } from '../../../kernel/storage/storage.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import * as wire from '../../api/wire.ts';
 import type { StoreLimits } from '../limits.ts';

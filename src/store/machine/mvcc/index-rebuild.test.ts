@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryStorage } from '../../../kernel/memory-storage.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { rowKey } from './row.ts';
 import { Versions } from './versions.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryStorage } from '../../../kernel/memory-storage.ts';
 import { Random } from '../../../kernel/random.ts';
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { DEFAULT_STORE_LIMITS } from '../limits.ts';
 import { LATEST, type Version } from './index-nodes.ts';
 import { KeyIndex } from './key-index.ts';

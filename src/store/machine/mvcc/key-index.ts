@@ -1,4 +1,4 @@
-import type { Storage } from '../../../kernel/storage.ts';
+import type { Storage } from '../../../kernel/storage/storage.ts';
 import { justAfter, type Span } from '../../api/span.ts';
 import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../limits.ts';
 import { EmptySubtrees } from './empty-subtrees.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryStorage } from '../../../kernel/memory-storage.ts';
-import { afterPrefix } from '../../../kernel/storage.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
+import { afterPrefix } from '../../../kernel/storage/storage.ts';
 import { execute, read } from '../execute.fixture.ts';
 import { StoreMachine } from '../machine.ts';
 import { put, range } from '../requests.ts';

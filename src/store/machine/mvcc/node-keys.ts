@@ -1,4 +1,4 @@
-import { afterPrefix, MAX_KEY } from '../../../kernel/storage.ts';
+import { afterPrefix, MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
 
 interface Keyed {

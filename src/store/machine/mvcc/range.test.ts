@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryStorage } from '../../../kernel/memory-storage.ts';
 import { Random } from '../../../kernel/random.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import type { RangeRequest, RangeResponse } from '../../api/kv_pb.ts';
 import { preferredWorker } from '../../api/queue-keys.ts';

@@ -1,6 +1,6 @@
-import type { UnverifiedEntry } from '../../../kernel/damaged-entries.ts';
 import { number, record, text } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
+import type { UnverifiedEntry } from '../../../kernel/storage/damaged-entries.ts';
 import {
   afterPrefix,
   catchDamage,
@@ -8,7 +8,7 @@ import {
   lostRowError,
   type Storage,
   type View,
-} from '../../../kernel/storage.ts';
+} from '../../../kernel/storage/storage.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { includes, type Span } from '../../api/span.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryStorage } from '../../../kernel/memory-storage.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import { WatchCreate } from '../../api/watch_pb.ts';
 import { apply, execute } from '../execute.fixture.ts';

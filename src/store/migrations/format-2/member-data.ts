@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decode } from '../../../kernel/data/decode.ts';
-import { afterPrefix } from '../../../kernel/storage.ts';
+import { afterPrefix } from '../../../kernel/storage/storage.ts';
 import { DirectoryError } from '../../../runtimes/host/directory/directory.ts';
 import { loadLmdb } from '../../../runtimes/host/installation.ts';
 import { findDataFileFault } from '../../../runtimes/host/lmdb/check.ts';

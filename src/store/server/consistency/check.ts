@@ -16,7 +16,7 @@ import { address, type NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { Message } from '../../../kernel/process.ts';
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { type Slot, slotAfter } from '../../../replication/log.ts';
 import { everyone } from '../../../replication/membership.ts';
 import type { Host } from '../../../runtimes/host/host.ts';

@@ -1,5 +1,5 @@
 import { errorMessage } from '../../../kernel/realms.ts';
-import { DamagedRowError } from '../../../kernel/storage.ts';
+import { DamagedRowError } from '../../../kernel/storage/storage.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';

@@ -10,8 +10,8 @@
 import { crc32 } from 'node:zlib';
 import { equal } from '../../../kernel/data/equal.ts';
 import { hash } from '../../../kernel/data/hash.ts';
-import { ObservedStorage } from '../../../kernel/observed-storage.ts';
-import { afterPrefix, MAX_KEY, type View } from '../../../kernel/storage.ts';
+import { ObservedStorage } from '../../../kernel/storage/observed-storage.ts';
+import { afterPrefix, MAX_KEY, type View } from '../../../kernel/storage/storage.ts';
 import { GrantedLease } from '../../api/lease_pb.ts';
 import { owns, type Shard } from '../../api/shard.ts';
 import { justAfter } from '../../api/span.ts';

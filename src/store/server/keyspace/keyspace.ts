@@ -8,7 +8,7 @@
  * A store starts as a single group and may become sharded while it serves, never the other way. `SwitchingKeyspace` is
  * the one place that chooses between the two.
  */
-import type { View } from '../../../kernel/storage.ts';
+import type { View } from '../../../kernel/storage/storage.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
 import type { AbortSignalLike } from '../../api/calls/abort.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';

@@ -1,5 +1,5 @@
 /** Reads a pinned copy of a single group's storage, which no compaction changes. */
-import type { Storage, View } from '../../../kernel/storage.ts';
+import type { Storage, View } from '../../../kernel/storage/storage.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import type { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { StoreLimits } from '../../machine/limits.ts';

@@ -1,4 +1,4 @@
-import { DamagedRowError } from '../../../kernel/storage.ts';
+import { DamagedRowError } from '../../../kernel/storage/storage.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
 import { AnswerGoneError, UnavailableError } from '../../api/calls/errors.ts';
 import type { StoreRefusal, StoreRequest } from '../../api/command_pb.ts';

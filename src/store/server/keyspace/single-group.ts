@@ -1,5 +1,5 @@
 import { assert } from '../../../kernel/assert.ts';
-import { DamagedRowError } from '../../../kernel/storage.ts';
+import { DamagedRowError } from '../../../kernel/storage/storage.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
 import { notExecuted, UnavailableError } from '../../api/calls/errors.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';

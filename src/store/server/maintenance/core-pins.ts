@@ -1,4 +1,4 @@
-import type { View } from '../../../kernel/storage.ts';
+import type { View } from '../../../kernel/storage/storage.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import type { CorePin, MemberContext } from '../keyspace/keyspace.ts';

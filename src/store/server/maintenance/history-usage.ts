@@ -1,4 +1,4 @@
-import { DamagedRowError } from '../../../kernel/storage.ts';
+import { DamagedRowError } from '../../../kernel/storage/storage.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import { estimateHistoryBytes } from '../../machine/mvcc/history-size.ts';
 import type { KeyspaceStats, MemberContext } from '../keyspace/keyspace.ts';

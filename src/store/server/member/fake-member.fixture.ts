@@ -1,4 +1,4 @@
-import { MemoryStorage } from '../../../kernel/memory-storage.ts';
+import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import { type StoreRefusal, StoreRequest, type StoreResponse } from '../../api/command_pb.ts';
 import type { MemberStatus } from '../../api/member-status.ts';

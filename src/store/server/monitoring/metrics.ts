@@ -1,4 +1,4 @@
-import { printableLines } from '../../../kernel/printable.ts';
+import { printableLines } from '../../../kernel/text/printable.ts';
 import type { Histogram } from '../../../runtimes/host/histogram.ts';
 import { refusalCounts } from '../../../runtimes/host/net/refusals.ts';
 import { electionService } from '../../api/election_pb.ts';

@@ -1,4 +1,4 @@
-import { printableLines } from '../../../kernel/printable.ts';
+import { printableLines } from '../../../kernel/text/printable.ts';
 import type { QueueStatus } from '../../api/calls/queue-stats.ts';
 import { JobState } from '../../api/queue-keys.ts';
 import type { Family, Labels, Series } from './metrics.ts';

@@ -1,4 +1,4 @@
-import { MAX_KEY, type Storage } from '../../../kernel/storage.ts';
+import { MAX_KEY, type Storage } from '../../../kernel/storage/storage.ts';
 import type { Consequences, Moment, Outcome } from '../../../replication/state-machine.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import { refuse } from '../../api/refusal.ts';

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { equal } from '../../../kernel/data/equal.ts';
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { LEASES, type Shard } from '../../api/shard.ts';
 import {
   CORE,

@@ -20,7 +20,7 @@ import {
   type ValueOf,
 } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
-import type { Storage } from '../../../kernel/storage.ts';
+import type { Storage } from '../../../kernel/storage/storage.ts';
 import { ballotV4 } from '../../../replication/schema.ts';
 import type { Lock } from '../../api/read-write-set.ts';
 import type { CoreMachine } from '../core/machine.ts';

@@ -17,7 +17,7 @@
  */
 
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import { successorsOfAll } from '../map.ts';
 import type { CommandResult, NarrowingRequest, QueryReplies, ReferenceSet } from '../messages.ts';

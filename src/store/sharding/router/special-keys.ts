@@ -1,4 +1,4 @@
-import { afterPrefix, MAX_KEY } from '../../../kernel/storage.ts';
+import { afterPrefix, MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { fromByteString } from '../../api/byte-string.ts';
 import { KeyValue, type RangeRequest } from '../../api/kv_pb.ts';
 import { isFiltered } from '../../api/range-filters.ts';

@@ -1,7 +1,7 @@
 /** A participant's side of the commit step of a cross-shard transaction. The protocol is described in `router/commit.ts`. */
 
 import { assert } from '../../../kernel/assert.ts';
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import type { Moment, Outcome } from '../../../replication/state-machine.ts';
 import { fromByteString } from '../../api/byte-string.ts';
 import { requestSpan } from '../../api/read-write-set.ts';

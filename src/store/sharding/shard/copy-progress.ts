@@ -1,4 +1,4 @@
-import type { View } from '../../../kernel/storage.ts';
+import type { View } from '../../../kernel/storage/storage.ts';
 import type { Progress } from '../../../replication/leader.ts';
 import { type Log, type Slot, sizeOf, slotAfter } from '../../../replication/log.ts';
 

@@ -7,7 +7,7 @@
  */
 import { list, number, record, tuple } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
-import { afterPrefix, MAX_KEY, type Storage } from '../../../kernel/storage.ts';
+import { afterPrefix, MAX_KEY, type Storage } from '../../../kernel/storage/storage.ts';
 import type { Shard } from '../../api/shard.ts';
 import { leaseDigits } from '../../machine/lease/leases.ts';
 import { type Page, takePage } from '../../machine/portable-state.ts';

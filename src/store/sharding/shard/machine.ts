@@ -1,6 +1,6 @@
 import type { Address } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
-import type { Storage, View } from '../../../kernel/storage.ts';
+import type { Storage, View } from '../../../kernel/storage/storage.ts';
 import { type Ballot, compareBallots, NO_BALLOT } from '../../../replication/ballot.ts';
 import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../../replication/state-machine.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';

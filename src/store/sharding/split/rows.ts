@@ -1,6 +1,6 @@
 /** Moves rows in a split: the source reads them, a new group loads them, and the source purges them. */
 
-import { afterPrefix, MAX_KEY, type Storage } from '../../../kernel/storage.ts';
+import { afterPrefix, MAX_KEY, type Storage } from '../../../kernel/storage/storage.ts';
 import type { Moment } from '../../../replication/state-machine.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';

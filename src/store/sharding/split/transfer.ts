@@ -1,5 +1,5 @@
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { LEASES, type Shard } from '../../api/shard.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
 import { CORE } from '../map.ts';

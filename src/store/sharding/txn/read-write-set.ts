@@ -1,5 +1,5 @@
 /** The shards, leases and locks that a request needs. `api/read-write-set.ts` finds its keys. */
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { type Lock, readWriteSetOf, requestSpan } from '../../api/read-write-set.ts';
 import type { Shard } from '../../api/shard.ts';

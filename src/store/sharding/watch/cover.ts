@@ -1,4 +1,4 @@
-import { afterPrefix } from '../../../kernel/storage.ts';
+import { afterPrefix } from '../../../kernel/storage/storage.ts';
 import { ascending } from '../../api/shard.ts';
 import type { Span } from '../../api/span.ts';
 import { BOUND_BYTES_MAX } from '../map.ts';

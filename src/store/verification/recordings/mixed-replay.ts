@@ -1,8 +1,8 @@
 import type { Address, NodeId } from '../../../kernel/address.ts';
 import type { AnyProcess, NodeDefinition } from '../../../kernel/process.ts';
-import type { RecordedStep } from '../../../kernel/recording.ts';
-import { RecordingReplay } from '../../../kernel/recording.ts';
-import type { NodeStep, TraceStep } from '../../../kernel/trace.ts';
+import type { RecordedStep } from '../../../kernel/traces/recording.ts';
+import { RecordingReplay } from '../../../kernel/traces/recording.ts';
+import type { NodeStep, TraceStep } from '../../../kernel/traces/trace.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import { isOfOtherVersion, type Stamp } from '../../../lab/scenarios/other-version.ts';
 

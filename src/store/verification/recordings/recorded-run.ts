@@ -1,6 +1,6 @@
 import { type Address, address, type NodeId } from '../../../kernel/address.ts';
-import type { Divergence } from '../../../kernel/replay.ts';
-import type { Trace, TraceHeader, TraceStep } from '../../../kernel/trace.ts';
+import type { Divergence } from '../../../kernel/traces/replay.ts';
+import type { Trace, TraceHeader, TraceStep } from '../../../kernel/traces/trace.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import { isOfOtherVersion, type Stamp } from '../../../lab/scenarios/other-version.ts';
 import { nodesInTrace, type Protocol } from '../../../lab/scenarios/protocol.ts';

@@ -3,7 +3,7 @@ import { encode } from '../../../kernel/data/encode.ts';
 import { anything } from '../../../kernel/data/schema.ts';
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { Effect, Event } from '../../../kernel/process.ts';
-import type { Trace, TraceStep } from '../../../kernel/trace.ts';
+import type { Trace, TraceStep } from '../../../kernel/traces/trace.ts';
 import { batchOf, commandsOf } from '../../../replication/batch.ts';
 import type { Value } from '../../../replication/messages.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';

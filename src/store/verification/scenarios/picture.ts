@@ -1,7 +1,7 @@
 import { processOf } from '../../../kernel/address.ts';
 import type { Drawing } from '../../../kernel/picture.ts';
 import type { World } from '../../../kernel/spec.ts';
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { type TableCell, type TableRow, table } from '../../../protocols/picture-table.ts';
 import { Replica } from '../../../replication/replica.ts';
 import type { Shard } from '../../api/shard.ts';

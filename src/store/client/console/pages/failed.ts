@@ -1,8 +1,9 @@
 /** Shows a queue's failed jobs: first the groups of their errors, then the jobs, newest first. */
+
 import { formatDuration } from '../../../../kernel/duration.ts';
 import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
 import { note } from '../../../pages/elements.ts';
-import { type StateKey, timeMs } from '../../recipes/queue/job-keys.ts';
+import { type StateKey, timeMs } from '../../recipes/queue/records/job-keys.ts';
 import type { PageContext } from '../context.ts';
 import { errorGroupOf, errorOf, errorPattern } from '../error-groups.ts';
 import { FAILED_LIMITS, positionOf, readFailedJobs } from '../failed-jobs.ts';

@@ -1,4 +1,5 @@
 /** Finds a job by its id, and shows its timeline, value, result, progress and error. */
+
 import { formatDuration } from '../../../../kernel/duration.ts';
 import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
 import { toByteString } from '../../../api/byte-string.ts';
@@ -8,10 +9,10 @@ import { toBytes, toText } from '../../kv/bytes.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
-import { type FoundJob, findJob } from '../../recipes/queue/find-job.ts';
-import { firstPosition, isBlank } from '../../recipes/queue/job-body.ts';
-import { type JobKeys, JobState, type StateKey, timeMs } from '../../recipes/queue/job-keys.ts';
-import type { JobHistory, JobOutcome, JobProgress } from '../../recipes/queue/job-record.ts';
+import { type FoundJob, findJob } from '../../recipes/queue/admin/find-job.ts';
+import { firstPosition, isBlank } from '../../recipes/queue/records/job-body.ts';
+import { type JobKeys, JobState, type StateKey, timeMs } from '../../recipes/queue/records/job-keys.ts';
+import type { JobHistory, JobOutcome, JobProgress } from '../../recipes/queue/records/job-record.ts';
 import { orRefusal, type PageContext, requiredParameter } from '../context.ts';
 import { errorGroupOf, errorOf } from '../error-groups.ts';
 import type { View } from '../frame.ts';

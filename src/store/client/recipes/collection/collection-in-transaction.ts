@@ -6,10 +6,10 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { expectedRead } from '../../kv/conditional-writes.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { wholeNumber } from '../../kv/operations.ts';
-import type { OpenTransaction } from '../../kv/transact.ts';
-import type { TransactionRangeOptions } from '../../kv/transaction.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
-import { checkWriteOptions } from '../../kv/unsafe-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
+import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
+import type { OpenTransaction } from '../../kv/transact/transact.ts';
+import type { TransactionRangeOptions } from '../../kv/transact/transaction.ts';
 import type { Entry, EntryCodec, InvalidEntryOptions } from './entry-codec.ts';
 import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
 

@@ -1,5 +1,5 @@
-import type { CallOptions } from '../../kv/call-options.ts';
 import type { PutShape } from '../../kv/operations.ts';
+import type { CallOptions } from '../../kv/options/call-options.ts';
 import type { Entry } from './entry-codec.ts';
 
 export interface ConditionOptions extends CallOptions {

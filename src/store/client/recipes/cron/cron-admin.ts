@@ -1,14 +1,14 @@
 /** Inspects, triggers and removes a cron, from any process. */
 
-import { CALL_OPTIONS, type CallOptions, type ReadOptions } from '../../kv/call-options.ts';
 import { CronError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
+import { CALL_OPTIONS, type CallOptions, type ReadOptions } from '../../kv/options/call-options.ts';
+import { warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
+import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
 import { keysRead } from '../../kv/results.ts';
-import { warnOfUnknownOptions } from '../../kv/unknown-options.ts';
-import { checkWriteOptions } from '../../kv/unsafe-options.ts';
 import { distinctMicros, sortableTimestamp } from '../names.ts';
-import { JobState } from '../queue/job-keys.ts';
+import { JobState } from '../queue/records/job-keys.ts';
 import { CronKeys, type LastRun, newTriggerId, parseBody, parseLastRun, parseSkipped } from './cron-keys.ts';
 import { parseScheduleId, timesOf } from './cron-pattern.ts';
 import type { SkippedRuns } from './skipped-runs.ts';

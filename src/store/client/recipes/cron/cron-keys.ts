@@ -4,7 +4,7 @@ import type { Clock } from '../../kv/clock.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
 import { distinctMicros, keyPrefix } from '../names.ts';
-import { JobKeys } from '../queue/job-keys.ts';
+import { JobKeys } from '../queue/records/job-keys.ts';
 import { SKIPPED_RANGES_MAX, type SkippedRange, skippedRangesV1 } from './skipped-runs.ts';
 
 /** How the latest attempt at a run ended. */

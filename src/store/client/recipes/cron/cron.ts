@@ -1,11 +1,11 @@
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive } from '../../kv/operations.ts';
-import { asWrite } from '../../kv/outside-writes.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { inBackground } from '../../kv/traces.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import { asWrite } from '../../kv/transact/outside-writes.ts';
 import { warn } from '../../kv/warnings.ts';
-import type { Job } from '../queue/held-job.ts';
-import { QueueWorker, type Worker } from '../queue/worker.ts';
+import type { Job } from '../queue/worker/held-job.ts';
+import { QueueWorker, type Worker } from '../queue/worker/worker.ts';
 import { CronSchedule } from './cron-schedule.ts';
 
 export interface CronOptions {

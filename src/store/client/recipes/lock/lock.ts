@@ -9,16 +9,16 @@ import {
 } from '../../../api/calls/wait-queue.ts';
 import type { Compare } from '../../../api/kv_pb.ts';
 import { type Bytes, toBytes, toKey } from '../../kv/bytes.ts';
-import type { CallOptions } from '../../kv/call-options.ts';
 import { rejectForCaller } from '../../kv/caller-stack.ts';
 import { LeaseLostError, RefusedError } from '../../kv/errors.ts';
 import { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import type { Lease } from '../../kv/lease.ts';
 import { op } from '../../kv/operations.ts';
+import type { CallOptions } from '../../kv/options/call-options.ts';
+import type { OptionNames } from '../../kv/options/unknown-options.ts';
 import { keysRead, type TxnResult } from '../../kv/results.ts';
 import { inBackground } from '../../kv/traces.ts';
-import type { OptionNames } from '../../kv/unknown-options.ts';
 import { retryTransient } from '../retry.ts';
 import { candidateKey, encodeHolder } from './holder.ts';
 

@@ -1,9 +1,9 @@
 /** Bounds requests in number of operations and in bytes, and splits those that the store refuses. */
 import type { Operation, RangeRequest } from '../../../api/kv_pb.ts';
-import type { CallOptions } from '../../kv/call-options.ts';
 import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, type ReadShape } from '../../kv/operations.ts';
+import type { CallOptions } from '../../kv/options/call-options.ts';
 import type { OperationResult } from '../../kv/results.ts';
 import type { Selection } from '../../kv/selection.ts';
 import { LIMITS } from './limits.ts';

@@ -14,9 +14,9 @@ import { compare, op } from '../../kv/operations.ts';
 import { keysRead, type OperationResult } from '../../kv/results.ts';
 import { distinctMicros, sortableTimestamp } from '../names.ts';
 import { commitEach, firstKeys } from './batches.ts';
-import { isUnchanged, type JobKeys, type StateKey } from './job-keys.ts';
-import { type JobProgress, progressFormat } from './job-record.ts';
 import { LIMITS } from './limits.ts';
+import { isUnchanged, type JobKeys, type StateKey } from './records/job-keys.ts';
+import { type JobProgress, progressFormat } from './records/job-record.ts';
 
 /** The number of the last lane. Each producer whose clock is behind those of the others needs one more lane. */
 const LAST_LANE = 4;

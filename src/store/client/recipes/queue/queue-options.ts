@@ -1,13 +1,13 @@
 import { describe } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import { positive, wholeNumber } from '../../kv/operations.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { validTtl } from '../../kv/ttl.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { type RateLimit, validRateLimit } from '../rate-limiter/permits.ts';
-import type { Job } from './held-job.ts';
-import { BACKOFF_MS_MAX } from './job-keys.ts';
-import { DEFAULT_KEEP_MS } from './job-outcomes.ts';
-import { validDelay } from './new-jobs.ts';
+import { validDelay } from './producer/new-jobs.ts';
+import { BACKOFF_MS_MAX } from './records/job-keys.ts';
+import { DEFAULT_KEEP_MS } from './records/job-outcomes.ts';
+import type { Job } from './worker/held-job.ts';
 
 /** Give every process the same options. Workers apply their own, except that a job carries its `keepResultsMs` and `deadLetter`. */
 export interface QueueOptions {

@@ -5,9 +5,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { until } from '../../../../../test/e2e/until.ts';
 import { type Job, op, type Queue, RefusedError, type Store } from '../../../../exports/coterie.ts';
 import type { LockFixture } from '../lock/lock.suite.ts';
+import { jobControlCases } from './admin/job-control.suite.ts';
 import { groupAndRetryCases } from './groups-and-retries.suite.ts';
-import { jobControlCases } from './job-control.suite.ts';
-import { transactionCases } from './transactions.suite.ts';
+import { transactionCases } from './producer/transactions.suite.ts';
 
 /** Queues pass this suite on every kind of store. */
 export function queueSuite(name: string, setUp: () => Promise<LockFixture>): void {

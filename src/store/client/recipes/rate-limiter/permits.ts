@@ -21,9 +21,9 @@ import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op, positive } from '../../kv/operations.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { keysRead } from '../../kv/results.ts';
 import { validTtl } from '../../kv/ttl.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 
 /** At most `limit` permits in any period of `windowMs`. */
 export interface RateLimit {

@@ -1,12 +1,12 @@
 /** Serves the calls of rate limiters. `permits.ts` has the algorithm. */
 
 import { describe, toBytes } from '../../kv/bytes.ts';
-import { CALL_OPTIONS, type CallOptions } from '../../kv/call-options.ts';
 import { rejectForCaller } from '../../kv/caller-stack.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
+import { CALL_OPTIONS, type CallOptions } from '../../kv/options/call-options.ts';
+import { warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { keysRead } from '../../kv/results.ts';
-import { warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { untilAborted } from '../../kv/until-aborted.ts';
 import { keyPrefix } from '../names.ts';
 import { Permits, type RateLimit, validRateLimit } from './permits.ts';

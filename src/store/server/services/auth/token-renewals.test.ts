@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { until } from '../../../../../test/e2e/until.ts';
-import { MemoryStorage } from '../../../../kernel/memory-storage.ts';
+import { MemoryStorage } from '../../../../kernel/storage/memory-storage.ts';
 import { FORMAT, FORMAT_0_2 } from '../../../../runtimes/host/directory/format.ts';
 import { NoLeaderError } from '../../../api/calls/errors.ts';
 import { AuthRequest } from '../../../api/command_pb.ts';

@@ -1,0 +1,36 @@
+/** Quotes and arranges the command lines that error messages suggest, so that they can be pasted into a POSIX shell. */
+
+import { BYTES_PER_UNIT_MAX, writeText } from '../data/text.ts';
+import { printable } from './printable.ts';
+
+/** Quotes a word if a shell would otherwise change it. The result contains no control character. */
+export function shellWord(word: string): string {
+  if (/^[\w./:,@%+-][\w./:=,@%+-]*$/.test(word)) return word;
+  if (printable(word) === word) return `'${word.replaceAll("'", "'\\''")}'`;
+  // Write control characters with "$(printf …)", which every sh supports. That form drops a trailing newline, so a word
+  // that ends in one uses the less portable $'…'.
+  return word.endsWith('\n') ? `$'${withOctalEscapes(word)}'` : `"$(printf '${withOctalEscapes(word)}')"`;
+}
+
+export function shellLine(words: readonly string[]): string {
+  return words.map(shellWord).join(' ');
+}
+
+/** Returns a flag with its value. A value that starts with a dash is joined with `=`, or it would be read as a flag. */
+export function flagWords(flag: string, value: string): string[] {
+  return value.startsWith('-') ? [`--${flag}=${value}`] : [`--${flag}`, value];
+}
+
+/** Orders a command's arguments and flags. If an argument starts with a dash, the arguments go last, after `--`. */
+export function argumentWords(positionals: readonly string[], flags: readonly string[] = []): string[] {
+  return positionals.some((word) => /^-./s.test(word)) ? [...flags, '--', ...positionals] : [...positionals, ...flags];
+}
+
+/** Also escapes what is special to printf (`%`, a leading `-`) and to history expansion (`!`). */
+function withOctalEscapes(word: string): string {
+  return word.replace(/^-|[^ -~]|['\\%!]/gu, (character) => {
+    const bytes = new Uint8Array(BYTES_PER_UNIT_MAX * character.length);
+    const used = bytes.subarray(0, writeText(character, bytes, 0));
+    return Array.from(used, (byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
+  });
+}

@@ -1,0 +1,60 @@
+/**
+ * Commits writes under more compares than one transaction may have.
+ *
+ * etcd allows 128 compares, and nested transactions cannot pass a result to their parent. But an invalid operation in
+ * any branch that runs makes it refuse the whole request. So the compares are spread over nested transactions whose
+ * failure branch reads at a revision that will never exist. Only the request size then limits their number.
+ */
+import type { Compare, Operation } from '../../../api/kv_pb.ts';
+import { DEFAULT_REQUEST_LIMITS } from '../../../machine/validate.ts';
+import { RefusedError } from '../errors.ts';
+import type { KeyValueStore } from '../key-value-store.ts';
+import { op } from '../operations.ts';
+import type { CallOptions } from '../options/call-options.ts';
+
+const { txnOperationsMax } = DEFAULT_REQUEST_LIMITS;
+/** The longest lists of all levels may total `txnOperationsMax`, and there are three levels. */
+const FAN_OUT = Math.floor(txnOperationsMax / 3);
+/** The part of the limit that is left for the lists within a write, such as those that add a job to a group. */
+const NESTED_OPERATIONS_MAX = 16;
+/** More writes are sent as one list, which the store refuses unless its limit was raised. */
+export const WRITES_MAX: number = txnOperationsMax;
+
+/** Applies `writes` if all `compares` hold, and returns whether they did. */
+export async function commitIf(
+  store: Pick<KeyValueStore, 'commit'>,
+  compares: readonly Compare[],
+  writes: readonly Operation[],
+  options: CallOptions,
+): Promise<boolean> {
+  const reserved = writes.some(({ type }) => type === 'txn') ? NESTED_OPERATIONS_MAX : 0;
+  if (Math.max(compares.length, writes.length) + reserved <= txnOperationsMax || writes.length > WRITES_MAX)
+    return (await store.commit({ compares, success: writes }, options)).succeeded;
+  try {
+    await store.commit({ success: guarded(compares, writes) }, options);
+    return true;
+  } catch (error) {
+    if (isGuardFailure(error)) return false;
+    throw error;
+  }
+}
+
+/** Returns operations that apply `writes`, and make the store refuse the whole request unless all `compares` hold. */
+export function guarded(compares: readonly Compare[], writes: readonly Operation[]): Operation[] {
+  const checks = inGroups(compares).map((group) =>
+    op.txn({ compares: group, failure: [op.get(group[0].key, { revision: Number.MAX_SAFE_INTEGER })] }),
+  );
+  const operations = [...checks, ...writes];
+  return writes.length > WRITES_MAX ? operations : inGroups(operations).map((group) => op.txn({ success: group }));
+}
+
+/** etcd checks puts before reads, so the increment of a key that has been deleted is refused before its guard is. */
+export function isGuardFailure(error: unknown): boolean {
+  return error instanceof RefusedError && (error.code === 'futureRevision' || error.code === 'keyNotFound');
+}
+
+export function inGroups<T>(items: readonly T[]): [T, ...T[]][] {
+  return items.flatMap((first, at): [T, ...T[]][] =>
+    at % FAN_OUT === 0 ? [[first, ...items.slice(at + 1, at + FAN_OUT)]] : [],
+  );
+}

@@ -1,0 +1,95 @@
+/**
+ * Warns of a write that the body of a transaction makes outside that transaction.
+ *
+ * An `AsyncLocalStorage` shows cheaply whether code descends from a running body. That also holds for timers, workers and
+ * other tasks that the body has merely started. So the asynchronous stack trace decides: it has the frame that called the
+ * body only if the body is making the call, or is waiting for the code that makes it.
+ */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { warnOnce } from '../warnings.ts';
+
+const ADVICE = {
+  'store.put()': 'write tx.put(key, value)',
+  'store.delete()': 'write tx.delete(key)',
+  'store.increment()': 'write await tx.increment(key, by)',
+  'store.txn(), store.commit() or a recipe that writes':
+    'write tx.put(key, value), tx.delete(key) or queue.in(tx).add(value), or move the call out of the function',
+  'a nested transact()': 'pass the outer tx to that code, and write tx.put(key, value)',
+  'queue.add()': 'write queue.in(tx).add(value)',
+  'queue.addMany()': 'write queue.in(tx).addMany(jobs)',
+  'topic.publish()': 'write topic.in(tx).publish(value)',
+  'collection.put()': 'write await collection.in(tx).put(key, value)',
+  'collection.delete()': 'write collection.in(tx).delete(key)',
+  'collection.update()': 'write await collection.in(tx).update(key, change)',
+  'job.done() or job.transact()':
+    'make the outer call job.transact(async (tx) => …), which completes the job when the function returns',
+} as const;
+
+export type WriteCall = keyof typeof ADVICE;
+
+interface Body {
+  /** Null once the body has ended, so that a task that outlives it does not retain the store. */
+  store: object | null;
+}
+
+/** The bodies from which the current code descends. Node tracks no context until the first `run`. */
+const bodies = new AsyncLocalStorage<readonly Body[]>();
+const NO_BODIES: readonly Body[] = [];
+const warned = new Set<WriteCall>();
+
+/** A computed name survives minification. */
+const FRAME_NAME = 'coterieTransactionBody';
+const FRAMES_MAX = 200;
+const frames = {
+  async [FRAME_NAME]<R>(body: Body, work: () => R | PromiseLike<R>): Promise<R> {
+    try {
+      return await work();
+    } finally {
+      body.store = null;
+    }
+  },
+};
+
+/** Runs a user's function as the body of a transaction of `store`. */
+export function asBody<R>(store: object, work: () => R | PromiseLike<R>): Promise<R> {
+  const body = { store };
+  const outer = (bodies.getStore() ?? NO_BODIES).filter((other) => other.store !== null);
+  return bodies.run([...outer, body], frames[FRAME_NAME]<R>, body, work);
+}
+
+/** Returns the number of running bodies of this store's transactions from which the current code descends. */
+export function nestingDepth(store: object): number {
+  return bodies.getStore()?.filter((body) => body.store === store).length ?? 0;
+}
+
+/**
+ * Runs a public call that writes to `store`, and warns if the body of a transaction is making it. The writes of which the
+ * call consists cause no further warning. Call it before the first `await`.
+ * @param call  null for a call that is harmless to repeat
+ */
+export function asWrite<R>(store: object, call: WriteCall | null, write: () => R): R {
+  if (nestingDepth(store) === 0) return write();
+  if (call !== null) warnIfInBody(store, call);
+  return bodies.run(bodies.getStore()?.filter((body) => body.store !== store) ?? NO_BODIES, write);
+}
+
+/** Like `asWrite`, for a call that consists of no other public calls. */
+export function warnIfInBody(store: object, call: WriteCall): void {
+  if (!warned.has(call) && isCalledByBody(store)) warnOfOutsideWrite(call);
+}
+
+export function isCalledByBody(store: object): boolean {
+  if (nestingDepth(store) === 0) return false;
+  const { stackTraceLimit } = Error;
+  Reflect.set(Error, 'stackTraceLimit', FRAMES_MAX);
+  const trace = new Error();
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+  return String(trace.stack).includes(FRAME_NAME);
+}
+
+export function warnOfOutsideWrite(call: WriteCall): void {
+  warned.add(call);
+  const effect = 'it takes effect even if the transaction fails, and again each time that the function is retried';
+  const message = `${call} was called inside the function of transact(), but is not part of its transaction`;
+  warnOnce('outsideTransaction', call, `${message}: ${effect}. Instead, ${ADVICE[call]}`);
+}

@@ -1,0 +1,289 @@
+/** One run of a transaction's body: its snapshot, its read set and its buffered writes. */
+
+import { toByteString } from '../../../api/byte-string.ts';
+import type { Compare, DeleteRequest, Operation, PutRequest } from '../../../api/kv_pb.ts';
+import { includes, type KeyRange, type Span, spanOf } from '../../../api/span.ts';
+import { NO_BYTES } from '../../../api/wire.ts';
+import { DEFAULT_REQUEST_LIMITS } from '../../../machine/validate.ts';
+import { type Bytes, toBytes, toKey } from '../bytes.ts';
+import { rejectForCaller } from '../caller-stack.ts';
+import { incremented, validateIncrement } from '../counter.ts';
+import { InvalidArgumentError, RefusedError } from '../errors.ts';
+import { KeyValue } from '../key-value.ts';
+import type { KeyValueStore } from '../key-value-store.ts';
+import { compare, op, PUT_OPTIONS, type PutShape, wholeNumber } from '../operations.ts';
+import type { CallOptions, IncrementOptions } from '../options/call-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../options/unknown-options.ts';
+import { checkWriteOptions } from '../options/unsafe-options.ts';
+import type { TxnResult } from '../results.ts';
+import { type Selection, toKeyRange } from '../selection.ts';
+import { commitIf } from './commit-if.ts';
+import { PendingWork } from './pending-work.ts';
+import { type OwnWrite, RangeRead } from './transact-range.ts';
+import type { Transaction, TransactionRangeOptions } from './transaction.ts';
+import type { ReadWriteSet } from './turns.ts';
+
+const RANGE_OPTIONS: OptionNames<TransactionRangeOptions> = {
+  limit: true,
+  order: true,
+  keysOnly: true,
+  pageSize: true,
+};
+
+/** A transaction as a recipe sees it. `joinTransaction` returns it. */
+export interface OpenTransaction extends Transaction {
+  /** @throws InvalidArgumentError if the transaction has ended. All reads and writes check this themselves. */
+  checkOpen(): void;
+  /**
+   * Makes the commit wait for `work`, which may go on using the transaction. Give the returned promise to the user. If
+   * `work` rejects, the transaction fails, unless the body has awaited that promise and caught the error.
+   */
+  waitFor<T>(work: Promise<T>): Promise<T>;
+  /**
+   * Adds an operation that the transaction's reads do not see. `build` is called just before the commit. Returns false,
+   * and adds nothing, if an operation with this name was added before.
+   */
+  append(name: string, build: () => Operation): boolean;
+  /** Calls `listener`, which must not throw, if this run of the body commits. */
+  afterCommit(listener: () => void): void;
+}
+
+interface TrackedRead {
+  readonly key: Uint8Array;
+  readonly kv: KeyValue | null;
+}
+
+type BufferedWrite = PutRequest | DeleteRequest;
+
+export class Attempt implements OpenTransaction {
+  readonly #store: Pick<KeyValueStore, 'commit' | 'range'>;
+  readonly #options: CallOptions;
+  /** Result of the first read. Its revision is the snapshot for all later reads. */
+  #first: Promise<TxnResult> | null = null;
+  /** The read set and the write set, both indexed by `toByteString(key)`. */
+  readonly #reads = new Map<string, TrackedRead>();
+  readonly #writes = new Map<string, BufferedWrite>();
+  readonly #ranges: RangeRead[] = [];
+  readonly #spans: Span[] = [];
+  /** Each key's latest write, if that is an increment which still waits for its read. */
+  readonly #increments = new Map<string, Promise<BufferedWrite | undefined>>();
+  readonly #appended = new Map<string, () => Operation>();
+  readonly #pending = new PendingWork();
+  readonly #commitListeners: (() => void)[] = [];
+  /**
+   * The error with which a read found the snapshot compacted, or null. Later reads use the latest state, and each then
+   * checks that all keys read so far are unchanged, so the body still sees one moment.
+   */
+  #compacted: RefusedError | null = null;
+  #isFinished = false;
+
+  constructor(store: Pick<KeyValueStore, 'commit' | 'range'>, options: CallOptions) {
+    this.#store = store;
+    this.#options = options;
+  }
+
+  async get(key: Bytes): Promise<KeyValue | null> {
+    this.checkOpen();
+    const bytes = toKey(key);
+    const name = toByteString(bytes);
+    if (this.#increments.has(name)) await this.#increments.get(name);
+    const stored = await this.#stored(bytes);
+    const write = this.#writes.get(name);
+    return write === undefined ? stored : afterWrite(stored, write);
+  }
+
+  range(keys: Selection, options: TransactionRangeOptions = {}): AsyncIterable<KeyValue> {
+    this.checkOpen();
+    warnOfUnknownOptions('tx.range', options, RANGE_OPTIONS);
+    const range = toKeyRange(keys);
+    wholeNumber(options.limit, 'limit');
+    return { [Symbol.asyncIterator]: () => this.#scan(keys, range, options) };
+  }
+
+  put(key: Bytes, value: Bytes, options: Pick<PutShape, 'ttlMs' | 'lease'> = {}): void {
+    checkWriteOptions('tx.put', options, PUT_OPTIONS);
+    this.#write(op.put(key, value, options));
+  }
+
+  delete(key: Bytes, options?: unknown): void {
+    checkWriteOptions('tx.delete', options, {});
+    this.#write(op.delete(toKey(key)));
+  }
+
+  increment(key: Bytes, by = 1, options: Pick<IncrementOptions, 'ttlMs'> = {}): Promise<number> {
+    return this.waitFor(this.#increment(key, by, options));
+  }
+
+  waitFor<T>(work: Promise<T>): Promise<T> {
+    return this.#isFinished ? work : this.#pending.add(work);
+  }
+
+  append(name: string, build: () => Operation): boolean {
+    this.checkOpen();
+    if (this.#appended.has(name)) return false;
+    this.#appended.set(name, build);
+    return true;
+  }
+
+  afterCommit(listener: () => void): void {
+    this.#commitListeners.push(listener);
+  }
+
+  belongsTo(store: object): boolean {
+    return this.#store === store;
+  }
+
+  /** Runs the body, and waits for the calls that it has left running. */
+  async run<R>(body: (attempt: Attempt) => Promise<R>): Promise<R> {
+    try {
+      const result = await body(this);
+      await this.#pending.finish();
+      return result;
+    } finally {
+      this.#isFinished = true;
+    }
+  }
+
+  get hasWrites(): boolean {
+    return this.#writes.size + this.#appended.size + this.#increments.size > 0;
+  }
+
+  /** Returns the conditions under which everything that was read is unchanged. */
+  compares(): Compare[] {
+    return [...this.#compares(), ...this.#ranges.flatMap((range) => range.compares())];
+  }
+
+  writes(): Operation[] {
+    return [...this.#writes.values(), ...Array.from(this.#appended.values(), (build) => build())];
+  }
+
+  readWriteSet(): ReadWriteSet {
+    return { reads: new Set(this.#reads.keys()), ranges: this.#spans, writes: [...this.#writes.keys()] };
+  }
+
+  onCommitted(): void {
+    for (const listener of this.#commitListeners) listener();
+  }
+
+  /** Increments take effect in the order of the calls, also among puts and deletes, even if they are not awaited. */
+  async #increment(given: Bytes, by: number, options: Pick<IncrementOptions, 'ttlMs'>): Promise<number> {
+    this.checkOpen();
+    validateIncrement(by, options);
+    const key = toKey(given);
+    const name = toByteString(key);
+    const earlier = Promise.resolve(this.#increments.get(name) ?? this.#writes.get(name));
+    const latest = Promise.withResolvers<BufferedWrite | undefined>();
+    this.#increments.set(name, latest.promise);
+    let write = await earlier;
+    try {
+      const stored = write === undefined ? await this.#stored(key) : null;
+      const sum = incremented(key, write?.type === 'put' ? write.value : stored?.value, by);
+      if (write?.type === 'put') write = { ...write, value: toBytes(String(sum), 'a value') };
+      else if (stored === null) write = op.put(key, String(sum), { ttlMs: options.ttlMs });
+      else write = { ...op.put(key, String(sum)), ignoreLease: true };
+      return sum;
+    } finally {
+      if (this.#increments.get(name) === latest.promise) {
+        this.#increments.delete(name);
+        if (write !== undefined) this.#writes.set(name, write);
+      }
+      latest.resolve(write);
+    }
+  }
+
+  /** Reads a key from the snapshot, and adds it to the read set. */
+  async #stored(key: Uint8Array): Promise<KeyValue | null> {
+    const name = toByteString(key);
+    const read = this.#reads.get(name) ?? { key, kv: await this.#read(key) };
+    this.#reads.set(name, read);
+    const compacted = this.#compacted;
+    if (compacted !== null && !(await this.#areReadsCurrent())) throw compacted;
+    return read.kv;
+  }
+
+  /** Returns false also if the reads are too many to check after each one. */
+  async #areReadsCurrent(): Promise<boolean> {
+    const isFew = this.#reads.size <= DEFAULT_REQUEST_LIMITS.txnOperationsMax;
+    return isFew && (await commitIf(this.#store, this.#compares(), [], this.#options));
+  }
+
+  #compares(): Compare[] {
+    return [...this.#reads.values()].map(({ key, kv }) => compare.modRevision(key).equals(kv?.modRevision ?? 0));
+  }
+
+  async *#scan(keys: Selection, range: KeyRange, options: TransactionRangeOptions): AsyncGenerator<KeyValue> {
+    this.checkOpen();
+    const { limit = 0, order = 'ascend', keysOnly = false, pageSize } = options;
+    const span = spanOf(range);
+    this.#spans.push(span);
+    if (this.#increments.size > 0) await Promise.all(this.#increments.values());
+    const writes = [...this.#writes]
+      .filter(([name]) => includes(span, name))
+      .map(([name, write]): OwnWrite => {
+        const shown = keysOnly && write.type === 'put' ? { ...write, value: NO_BYTES } : write;
+        return { name, apply: (stored) => afterWrite(stored, shown) };
+      });
+    this.#first ??= this.#store.commit({ success: [op.count(range.key)] }, this.#options);
+    const { revision } = await this.#forCaller(this.#first);
+    if (this.#compacted !== null) throw this.#compacted;
+    const read = new RangeRead(range, revision, order === 'descend');
+    this.#ranges.push(read);
+    const stored = this.#store.range(keys, {
+      ...{ revision, order, keysOnly, signal: this.#options.signal },
+      // Each buffered write can hide one stored key.
+      limit: limit === 0 ? 0 : limit + writes.length,
+      ...(pageSize !== undefined && { pageSize }),
+    });
+    let count = 0;
+    for await (const kv of read.merge(stored, writes)) {
+      yield kv;
+      this.checkOpen();
+      count += 1;
+      if (count === limit) return;
+    }
+  }
+
+  async #read(key: Uint8Array): Promise<KeyValue | null> {
+    const revision =
+      this.#first === null || this.#compacted !== null ? 0 : (await this.#forCaller(this.#first)).revision;
+    const reading = this.#store.commit({ success: [op.get(key, { revision })] }, this.#options);
+    this.#first ??= reading;
+    try {
+      const [found] = (await this.#forCaller(reading)).results;
+      return found?.type === 'get' ? (found.kvs[0] ?? null) : null;
+    } catch (error) {
+      // A range may still be reading the snapshot, so an attempt with ranges cannot leave it.
+      const isOvertaken = error instanceof RefusedError && error.code === 'compacted' && revision > 0;
+      if (!isOvertaken || this.#ranges.length > 0) throw error;
+      this.#compacted = error;
+      return this.#read(key);
+    }
+  }
+
+  /** Concurrent reads share the first read, and so its failure. */
+  #forCaller(reading: Promise<TxnResult>): Promise<TxnResult> {
+    return reading.catch((error) => rejectForCaller(error, this.#options.signal));
+  }
+
+  #write(write: BufferedWrite): void {
+    this.checkOpen();
+    const name = toByteString(write.key);
+    this.#increments.delete(name);
+    this.#writes.set(name, write);
+  }
+
+  checkOpen(): void {
+    if (!this.#isFinished) return;
+    throw new InvalidArgumentError(
+      'the transaction was used after its body returned: await every tx.get() and finish all writes inside the body',
+    );
+  }
+}
+
+function afterWrite(before: KeyValue | null, write: BufferedWrite): KeyValue | null {
+  if (write.type === 'delete') return null;
+  const { key, value } = write;
+  const lease = write.ignoreLease ? (before?.lease ?? 0n) : write.lease;
+  const { createRevision = 0, version = 0 } = before ?? {};
+  return new KeyValue({ key, value, createRevision, version: version + 1, modRevision: 0, lease });
+}

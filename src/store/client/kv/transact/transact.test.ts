@@ -1,0 +1,178 @@
+/** Contention, joining and the warning about outside writes. The shared suites check what `transact` commits. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { op, open } from '../../../../exports/coterie.ts';
+import { simulate } from '../../../../exports/testing.ts';
+import { collectWarnings } from '../warnings.fixture.ts';
+
+const calm = (program) => simulate({ seed: 1, faults: [] }, program);
+const times = (length, call) => Promise.all(Array.from({ length }, (_, index) => call(index)));
+const forever = () => new Promise(() => {});
+
+/** Resolves with the number of runs that one increment took. */
+async function countRuns(store, key, options = {}) {
+  let runs = 0;
+  await store.transact(async (tx) => {
+    runs += 1;
+    await tx.get('settings');
+    await tx.increment(key);
+  }, options);
+  return runs;
+}
+
+/** Starts a transaction on `k` that loses its first run, and resolves once it calls `inTurn` in its second. */
+async function takeTurn(store, other, inTurn) {
+  const started = Promise.withResolvers();
+  let runs = 0;
+  const ended = store.transact(async (tx) => {
+    runs += 1;
+    await tx.increment('k');
+    if (runs === 1) await other.increment('k');
+    if (runs !== 2) return;
+    started.resolve();
+    await inTurn();
+  });
+  await started.promise;
+  return { ended };
+}
+
+test('callers in one process need two runs each', () =>
+  calm(async ({ store }) => {
+    assert.equal(Math.max(...(await times(20, () => countRuns(store, 'k')))), 2);
+  }));
+
+test('backoff needs no fake timer to be advanced', async (t) => {
+  await using store = await open(':memory:');
+  t.mock.timers.enable();
+  await times(20, () => countRuns(store, 'k'));
+  assert.equal((await store.get('k')).valueText, '20');
+});
+
+test('no caller starves while three clients keep sending transactions for one key', () =>
+  calm(async ({ connect }) => {
+    const runs = [];
+    const caller = async (store) => {
+      for (let count = 0; count < 3; count += 1) runs.push(await countRuns(store, 'k'));
+    };
+    await times(3, async (index) => {
+      const store = await connect(`client${index}`);
+      await times(6, () => caller(store));
+    });
+    assert.ok(runs.reduce((sum, count) => sum + count) < 4 * runs.length && Math.max(...runs) <= 15, runs.join());
+  }));
+
+test('a body that hangs delays only transactions on its keys, and a signal or close() ends their wait', () =>
+  calm(async ({ connect, store: other }) => {
+    const store = await connect('client');
+    await takeTurn(store, other, forever);
+    const startMs = store.clock.now();
+    assert.equal(await countRuns(store, 'unrelated'), 1);
+    const abort = new AbortController();
+    store.clock.after(100, () => abort.abort(new Error('enough')));
+    await assert.rejects(countRuns(store, 'k', { signal: abort.signal }), /enough/);
+    assert.ok(store.clock.now() - startMs < 400);
+    assert.equal(await countRuns(store, 'k'), 2);
+
+    await takeTurn(store, other, forever);
+    const waiting = assert.rejects(countRuns(store, 'k'), { code: 'closed', message: /waited to run again/ });
+    await store.clock.wait(100);
+    await Promise.all([store.close(), waiting]);
+  }));
+
+// A warning is emitted once per process, so this test comes before those that cause one.
+test('tasks that a body only starts or wakes, reads and other stores cause no warning', async (t) => {
+  const warnings = collectWarnings(t);
+  await using store = await open(':memory:');
+  await using other = await open(':memory:');
+  const queue = store.queue('q');
+  const id = await queue.add(1);
+  const ended = Promise.withResolvers();
+  const { late } = await store.transact(async (tx) => {
+    tx.put('k', '');
+    await other.transact((otherTx) => otherTx.put('k', ''));
+    await other.put('k', '');
+    await store.transact((inner) => inner.get('k'));
+    await using _lease = await store.lease(5);
+    await using _worker = queue.work((job) => store.put('by worker', '').then(() => job.done()));
+    await queue.result(id);
+    await new Promise((resolve) => setTimeout(() => store.put('by timer', '').then(() => resolve()), 0));
+    return { late: ended.promise.then(() => store.put('late', '')) };
+  });
+  ended.resolve();
+  await late;
+  assert.deepEqual(warnings, []);
+});
+
+test('each kind of write outside the transaction gets one warning with the right call', async (t) => {
+  const warnings = collectWarnings(t);
+  await using store = await open(':memory:');
+  const queue = store.queue('q');
+  const schema = { '~standard': { version: 1, vendor: 'test', validate: async (value) => ({ value }) } };
+  const collection = store.collection('c/', schema);
+  const claimed = Promise.withResolvers();
+  const checked = Promise.withResolvers();
+  await store.queue('held').add(1);
+  await using _worker = store.queue('held').work((job) => {
+    claimed.resolve(job);
+    return checked.promise;
+  });
+  const job = await claimed.promise;
+  const writes = [
+    [() => queue.add(1), /^queue\.add\(\).*queue\.in\(tx\)\.add\(/],
+    [() => queue.addMany([{ value: 1 }]), /in\(tx\)\.addMany\(/],
+    [() => store.topic('t').publish(1), /in\(tx\)\.publish\(/],
+    [() => collection.update('k', () => 1), /in\(tx\)\.update\(/],
+    [() => collection.put('k', 1), /in\(tx\)\.put\(/],
+    [() => collection.delete('k'), /in\(tx\)\.delete\(/],
+    [() => job.done().catch(() => {}), /job\.transact\(async/],
+    [() => store.transact((tx) => tx.put('k', '')), /nested/],
+    [() => store.increment('n', 1, { ttlMs: 1_000 }), /tx\.increment\(/],
+    [() => store.put('k', ''), /tx\.put\(/],
+    [() => store.delete('k'), /tx\.delete\(/],
+    [() => store.txn().then(op.put('k', '')).commit(), /^store\.txn\(\)/],
+  ];
+  const found = [];
+  for (const [write] of writes) {
+    await store.transact(async (tx) => {
+      await tx.get('unrelated');
+      await times(2, () => setImmediate().then(write));
+    });
+    found.push(warnings.splice(0).map(({ message }) => message));
+  }
+  checked.resolve();
+  for (const [index, [, expected]] of writes.entries()) {
+    assert.equal(found[index].length, 1, `${expected}: ${found[index]}`);
+    assert.match(found[index][0], expected);
+  }
+});
+
+test('a body that waits for a transaction on its own key does not deadlock', (t) =>
+  calm(async ({ store, connect }) => {
+    collectWarnings(t);
+    const other = await connect('other');
+    await (await takeTurn(store, other, () => countRuns(store, 'k'))).ended;
+    const later = Promise.withResolvers();
+    const { ended } = await takeTurn(store, other, () => later.promise);
+    later.resolve(countRuns(store, 'k'));
+    await ended;
+    assert.equal((await store.get('k')).valueText, '6');
+  }));
+
+test('a recipe refuses the transaction of another store, one that has ended, and anything else', async () => {
+  await using store = await open(':memory:');
+  await using other = await open(':memory:');
+  const queue = store.queue('q');
+  await assert.rejects(
+    other.transact((tx) => queue.in(tx)),
+    /queue "q" belongs to another store/,
+  );
+  assert.throws(() => queue.in(store.txn()), /takes the tx that/);
+  let joined = null;
+  const failing = store.transact((tx) => {
+    joined = queue.in(tx);
+    throw new Error('no');
+  });
+  await assert.rejects(failing, /no/);
+  assert.throws(() => joined.add(1), /after its body returned/);
+});

@@ -1,0 +1,137 @@
+/**
+ * Runs transactions with optimistic concurrency control (Kung and Robinson, 1981). All reads see one revision, and the
+ * writes commit only if no key that was read has changed since; otherwise the body is retried. A conflict means that
+ * another write succeeded, so the system as a whole always makes progress. `turns.ts` shares that progress fairly.
+ */
+import type { Compare, Operation } from '../../../api/kv_pb.ts';
+import { describe } from '../bytes.ts';
+import { withCallerStack } from '../caller-stack.ts';
+import { InvalidArgumentError, RefusedError, UnavailableError } from '../errors.ts';
+import type { KeyValueStore } from '../key-value-store.ts';
+import type { CallOptions } from '../options/call-options.ts';
+import { commitIf, WRITES_MAX } from './commit-if.ts';
+import { asBody, asWrite, isCalledByBody, nestingDepth, warnOfOutsideWrite } from './outside-writes.ts';
+import { Attempt, type OpenTransaction } from './transact-attempt.ts';
+import type { Transaction } from './transaction.ts';
+import { Turn, TurnQueue } from './turns.ts';
+
+export type { OpenTransaction } from './transact-attempt.ts';
+
+export interface TransactOptions<R> extends CallOptions {
+  /**
+   * Replaces the commit, and is also called if the body has written nothing. It must apply `writes` only if all
+   * `compares` hold, and resolve with whether it did.
+   */
+  commit?(compares: readonly Compare[], writes: readonly Operation[], result: R): Promise<boolean>;
+}
+
+/** Each store's queues by nesting depth, so that a nested transaction never waits for the one that contains it. */
+const queues = new WeakMap<KeyValueStore, TurnQueue[]>();
+
+/** Runs a user's function as a transaction, and warns of the writes that it makes outside the transaction. */
+export async function transact<R>(
+  store: KeyValueStore,
+  body: (transaction: Transaction) => R | PromiseLike<R>,
+  options: TransactOptions<R>,
+): Promise<R> {
+  if (typeof body !== 'function')
+    throw new InvalidArgumentError(`transact() takes a function such as async (tx) => …: got ${describe(body)}`);
+  const isNested = isCalledByBody(store);
+  const run = async (attempt: Attempt): Promise<R> => {
+    const result = await asBody(store, () => body(attempt));
+    if (isNested && attempt.hasWrites && options.commit === undefined) warnOfOutsideWrite('a nested transact()');
+    return result;
+  };
+  return retryOnConflict(store, run, options);
+}
+
+/**
+ * Runs `body` until it commits, taking turns with the store's other transactions. A recipe's own read-modify-write, such
+ * as `collection.update`, needs no loop: `retryOnConflict(store, (tx) => this.in(tx).update(key, change), { signal })`.
+ */
+export async function retryOnConflict<R>(
+  store: KeyValueStore,
+  body: (transaction: Attempt) => Promise<R>,
+  { signal, commit }: TransactOptions<R>,
+): Promise<R> {
+  const queue = queueOf(store);
+  const turn = new Turn(queue, store.clock);
+  const tryCommit = async (attempt: Attempt, result: R): Promise<boolean> => {
+    // A read-only transaction needs no validation, because it read one snapshot.
+    if (!attempt.hasWrites && commit === undefined) return true;
+    const compares = attempt.compares();
+    if (compares.length > 0 && turn.mustYield(attempt.readWriteSet())) return false;
+    const writes = attempt.writes();
+    try {
+      return await asWrite(
+        store,
+        null,
+        () => commit?.(compares, writes, result) ?? commitIf(store, compares, writes, { signal }),
+      );
+    } catch (error) {
+      throw explainLimit(error, compares.length, writes.length);
+    }
+  };
+  try {
+    for (;;) {
+      const attempt = new Attempt(store, { signal });
+      try {
+        const result = await attempt.run(body);
+        if (await tryCommit(attempt, result)) {
+          attempt.onCommitted();
+          return result;
+        }
+      } catch (error) {
+        // Without this, the transactions in the queue would wait for the timeout one after another.
+        if (error instanceof UnavailableError) queue.releaseAll();
+        // If the attempt's snapshot was compacted, retry at a newer revision.
+        if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
+      }
+      await turn.wait(attempt.readWriteSet(), signal);
+    }
+  } finally {
+    turn.leave();
+  }
+}
+
+/**
+ * Lets a recipe take part in a transaction. Call it in `in(tx)`.
+ * @param recipe  names the recipe in errors, such as `queue "mail"`
+ * @throws InvalidArgumentError unless `transaction` is an open transaction of `store`
+ */
+export function joinTransaction(store: KeyValueStore, transaction: Transaction, recipe: string): OpenTransaction {
+  if (!(transaction instanceof Attempt)) {
+    const expected = 'the tx that store.transact() or job.transact() passes to its function';
+    throw new InvalidArgumentError(`in() of ${recipe} takes ${expected}: got ${describe(transaction)}`);
+  }
+  if (!transaction.belongsTo(store)) {
+    const remedy = 'create both from the same result of open() or connect()';
+    throw new InvalidArgumentError(`${recipe} belongs to another store than this transaction: ${remedy}`);
+  }
+  transaction.checkOpen();
+  return transaction;
+}
+
+/** Rejects the transactions that wait for their turn. Call it when the store closes. */
+export function closeTransactions(store: KeyValueStore): void {
+  queues.get(store)?.forEach((queue) => {
+    queue.isClosed = true;
+    queue.releaseAll();
+  });
+}
+
+function queueOf(store: KeyValueStore): TurnQueue {
+  const byDepth = queues.get(store) ?? [];
+  queues.set(store, byDepth);
+  const depth = nestingDepth(store);
+  byDepth[depth] ??= new TurnQueue();
+  return byDepth[depth];
+}
+
+function explainLimit(error: unknown, reads: number, writes: number): unknown {
+  if (!(error instanceof RefusedError && (error.code === 'tooManyOperations' || error.code === 'requestTooLarge')))
+    return error;
+  const limits = `by default, a transaction can have ${WRITES_MAX} writes (keys, jobs and messages) and 1.5 MiB`;
+  const size = `this one has ${writes} writes and ${reads} reads. Nothing was written; split it`;
+  return withCallerStack(new RefusedError(error.code, `${error.message}: ${limits}, and ${size}`));
+}

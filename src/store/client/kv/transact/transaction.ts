@@ -1,0 +1,32 @@
+/** What the body of `transact` sees. `transact-attempt.ts` implements it. */
+import type { Bytes } from '../bytes.ts';
+import type { KeyValue } from '../key-value.ts';
+import type { PutShape, RangeOptions } from '../operations.ts';
+import type { IncrementOptions } from '../options/call-options.ts';
+import type { Selection } from '../selection.ts';
+
+export type TransactionRangeOptions = Pick<RangeOptions, 'limit' | 'order' | 'keysOnly' | 'pageSize'>;
+
+/**
+ * The reads and writes of one `Store.transact` or `Job.transact` call. Writes are buffered until the body returns. Queues,
+ * collections and topics take part through their `in(tx)`.
+ */
+export interface Transaction {
+  /**
+   * Reads one key, or resolves with null if it does not exist. The transaction sees its own writes; such a key has
+   * `modRevision` 0, because it is not committed yet.
+   */
+  get(key: Bytes): Promise<KeyValue | null>;
+  /**
+   * Iterates over the selected keys in key order, with the writes that the transaction has made when the iteration
+   * starts. The transaction is retried if a key is added, changed or deleted in the part of the range that was read.
+   */
+  range(keys: Selection, options?: TransactionRangeOptions): AsyncIterable<KeyValue>;
+  put(key: Bytes, value: Bytes, options?: Pick<PutShape, 'ttlMs' | 'lease'>): void;
+  delete(key: Bytes): void;
+  /**
+   * Like `Store.increment`: adds `by` (default: 1) to a decimal integer, and resolves with the new value. It reads the key,
+   * so a concurrent change to the key is a conflict.
+   */
+  increment(key: Bytes, by?: number, options?: Pick<IncrementOptions, 'ttlMs'>): Promise<number>;
+}

@@ -1,0 +1,91 @@
+/** Jobs as `Queue.list` and `Queue.get` describe them. */
+import { inspect } from 'node:util';
+import type { KeyValue } from '../../../kv/key-value.ts';
+import type { JobState, StateKey } from '../records/job-keys.ts';
+import type { FailedJob, JobHistory } from '../records/job-record.ts';
+import { parseWorkerName } from '../worker/worker-name.ts';
+import type { FoundJob } from './find-job.ts';
+
+/**
+ * A job as returned by `Queue.list`. The stack, the times, the host and the pid are not enumerable, but are included in
+ * JSON and in `console.log`. The last five are missing if a process of 0.2 or 0.3 was the last to write the job.
+ */
+export interface JobStatus<T> {
+  readonly id: string;
+  readonly state: JobState;
+  readonly value: T;
+  /** Number of attempts started so far. */
+  readonly attempts: number;
+  /** The message of the last error, followed by those of its causes; null if no attempt has failed. */
+  readonly error: string | null;
+  /** Missing for the default priority, 0. */
+  readonly priority?: number;
+  /** The last value that the latest attempt passed to `job.progress()`. Missing if there is none. */
+  readonly progress?: unknown;
+  readonly group?: string;
+  /** Set for a job in a dead-letter queue. */
+  readonly deadLetterOf?: FailedJob;
+  /** The stack traces of the last error and its causes. Missing if it had none. */
+  readonly stack?: string;
+  readonly addedAt?: Date;
+  /** When the latest attempt started. Missing before the first. */
+  readonly startedAt?: Date;
+  /** When the latest attempt ended. Missing while it runs, and if its worker died. */
+  readonly finishedAt?: Date;
+  /** The host name of the worker of the latest attempt. */
+  readonly host?: string;
+  /** The process id of that worker. */
+  readonly pid?: number;
+}
+
+/** A job as returned by `Queue.get`. The value of a completed or cancelled job is no longer stored. */
+export type JobDetails<T, Result = unknown> =
+  | (JobStatus<T> & { readonly result?: undefined })
+  | ({
+      readonly id: string;
+      readonly state: 'completed' | 'cancelled';
+      /** What the handler returned. Missing if that was undefined or could not be stored. */
+      readonly result?: Result;
+    } & Partial<Omit<JobStatus<undefined>, 'id' | 'state'>>);
+
+export function toStatus<T>({ id, state, ownerOrTime, progress }: StateKey, body: KeyValue): JobStatus<T> {
+  const { attempts, error = null, stack, priority, reported, group, deadLetterOf } = progress;
+  const status = {
+    ...{ id, state, value: body.json() as T, attempts, error },
+    ...(priority !== undefined && { priority }),
+    ...(reported !== undefined && { progress: reported }),
+    ...(group !== undefined && { group }),
+    ...(deadLetterOf !== undefined && { deadLetterOf }),
+  };
+  return withHistory(status, state === 'active' ? { ...progress, worker: ownerOrTime } : progress, stack);
+}
+
+export function toDetails<T, Result>(id: string, job: FoundJob): JobDetails<T, Result> | null {
+  if (job.type === 'queued') return toStatus<T>(job.stateKey, job.body);
+  if (job.type !== 'removed') return null;
+  if (job.outcome === null) return { id, state: 'completed' };
+  const { state, attempts, result, reported, group } = job.outcome;
+  if (state === 'discarded') return null;
+  const details = {
+    ...{ id, state, attempts },
+    ...(result !== undefined && { result: result as Result }),
+    ...(reported !== undefined && { progress: reported }),
+    ...(group !== undefined && { group }),
+  };
+  return withHistory(details, job.outcome, undefined);
+}
+
+/** These fields differ from run to run, so they are left out when programs compare jobs. */
+function withHistory<Status extends object>(status: Status, history: JobHistory, stack: string | undefined): Status {
+  const { addedMicros, startedAtMs, finishedAtMs, worker = '' } = history;
+  const hidden = {
+    ...(stack !== undefined && { stack }),
+    ...(addedMicros !== undefined && { addedAt: new Date(addedMicros / 1_000) }),
+    ...(startedAtMs !== undefined && { startedAt: new Date(startedAtMs) }),
+    ...(finishedAtMs !== undefined && { finishedAt: new Date(finishedAtMs) }),
+    ...parseWorkerName(worker),
+  };
+  const whole = { value: () => ({ ...status, ...hidden }) };
+  for (const [name, value] of Object.entries(hidden)) Object.defineProperty(status, name, { value });
+  return Object.defineProperties(status, { toJSON: whole, [inspect.custom]: whole });
+}

@@ -1,0 +1,77 @@
+/** Cancels and discards jobs. Both work on a full store, because they are how an operator makes space. */
+import type { Operation } from '../../../../api/kv_pb.ts';
+import type { KeyValueStore } from '../../../kv/key-value-store.ts';
+import { compare, op } from '../../../kv/operations.ts';
+import type { CallOptions } from '../../../kv/options/call-options.ts';
+import { leaveGroup } from '../groups.ts';
+import { isUnchanged, type JobKeys, type StateKey } from '../records/job-keys.ts';
+import type { JobOutcomes } from '../records/job-outcomes.ts';
+import { isLeaseGone, isStoreFull } from '../worker/worker-errors.ts';
+import { parseWorkerName } from '../worker/worker-name.ts';
+import { findJob } from './find-job.ts';
+
+/** Removes a job that has not completed or failed. Deleting its state key fences the worker that runs it. */
+export async function cancelJob(
+  store: KeyValueStore,
+  keys: JobKeys,
+  outcomes: JobOutcomes,
+  id: string,
+  { signal }: CallOptions,
+): Promise<boolean> {
+  for (;;) {
+    const found = await findJob(store, keys, id, { signal });
+    if (found.type !== 'queued' || found.stateKey.state === 'failed') return false;
+    const job = found.stateKey;
+    const notice = job.state === 'active' ? await notifyWorker(store, keys, job, { signal }) : [];
+    const writes = [outcomes.put(job, { state: 'cancelled' }), ...leaveGroup(keys, job), ...notice];
+    // Without a notice, an older worker can take the cancellation for its own completion.
+    const needsSpace = notice.length > 0 && parseWorkerName(job.ownerOrTime) === null;
+    try {
+      if (await remove(store, keys, job, writes, { signal, needsSpace })) return true;
+    } catch (error) {
+      if (notice.length === 0 || !isLeaseGone(error)) throw error;
+    }
+  }
+}
+
+/** Deletes a failed job. Resolves with false if it has changed. */
+export function discardJob(
+  store: KeyValueStore,
+  keys: JobKeys,
+  outcomes: JobOutcomes,
+  job: StateKey,
+): Promise<boolean> {
+  return remove(store, keys, job, [outcomes.put(job, { state: 'discarded', error: String(job.progress.error) })], {});
+}
+
+/** A full store accepts only deletes, so there the job leaves no outcome. */
+async function remove(
+  store: KeyValueStore,
+  keys: JobKeys,
+  job: StateKey,
+  writes: readonly Operation[],
+  { signal, needsSpace = false }: CallOptions & { readonly needsSpace?: boolean },
+): Promise<boolean> {
+  // The progress of an active job changes its key's mod revision.
+  const compares = [job.state === 'active' ? compare.createRevision(job.key).equals(job.revision) : isUnchanged(job)];
+  const deletes = [job.key, keys.body(job.id), keys.index(job.id)].map((key) => op.delete(key));
+  try {
+    return (await store.commit({ compares, success: [...deletes, ...writes] }, { signal })).succeeded;
+  } catch (error) {
+    if (!isStoreFull(error) || needsSpace) throw error;
+    // An earlier job with this id may have left an outcome.
+    const success = [...deletes, op.delete(keys.outcome(job.id)), ...leaveGroup(keys, job, true)];
+    return (await store.commit({ compares, success }, { signal })).succeeded;
+  }
+}
+
+/** Returns the write that tells a job's worker of the cancellation, or nothing if that worker is dead. */
+async function notifyWorker(
+  store: KeyValueStore,
+  keys: JobKeys,
+  { ownerOrTime: name, id, revision }: StateKey,
+  options: CallOptions,
+): Promise<Operation[]> {
+  const worker = await store.get(keys.worker(name), options);
+  return worker === null ? [] : [op.put(keys.cancellation(name, { id, token: revision }), '', { lease: worker.lease })];
+}

@@ -1,0 +1,81 @@
+/** Adds any number of jobs, in batches. */
+import type { Operation } from '../../../../api/kv_pb.ts';
+import { RefusedError, UnavailableError } from '../../../kv/errors.ts';
+import type { KeyValueStore } from '../../../kv/key-value-store.ts';
+import { compare, op } from '../../../kv/operations.ts';
+import type { CallOptions } from '../../../kv/options/call-options.ts';
+import { bytesOf, countFitting, isTooLarge } from '../batches.ts';
+import type { JobKeys } from '../records/job-keys.ts';
+import { isOutcomeUnknown } from '../worker/worker-errors.ts';
+import type { Addition } from './new-jobs.ts';
+
+/** These stay below etcd's default limits of 128 operations and 1.5 MiB per request. */
+const BATCH_JOBS_MAX = 100;
+const BATCH_BYTES_MAX = 1024 * 1024;
+
+/** Of several jobs with one id, the first is added. Calls `onDuplicate` for the others, and for ids that are taken. */
+export async function addMany(
+  store: KeyValueStore,
+  keys: JobKeys,
+  additions: readonly Addition[],
+  onDuplicate: (id: string) => void,
+  options: CallOptions,
+): Promise<void> {
+  const distinct = new Map<string, Addition>();
+  const repeated: string[] = [];
+  for (const addition of additions) {
+    if (distinct.has(addition.id)) repeated.push(addition.id);
+    else distinct.set(addition.id, addition);
+  }
+  const jobs = [...distinct.values()];
+  let countMax = BATCH_JOBS_MAX;
+  let isSizeChecked = false;
+  for (let first = 0; first < jobs.length; ) {
+    const next = jobs.slice(first, first + countMax);
+    const operations = next.map(({ txn }) => op.txn(txn()));
+    const success = operations.slice(0, countFitting(operations, countMax, bytesOf, BATCH_BYTES_MAX));
+    if (!isSizeChecked && success.length < jobs.length) {
+      await checkLargest(store, keys, additions, options);
+      isSizeChecked = true;
+      continue;
+    }
+    try {
+      const { results } = await store.commit({ success }, options);
+      for (const [index, { id }] of next.entries()) {
+        const result = results[index];
+        if (result?.type === 'txn' && !result.succeeded) onDuplicate(id);
+      }
+      first += success.length;
+    } catch (error) {
+      if (!isTooLarge(error) || success.length === 1) throw error;
+      countMax = Math.ceil(success.length / 2);
+    }
+  }
+  for (const id of repeated) onDuplicate(id);
+}
+
+/** Only the store knows its size limit. So the largest job is sent first, under a condition that never holds. */
+async function checkLargest(
+  store: KeyValueStore,
+  keys: JobKeys,
+  additions: readonly Addition[],
+  options: CallOptions,
+): Promise<void> {
+  let largest: { readonly index: number; readonly bytes: number; readonly operation: Operation } | null = null;
+  for (const [index, { txn }] of additions.entries()) {
+    const operation = op.txn(txn());
+    const bytes = bytesOf(operation);
+    if (largest === null || bytes > largest.bytes) largest = { index, bytes, operation };
+  }
+  if (largest === null) return;
+  try {
+    await store.commit({ compares: [compare.version(keys.paused).lessThan(0)], success: [largest.operation] }, options);
+  } catch (error) {
+    if (isOutcomeUnknown(error)) throw new UnavailableError('not executed: no response arrived, and no job was added');
+    if (!(error instanceof RefusedError) || !isTooLarge(error)) throw error;
+    throw new RefusedError(
+      error.code,
+      `${error.message}: jobs[${largest.index}] has about ${largest.bytes} bytes, and no job was added`,
+    );
+  }
+}

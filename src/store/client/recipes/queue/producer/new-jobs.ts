@@ -1,0 +1,177 @@
+/** Validates new jobs, and builds the transactions that add them. */
+import type { Operation } from '../../../../api/kv_pb.ts';
+import { describe } from '../../../kv/bytes.ts';
+import type { Clock } from '../../../kv/clock.ts';
+import { InvalidArgumentError } from '../../../kv/errors.ts';
+import { toJson } from '../../../kv/json-value.ts';
+import { compare, op, positive, type Txn, wholeNumber } from '../../../kv/operations.ts';
+import type { CallOptions } from '../../../kv/options/call-options.ts';
+import {
+  intendedOption,
+  type OptionNames,
+  unknownNames,
+  warnOfUnknownOptions,
+} from '../../../kv/options/unknown-options.ts';
+import { warnOnce } from '../../../kv/warnings.ts';
+import { distinctMicros, sortableTimestamp } from '../../names.ts';
+import { appendToGroup } from '../groups.ts';
+import { toBody } from '../records/job-body.ts';
+import { generateId, toId } from '../records/job-ids.ts';
+import { type JobKeys, PRIORITY_MAX, waitingPosition } from '../records/job-keys.ts';
+import type { FailedJob, JobProgress } from '../records/job-record.ts';
+
+export interface AddOptions {
+  /**
+   * Idempotency key. Nothing is added if a job with this id exists or completed within the last hour. A number is
+   * converted to a string. Default: a new unique id.
+   */
+  readonly id?: string;
+  /** Delay in milliseconds before the job can start. Default: 0. */
+  readonly delayMs?: number;
+  /** Jobs with a higher number start first. An integer from -9,999,999 to 9,999,999. Default: 0. */
+  readonly priority?: number;
+  /** Time limit for each attempt, in milliseconds. Default: the `timeoutMs` of the worker's queue. */
+  readonly timeoutMs?: number;
+  /**
+   * The jobs of a group start in the order in which they were added, and each waits until the one before it has
+   * completed, been cancelled or failed for good. See `groupConcurrency`. It cannot be combined with `priority`.
+   */
+  readonly group?: string;
+}
+
+/** A job for `Queue.addMany`. */
+export interface NewJob<T> extends AddOptions {
+  readonly value: T;
+}
+
+export interface DuplicateOption {
+  /** Called with the id of each job that was not added, because a job with that id exists or has completed recently. */
+  readonly onDuplicate?: (id: string) => unknown;
+}
+
+export interface Addition {
+  readonly id: string;
+  /** Call this just before sending, because a job of a group gets its position then. It succeeds if the id is new. */
+  txn(): Txn;
+}
+
+const JOB_OPTIONS: OptionNames<AddOptions> = { id: true, delayMs: true, priority: true, timeoutMs: true, group: true };
+const ADD_OPTIONS: OptionNames<AddOptions & DuplicateOption & CallOptions> = {
+  ...JOB_OPTIONS,
+  onDuplicate: true,
+  signal: true,
+};
+const NEW_JOB_FIELDS: OptionNames<NewJob<unknown>> = { value: true, ...JOB_OPTIONS };
+
+const DELAY_MS_MAX = 100 * 365 * 86_400_000;
+/** A larger value has its size in the state key, so that workers can bound the response to a claim. */
+const SMALL_BODY_BYTES_MAX = 4 * 1024;
+
+/** The queue options that a job carries. */
+type CarriedOptions = Pick<JobProgress, 'keepResultsMs' | 'deadLetter'>;
+
+export class NewJobs {
+  readonly #clock: Clock;
+  readonly #keys: JobKeys;
+  readonly #carried: CarriedOptions;
+
+  constructor(clock: Clock, keys: JobKeys, { keepResultsMs, deadLetter }: CarriedOptions) {
+    this.#clock = clock;
+    this.#keys = keys;
+    this.#carried = { keepResultsMs, deadLetter };
+  }
+
+  one(value: unknown, options: AddOptions): Addition {
+    warnOfAddMistakes(value, options);
+    return this.#build(toJson(value, "a job's value"), options);
+  }
+
+  many(jobs: readonly NewJob<unknown>[]): Addition[] {
+    if (!Array.isArray(jobs))
+      throw new InvalidArgumentError(`addMany() takes an array such as [{ value }]: got ${describe(jobs)}`);
+    return Array.from(jobs, (job, index) => this.#buildAt(job, index));
+  }
+
+  deadLetter(json: string, of: FailedJob): Txn {
+    return this.#build(json, {}, of).txn();
+  }
+
+  #buildAt(job: NewJob<unknown>, index: number): Addition {
+    if (typeof job !== 'object' || job === null || !('value' in job))
+      throw new InvalidArgumentError(`jobs[${index}] must be an object such as { value, id }: got ${describe(job)}`);
+    warnOfUnknownOptions('addMany', job, NEW_JOB_FIELDS);
+    try {
+      return this.#build(toJson(job.value, "a job's value"), job);
+    } catch (cause) {
+      if (!(cause instanceof InvalidArgumentError)) throw cause;
+      throw new InvalidArgumentError(`jobs[${index}]: ${cause.message}`, { cause });
+    }
+  }
+
+  #build(json: string, options: AddOptions, deadLetterOf?: FailedJob): Addition {
+    const { id: chosenId = null, delayMs = 0, priority = 0, timeoutMs } = options;
+    if (chosenId === '') throw new InvalidArgumentError("a job's id must not be empty: omit id to generate one");
+    if (!Number.isInteger(priority) || Math.abs(priority) > PRIORITY_MAX) {
+      const expected = `an integer from -${PRIORITY_MAX} to ${PRIORITY_MAX}, and higher numbers start first`;
+      throw new InvalidArgumentError(`priority must be ${expected}: got ${describe(priority)}`);
+    }
+    const group = options.group === undefined ? undefined : toId(options.group, 'group');
+    if (group !== undefined && priority !== 0) {
+      const reason = 'because the jobs of a group run in the order in which they were added';
+      throw new InvalidArgumentError(`a job with a group must have no priority, ${reason}: got ${priority}`);
+    }
+    const keys = this.#keys;
+    const addedMicros = distinctMicros(this.#clock);
+    const micros = addedMicros + validDelay(delayMs) * 1_000;
+    const id = chosenId === null ? generateId(this.#clock, addedMicros) : toId(chosenId);
+    const body = op.put(keys.body(id), toBody(id, json, { micros, priority }));
+    const progress: JobProgress = {
+      attempts: 0,
+      ...(chosenId !== null && { named: true as const }),
+      ...(priority !== 0 && { priority }),
+      ...(timeoutMs !== undefined && { timeoutMs: positive(timeoutMs, 'timeoutMs') }),
+      ...this.#carried,
+      addedMicros,
+      group,
+      deadLetterOf,
+      bodyBytes: body.value.length > SMALL_BODY_BYTES_MAX ? body.value.length : undefined,
+      dueMicros: group !== undefined && delayMs > 0 ? micros : undefined,
+    };
+    const enqueue = (): Operation[] => {
+      if (group !== undefined) return appendToGroup(keys, group, id, progress, distinctMicros(this.#clock));
+      const put =
+        delayMs === 0
+          ? keys.put('waiting', waitingPosition(micros, priority), id, progress)
+          : keys.put('delayed', sortableTimestamp(micros), id, progress);
+      return progress.deadLetter === undefined ? [put] : keys.withIndex(id, put);
+    };
+    return { id, txn: () => ({ compares: [compare.version(body.key).equals(0)], success: [body, ...enqueue()] }) };
+  }
+}
+
+export function validDelay(delayMs: number, what: string = 'delayMs'): number {
+  if (wholeNumber(delayMs, what) <= DELAY_MS_MAX) return delayMs;
+  throw new InvalidArgumentError(`${what} must be at most ${DELAY_MS_MAX} (100 years): got ${delayMs}`);
+}
+
+/**
+ * Warns about unknown options. BullMQ's `add(name, data)` gets its own warning, because here it would store the name
+ * and drop the data.
+ */
+function warnOfAddMistakes(value: unknown, options: AddOptions): void {
+  if (typeof value !== 'string' || !isLikeJobData(options)) {
+    warnOfUnknownOptions('add', options, ADD_OPTIONS);
+    return;
+  }
+  const fields = typeof options === 'object' ? unknownNames(options, ADD_OPTIONS).slice(0, 5) : [];
+  const ignored = fields.length === 0 ? '' : `, and ignores ${fields.map((name) => `"${name}"`).join(', ')}`;
+  const message =
+    `add(value, options) takes no job name: it stores the first argument as the job's value${ignored}. ` +
+    'Write add({ name, data }); the options are id (which deduplicates jobs), group, delayMs, priority, timeoutMs, onDuplicate and signal';
+  warnOnce('unknownOption', `add with a name ${fields[0]}`, message);
+}
+
+function isLikeJobData(options: AddOptions): boolean {
+  if (typeof options !== 'object' || Array.isArray(options)) return true;
+  return unknownNames(options, ADD_OPTIONS).some((name) => intendedOption(name, ADD_OPTIONS) === null);
+}

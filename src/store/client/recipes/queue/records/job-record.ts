@@ -1,0 +1,179 @@
+/**
+ * The stored forms of a job's state and of its outcome.
+ *
+ * Version 0.3 refuses a JSON object with a field that it does not know. So newer fields are stored as the value of a
+ * first `attempts` member, on a line of its own, which `JSON.parse` replaces with the second:
+ *
+ *     {"attempts":{"group":"a"},
+ *     "attempts":2,"named":true}
+ */
+import {
+  anything,
+  count,
+  type Fields,
+  finite,
+  oneOf,
+  open,
+  optional,
+  record,
+  type Schema,
+  scalar,
+  text,
+} from '../../../../../kernel/data/schema.ts';
+import { loadStored } from '../../../../../kernel/data/stored.ts';
+import type { KeyValue } from '../../../kv/key-value.ts';
+
+/** The job whose failure added a job to a dead-letter queue. */
+export interface FailedJob {
+  readonly queue: string;
+  readonly id: string;
+  /** The message of its last error. */
+  readonly error: string;
+}
+
+/** What both a state key and an outcome record. An older worker drops these fields when it moves the job. */
+export interface JobHistory {
+  readonly group?: string | undefined;
+  readonly addedMicros?: number | undefined;
+  /** These three describe the latest attempt. */
+  readonly startedAtMs?: number | undefined;
+  readonly finishedAtMs?: number | undefined;
+  readonly worker?: string | undefined;
+}
+
+interface NewerProgress extends JobHistory {
+  /** The producer's `deadLetter`, if it has one. */
+  readonly deadLetter?: string | undefined;
+  readonly deadLetterOf?: FailedJob | undefined;
+  /** The size of a large value. */
+  readonly bodyBytes?: number | undefined;
+  /** When a delayed job of a group is due. */
+  readonly dueMicros?: number | undefined;
+  /** Number of consecutive attempts whose worker died. */
+  readonly stalls?: number | undefined;
+  /** Number of attempts that do not count against the limit, because another job may have killed their worker. */
+  readonly uncharged?: number | undefined;
+}
+
+interface OlderProgress {
+  /** Number of attempts started since the job was added or manually retried. */
+  readonly attempts: number;
+  /** The message of the last error. */
+  readonly error?: string;
+  /** The stack trace of the last error. */
+  readonly stack?: string | undefined;
+  /** Set if the caller chose the job's id. Such an id is kept for deduplication after the job completes. */
+  readonly named?: true;
+  /** Absent for the default priority, 0. */
+  readonly priority?: number | undefined;
+  readonly timeoutMs?: number | undefined;
+  /** The producer's `keepResultsMs`. Older producers may leave it out. */
+  readonly keepResultsMs?: number | undefined;
+  /** The last value that the handler passed to `job.progress()`. */
+  readonly reported?: unknown;
+}
+
+/** A job's retry state and options, stored as the value of its state key. */
+export interface JobProgress extends OlderProgress, NewerProgress {}
+
+interface OlderOutcome {
+  /** A `discarded` job had failed. */
+  readonly state: 'completed' | 'cancelled' | 'discarded';
+  readonly attempts: number;
+  readonly result?: unknown;
+  /** Why the result of a completed job is not stored, or the last error of a discarded job. */
+  readonly error?: string | undefined;
+  /** The last value that the handler passed to `job.progress()`. */
+  readonly reported?: unknown;
+}
+
+export interface JobOutcome extends OlderOutcome, JobHistory {}
+
+interface Format<Value> {
+  write(value: Value): string;
+  /** @throws StoredFormatError or SyntaxError */
+  read(kv: KeyValue): Value;
+}
+
+const HISTORY: Fields<JobHistory> = {
+  group: ['group', optional(text)],
+  addedMicros: ['added', optional(count)],
+  startedAtMs: ['started', optional(count)],
+  finishedAtMs: ['finished', optional(count)],
+  worker: ['worker', optional(text)],
+};
+
+const failedJobV1 = record<FailedJob>({ queue: ['queue', text], id: ['id', text], error: ['error', text] });
+
+export const progressFormat: Format<JobProgress> = format(
+  'job state key',
+  record<OlderProgress>({
+    attempts: ['attempts', count],
+    // Any type is accepted, because 0.2 stores an error's `message`, which a handler can set to a non-string.
+    error: ['error', scalar('any value', () => true)],
+    stack: ['stack', optional(text)],
+    named: ['named', optional(oneOf(true))],
+    priority: ['priority', optional(finite)],
+    timeoutMs: ['timeoutMs', optional(count)],
+    keepResultsMs: ['keepResultsMs', optional(count)],
+    reported: ['progress', anything],
+  }),
+  record<NewerProgress>({
+    ...HISTORY,
+    deadLetter: ['deadLetter', optional(text)],
+    deadLetterOf: ['deadLetterOf', optional(failedJobV1)],
+    bodyBytes: ['bytes', optional(count)],
+    dueMicros: ['due', optional(count)],
+    stalls: ['stalls', optional(count)],
+    uncharged: ['uncharged', optional(count)],
+  }),
+);
+
+export const outcomeFormat: Format<JobOutcome> = format(
+  'job outcome',
+  record<OlderOutcome>({
+    state: ['state', oneOf('completed', 'cancelled', 'discarded')],
+    attempts: ['attempts', count],
+    result: ['result', anything],
+    error: ['error', optional(text)],
+    reported: ['progress', anything],
+  }),
+  record<JobHistory>(HISTORY),
+);
+
+function format<Older extends object, Newer>(
+  what: string,
+  older: Schema<Older>,
+  newer: Schema<Newer>,
+): Format<Older & Newer> {
+  const start = '{"attempts":';
+  const lenient = open(newer);
+  // Hot path: the key is named only for an error.
+  const load = <T>(schema: Schema<T>, kv: KeyValue, stored: unknown): T =>
+    schema.check(stored, 'refuse') === null
+      ? schema.load(stored)
+      : loadStored(schema, `${what} ${JSON.stringify(kv.keyText)}`, stored);
+  return {
+    write(value) {
+      const [known, added] = [JSON.stringify(older.save(value)), JSON.stringify(newer.save(value))];
+      return added === '{}' ? known : `${start}${added},\n${known.slice(1)}`;
+    },
+    read(kv) {
+      const json = kv.valueText;
+      const end = json.startsWith(`${start}{`) ? json.indexOf(',\n') : -1;
+      const known = load(older, kv, JSON.parse(end < 0 ? json : `{${json.slice(end + 1)}`));
+      const added = load(lenient, kv, end < 0 ? {} : JSON.parse(json.slice(start.length, end)));
+      return Object.assign(known, added);
+    },
+  };
+}
+
+/** Whether a job's worker died during its last attempt. Such a job is claimed only to store its failure. */
+export function hasCrashedForGood(waiting: JobProgress, attemptsMax: number): boolean {
+  return (waiting.stalls ?? 0) > 0 && chargedAttempts(waiting) >= attemptsMax;
+}
+
+/** Returns the number of attempts that count against the limit. */
+export function chargedAttempts({ attempts, uncharged = 0 }: JobProgress): number {
+  return attempts - uncharged;
+}

@@ -1,0 +1,97 @@
+/**
+ * Counts the jobs that end in each minute. The version of `_totals/minutes/MINUTE/KIND/N` is the number of times that N jobs
+ * of that kind ended together in that minute, so workers count without a read or a conflict.
+ */
+import type { Operation } from '../../../../api/kv_pb.ts';
+import type { KeyValueStore } from '../../../kv/key-value-store.ts';
+import { op } from '../../../kv/operations.ts';
+import { keysRead } from '../../../kv/results.ts';
+import { firstKeys } from '../batches.ts';
+import type { JobKeys } from './job-keys.ts';
+
+export const MINUTE_MS = 60_000;
+export const MINUTES_KEPT = 60;
+
+type Kind = 'completed' | 'failed';
+export type MinuteCounts = Readonly<Record<Kind, number>>;
+
+function minutePrefix(keys: JobKeys, timeMs: number): string {
+  return `${keys.minutes}${new Date(timeMs).toISOString().slice(0, 16)}Z/`;
+}
+
+/** One for each worker. */
+export class ThroughputCounter {
+  readonly #keys: JobKeys;
+  /** The minute in which this worker last deleted old counts. */
+  #prunedIn = '';
+
+  constructor(keys: JobKeys) {
+    this.#keys = keys;
+  }
+
+  /** Returns the writes that count `jobs` endings. */
+  count(kind: Kind, jobs: number, nowMs: number): Operation[] {
+    const minute = minutePrefix(this.#keys, nowMs);
+    const put = op.put(`${minute}${kind}/${jobs}`, '');
+    if (minute === this.#prunedIn) return [put];
+    this.#prunedIn = minute;
+    const to = minutePrefix(this.#keys, nowMs - MINUTES_KEPT * MINUTE_MS);
+    return [put, op.delete({ from: this.#keys.minutes, to })];
+  }
+}
+
+export interface Throughput {
+  /** Oldest first, ending with the current minute. Null for a minute of which nothing is known. */
+  readonly minutes: readonly (MinuteCounts | null)[];
+  /** When the first of `minutes` began. */
+  readonly startMs: number;
+  /** Whether minutes are null because they have too many keys to read. */
+  readonly isCut: boolean;
+}
+
+/** Reads the counts of the last `length` minutes from at most `keysMax` keys. */
+export async function readThroughput(
+  store: KeyValueStore,
+  keys: JobKeys,
+  length: number,
+  keysMax: number,
+): Promise<Throughput> {
+  const startMs = (Math.floor(store.clock.date().getTime() / MINUTE_MS) - length + 1) * MINUTE_MS;
+  const from = minutePrefix(keys, startMs);
+  const { results } = await store.commit({
+    success: [
+      // A worker whose clock is slightly ahead counts towards the current minute.
+      firstKeys({ from, to: minutePrefix(keys, startMs + (length + 1) * MINUTE_MS) }, keysMax, {
+        keysOnly: true,
+        order: 'descend',
+      }),
+      firstKeys({ prefix: keys.minutes }, 1, { keysOnly: true }),
+      ...(['completed', 'failed'] as const).map((kind) =>
+        firstKeys({ prefix: `${keys.totals}${kind}/` }, 1, { keysOnly: true }),
+      ),
+    ],
+  });
+  const [counters = [], [oldest] = [], ...totals] = results.map(keysRead);
+  const minutes = Array.from({ length }, () => ({ completed: 0, failed: 0 }));
+  let first = length;
+  for (const { keyText, version } of counters) {
+    const [time = '', kind, jobs] = keyText.slice(keys.minutes.length).split('/');
+    const at = Math.min((Date.parse(time) - startMs) / MINUTE_MS, length - 1);
+    const minute = minutes[at];
+    if (minute === undefined || (kind !== 'completed' && kind !== 'failed')) continue;
+    minute[kind] += (Number(jobs) || 0) * version;
+    first = Math.min(first, at);
+  }
+  // Counting began before this period if an older count exists, or if a total has outlived the count written with it.
+  const beganBefore =
+    oldest !== undefined &&
+    (oldest.keyText < from || totals.flat().some(({ createRevision }) => createRevision < firstRevision(counters)));
+  const isCut = counters.length === keysMax;
+  if (isCut) first += 1;
+  else if (beganBefore) first = 0;
+  return { minutes: minutes.map((counts, at) => (at < first ? null : counts)), startMs, isCut };
+}
+
+function firstRevision(counters: readonly { readonly createRevision: number }[]): number {
+  return counters.length === 0 ? 0 : Math.min(...counters.map(({ createRevision }) => createRevision));
+}

@@ -1,0 +1,333 @@
+import { onAbort } from '../../../../api/calls/abort.ts';
+import { ClosedError, JobError, NonRetryableError, UnavailableError } from '../../../kv/errors.ts';
+import type { KeyValueStore } from '../../../kv/key-value-store.ts';
+import { wholeNumber } from '../../../kv/operations.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../../kv/options/unknown-options.ts';
+import { inBackground, inNewTrace } from '../../../kv/traces.ts';
+import type { JobKeys } from '../records/job-keys.ts';
+import type { CompletionPolicy, HeldJob, Job } from './held-job.ts';
+import { callListener, JobEvents, type WorkerEvents, warnOfFailure } from './job-events.ts';
+import { describeFailure } from './job-failure.ts';
+import type { QueueLimiter } from './queue-limiter.ts';
+import { isFatal, isLeaseGone, isOutcomeUnknown } from './worker-errors.ts';
+import { WorkerSession } from './worker-session.ts';
+
+export interface CloseOptions {
+  /**
+   * How long to wait for running jobs, in milliseconds. After that their signals abort, and they return to the queue
+   * without using up an attempt. `close()` then resolves within a second, even if a handler keeps running or the store is
+   * unreachable. Default: no limit.
+   */
+  readonly timeoutMs?: number;
+  /** Ends the wait when it aborts, as `timeoutMs` does. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Processes the jobs of a queue, or the runs of a cron, until it is closed. */
+export interface Worker<T = unknown, Result = unknown> extends AsyncDisposable {
+  /**
+   * Aborts when the worker stops taking jobs: after `close()`, or because the store was closed or denied a permission.
+   * That error is then the signal's reason.
+   */
+  readonly signal: AbortSignal;
+  /** Stops taking jobs, and resolves when the running ones have finished. */
+  close(options?: CloseOptions): Promise<void>;
+  /** Adds a listener. If a listener throws, the error becomes a process warning. */
+  on<Event extends keyof WorkerEvents>(
+    event: Event,
+    listener: (...given: WorkerEvents<T, Result>[Event]) => unknown,
+  ): this;
+  /** Removes a listener. */
+  off<Event extends keyof WorkerEvents>(
+    event: Event,
+    listener: (...given: WorkerEvents<T, Result>[Event]) => unknown,
+  ): this;
+}
+
+export interface WorkerConfig<T> {
+  /** Names the queue or cron in warnings, such as `queue "mail"`. */
+  readonly label: string;
+  readonly handler: (job: Job<T>) => unknown;
+  readonly onError: ((error: unknown, job: Job<T> | undefined) => unknown) | undefined;
+  readonly concurrency: number;
+  readonly ttlSeconds: number;
+  readonly completion: CompletionPolicy;
+  readonly groupConcurrency?: number;
+  /** Time limit for the attempts of jobs that have none of their own. */
+  readonly timeoutMs?: number | undefined;
+  readonly limiter?: QueueLimiter | undefined;
+  /**
+   * The id of the one job that this worker is meant to run, such as its own cron schedule. By default it takes any job.
+   */
+  readonly dedicatedTo?: string;
+  /** A task that runs alongside the worker until the signal aborts. If it rejects, it is started again. */
+  readonly background?: (signal: AbortSignal) => Promise<void>;
+}
+
+const CLOSE_OPTIONS: OptionNames<CloseOptions> = { timeoutMs: true, signal: true };
+const RETRY_DELAY_MS = 100;
+/** An error that the worker survives is reported again after this time. */
+const REPORT_INTERVAL_MS = 60_000;
+/** How long `close()` waits after its deadline for the store to take the jobs back. */
+const HAND_BACK_MS = 1_000;
+
+export class QueueWorker<T> implements Worker<T> {
+  readonly #store: KeyValueStore;
+  readonly #keys: JobKeys;
+  readonly #config: WorkerConfig<T>;
+  /** Aborts on `close()`, and on an error that stops the worker. */
+  readonly #stopping: AbortController = new AbortController();
+  readonly #stopped: AbortController = new AbortController();
+  /** Running jobs by id. A handler may outlive the lease under which it began. */
+  readonly #running: Map<string, HeldJob<T>> = new Map();
+  /** Resolves when no job is running. Null unless the worker waits for that. */
+  #whenIdle: PromiseWithResolvers<void> | null = null;
+  readonly #events: JobEvents<T>;
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
+  /** When each error that the worker survived was last reported, by its message. */
+  readonly #reportedAtMs: Map<string, number> = new Map();
+  #isPastDeadline = false;
+  #session: WorkerSession<T> | null = null;
+
+  constructor(store: KeyValueStore, keys: JobKeys, work: WorkerConfig<T>) {
+    this.#store = store;
+    this.#keys = keys;
+    this.#config = work;
+    this.#events = new JobEvents(work.label);
+    void this.#ended.promise.then(store.clock.keepProcess());
+    void inBackground(() => this.#run()).finally(this.#ended.resolve);
+  }
+
+  get signal(): AbortSignal {
+    return this.#stopped.signal;
+  }
+
+  async close(options?: CloseOptions): Promise<void> {
+    warnOfUnknownOptions('close', options, CLOSE_OPTIONS);
+    const { timeoutMs, signal } = options ?? {};
+    wholeNumber(timeoutMs, 'timeoutMs');
+    this.#stopping.abort();
+    this.#session?.wake();
+    const abandon = (): void => inBackground(() => this.#abandonJobs());
+    const stopTimer = timeoutMs === undefined ? undefined : this.#store.clock.after(timeoutMs, abandon);
+    const stopListening = signal && onAbort(signal, abandon);
+    if (signal?.aborted) abandon();
+    await this.#ended.promise;
+    stopTimer?.();
+    stopListening?.();
+  }
+
+  on<Event extends keyof WorkerEvents>(event: Event, listener: (...given: WorkerEvents<T>[Event]) => unknown): this {
+    this.#events.listenersFor(event, listener).add(listener);
+    return this;
+  }
+
+  off<Event extends keyof WorkerEvents>(event: Event, listener: (...given: WorkerEvents<T>[Event]) => unknown): this {
+    this.#events.listenersFor(event, listener).delete(listener);
+    return this;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#stopping;
+    const background = this.#runBackground(signal);
+    while (!signal.aborted) await this.#workUnderLease().catch((error: unknown) => this.#pauseAfter(error));
+    this.#stopped.abort();
+    await background;
+    await this.#idle();
+  }
+
+  async #runBackground(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        return await this.#config.background?.(signal);
+      } catch (error) {
+        await this.#pauseAfter(error);
+      }
+    }
+  }
+
+  async #pauseAfter(error: unknown): Promise<void> {
+    if (!this.#stopping.signal.aborted) this.#onStoreError(error);
+    await this.#store.clock.wait(RETRY_DELAY_MS, this.#stopping.signal).catch(() => {});
+  }
+
+  /** Stops the worker or reports the error. An outage is not reported: the store's client is there to ride it out. */
+  #onStoreError(error: unknown): void {
+    if (isFatal(error)) return this.#fail(error);
+    if (error instanceof UnavailableError || isOutcomeUnknown(error) || isLeaseGone(error)) return;
+    const nowMs = this.#store.clock.now();
+    for (const [message, atMs] of this.#reportedAtMs)
+      if (nowMs - atMs > REPORT_INTERVAL_MS) this.#reportedAtMs.delete(message);
+    const message = describeFailure(error).error;
+    if (this.#reportedAtMs.has(message)) return;
+    this.#reportedAtMs.set(message, nowMs);
+    this.#report(error, undefined);
+  }
+
+  /** Interrupts the running jobs. If the store does not take them back in time, the end of the lease returns them. */
+  #abandonJobs(): void {
+    if (this.#isPastDeadline) return;
+    this.#isPastDeadline = true;
+    for (const job of this.#running.values()) job.interrupt(workerClosed(job));
+    const stopTimer = this.#store.clock.after(HAND_BACK_MS, () => {
+      void this.#session?.endLease();
+      this.#stopped.abort();
+      this.#ended.resolve();
+    });
+    void this.#ended.promise.then(stopTimer);
+  }
+
+  #fail(error: unknown): void {
+    if (this.#stopping.signal.aborted) return;
+    this.#stopping.abort();
+    this.#stopped.abort(error);
+    void this.#session?.endLease();
+    if (!isClosedByCaller(error)) this.#report(error, undefined);
+  }
+
+  async #idle(): Promise<void> {
+    if (this.#running.size === 0) return;
+    this.#whenIdle = Promise.withResolvers();
+    await this.#whenIdle.promise;
+  }
+
+  async #workUnderLease(): Promise<void> {
+    const {
+      ttlSeconds,
+      concurrency,
+      completion,
+      groupConcurrency = 1,
+      limiter = null,
+      dedicatedTo = '',
+    } = this.#config;
+    const closing = this.#stopping.signal;
+    const lease = await this.#store.lease(ttlSeconds, { signal: closing });
+    const session: WorkerSession<T> = new WorkerSession(this.#store, this.#keys, lease, {
+      completion,
+      concurrency,
+      groupConcurrency,
+      limiter,
+      dedicatedTo,
+      closing,
+      running: this.#running,
+      start: (job, needsPermit) => void this.#process(job, session, needsPermit),
+      onError: (error) => this.#onStoreError(error),
+    });
+    this.#session = session;
+    await session.run().finally(() => lease.close());
+  }
+
+  async #process(job: HeldJob<T>, session: WorkerSession<T>, needsPermit: boolean): Promise<void> {
+    this.#running.set(job.id, job);
+    if (job.stalls > 0) this.#events.emit('stalled', job);
+    try {
+      if (!job.hasValue) {
+        await job.drop();
+        throw new JobError('jobNotFound', job.id, 'was removed from the queue, because its value has been deleted');
+      }
+      if (job.hasCrashedForGood) throw new Error("the job's worker died during its last attempt");
+      if (this.#isPastDeadline || (needsPermit && !(await this.#acquirePermit(job)))) job.interrupt(workerClosed(job));
+      const result = await this.#runHandler(job);
+      if (job.hasWritten) await job.settled();
+      if (!job.isFinished) await job.finish(result);
+    } catch (error) {
+      await job.settled();
+      await this.#handleError(job, job.fence ?? error, session);
+    } finally {
+      if (job.completed !== null) this.#events.emit('completed', job, job.completed.result);
+      // The loop frees the slot itself if it has stored the outcome, and may have claimed the job again.
+      if (this.#running.get(job.id) === job) this.#running.delete(job.id);
+      this.#session?.wake();
+      if (this.#running.size === 0) this.#whenIdle?.resolve();
+    }
+  }
+
+  /** Resolves with false if the worker stops first. */
+  async #acquirePermit(job: HeldJob<T>): Promise<boolean> {
+    try {
+      await this.#config.limiter?.acquire(AbortSignal.any([job.signal, this.#stopping.signal]));
+      return true;
+    } catch (error) {
+      if (this.#stopping.signal.aborted) return false;
+      throw error;
+    }
+  }
+
+  #runHandler(job: HeldJob<T>): Promise<unknown> {
+    const { timeoutMs = this.#config.timeoutMs } = job;
+    const stopTimer = timeoutMs === undefined ? undefined : job.limitTime(timeoutMs);
+    const handled = job.run(() => inNewTrace(() => this.#config.handler(job)));
+    return stopTimer === undefined ? handled : handled.finally(stopTimer);
+  }
+
+  async #handleError(job: HeldJob<T>, error: unknown, session: WorkerSession<T>): Promise<void> {
+    if (job.isCancelled || (job.isFinished && isAbortOf(job.signal, error))) return;
+    const isHandedBack = job.fence?.code === 'workerClosed';
+    if (!isHandedBack && !isClosedByCaller(error)) this.#report(error, job);
+    if (job.isFinished) return;
+    try {
+      if (isHandedBack) return await job.handBack();
+      const isFinal = job.chargedAttempt >= this.#config.completion.attempts || isNonRetryable(error);
+      const failure = describeFailure(error);
+      await job.failed(job.hasCrashedForGood ? { ...failure, stack: undefined } : failure, isFinal);
+      this.#events.emit('failed', job, error, { willRetry: !isFinal });
+    } catch (unrecorded) {
+      if (job.isCancelled || unrecorded instanceof ClosedError) return;
+      // The job's next state could not be stored. Revoke the lease, or the job would stay active for as long as the
+      // lease is renewed.
+      this.#onStoreError(unrecorded);
+      await session.endLease();
+    }
+  }
+
+  /** Reports an error to `onError`, or as a process warning. */
+  #report(error: unknown, job: HeldJob<T> | undefined): void {
+    const { onError, label, completion } = this.#config;
+    if (onError !== undefined) {
+      callListener(`onError of ${label}`, () => onError(error, job));
+    } else if (job === undefined) {
+      const state = this.signal.aborted ? 'has stopped' : 'keeps trying after an error';
+      warnOfFailure('workerFailed', `the worker of ${label} ${state}`, error);
+    } else {
+      const attempt = `attempt ${Math.min(job.chargedAttempt, completion.attempts)} of ${completion.attempts}`;
+      warnOfFailure('jobFailed', `job "${job.id}" of ${label} failed at ${attempt}`, error);
+    }
+  }
+}
+
+/** Whether a handler threw only because its signal had aborted. */
+function isAbortOf({ aborted, reason }: AbortSignal, error: unknown): boolean {
+  try {
+    return aborted && (error === reason || (error instanceof Error && error.cause === reason));
+  } catch {
+    return false; // a revoked Proxy
+  }
+}
+
+function workerClosed({ id }: Job<unknown>): JobError {
+  return new JobError('workerClosed', id, 'returns to the queue, because its worker is closing');
+}
+
+function isNonRetryable(error: unknown): boolean {
+  try {
+    return error instanceof NonRetryableError;
+  } catch {
+    return false; // a revoked Proxy
+  }
+}
+
+/**
+ * True if the program called `store.close()`, which is not a failure. A store that stopped after a failure sets
+ * `cause`.
+ */
+function isClosedByCaller(error: unknown): boolean {
+  try {
+    return error instanceof ClosedError && error.cause === undefined;
+  } catch {
+    return false; // `instanceof` itself throws if the handler threw a revoked Proxy
+  }
+}

@@ -1,0 +1,99 @@
+import type { Trace } from '../../kernel/traces/trace.ts';
+import { explore } from '../../runtimes/check/explore.ts';
+import { type ProcessModel, processModel } from '../../runtimes/check/process/process-model.ts';
+import { traceOfRun } from '../../runtimes/check/process/run-trace.ts';
+import { type NothingFound, nothingFound } from '../analysis/verdict.ts';
+import { type Branch, type Choice, FAULTS, type Moment } from '../runs/run.ts';
+import type { ProtocolModule } from '../runs/system.ts';
+
+/** The reason recorded for a liveness violation that ends in a cycle. */
+const LOOPS_FOREVER = 'the run can loop like this forever';
+
+/**
+ * Finds the shortest counterexample of a buggy protocol, as `coterie check` does. If the counterexample is an infinite
+ * loop (a liveness violation), the trace ends with one iteration of the loop.
+ */
+export function findCounterexample(subject: string, module: ProtocolModule): Trace {
+  const model = modelOf(module);
+  const found = explore(model).violations.find(({ type }) => type !== 'goal');
+  if (found === undefined || found.type === 'goal')
+    throw new Error(`the model checker found no violation in ${subject}, so there is no counterexample to show`);
+  const { start, steps } = found.run;
+  const around = found.type === 'eventually' ? found.cycle : [];
+  const why = around.length > 0 ? LOOPS_FOREVER : 'the run can end without reaching it';
+  const reason = found.type === 'eventually' ? `'${found.property}': ${why}` : reasonOf(found);
+  return traceOfRun(model, { start, steps: [...steps, ...around] }, { subject, reason });
+}
+
+function reasonOf(found: { readonly property?: string; readonly reason: string }): string {
+  return found.property === undefined ? found.reason : `'${found.property}': ${found.reason}`;
+}
+
+/** Drops the last `stepsLeft` actions of a counterexample, so that the learner can predict them. */
+export function withoutLastSteps(trace: Trace, stepsLeft: number): Trace {
+  const { reason: _, ...header } = trace.header;
+  const last = lastOf(trace) - stepsLeft;
+  return { header, steps: trace.steps.filter(({ at }) => at <= last) };
+}
+
+/** Drops all actions of a counterexample, which leaves its initial state. */
+export function withoutSteps(trace: Trace): Trace {
+  return withoutLastSteps(trace, lastOf(trace));
+}
+
+/** Returns the position in a checker's trace at which all nodes have started, and nothing else has happened. */
+export function initialPosition({ steps }: Trace): number {
+  return steps.filter(({ at }) => at === 0).length;
+}
+
+function lastOf({ steps }: Trace): number {
+  return steps.at(-1)?.at ?? 0;
+}
+
+interface LessonPosition {
+  readonly at: number;
+  readonly branch: Branch;
+  readonly moment: Moment;
+  readonly choices: readonly Choice[];
+}
+
+/**
+ * Returns a success message if the learner has reproduced the lesson's bug, and null otherwise. The learner succeeds
+ * by:
+ * - causing a safety violation,
+ * - reaching a state in which a liveness property is unmet and nothing but a fault can happen, or
+ * - stepping to the end of the checker's counterexample, if that is an infinite loop, which nobody could play out.
+ */
+export function successAt({ at, branch, moment, choices }: LessonPosition): string | null {
+  const { parent, trace, violations } = branch;
+  const { reason } = trace.header;
+  // A root branch whose trace header gives a failure `reason` is the model checker's counterexample, not a run that the
+  // learner played.
+  if (parent === null && reason !== undefined) {
+    return reason.endsWith(LOOPS_FOREVER) && at === trace.steps.length
+      ? `You have seen the violation: ${LOOPS_FOREVER}.`
+      : null;
+  }
+  const isUnfulfilled = moment.properties.some(({ kind, holds }) => kind === 'eventually' && !holds);
+  const isOver = choices.every(({ type }) => FAULTS.includes(type));
+  return violations.length > 0 || (isUnfulfilled && isOver) ? 'You reproduced the bug.' : null;
+}
+
+const STATES_MAX = 400_000;
+
+/** Model checks the correct version of a protocol, up to `STATES_MAX` states. Throws if it finds a violation. */
+export function searchWhole(module: ProtocolModule): NothingFound {
+  const model = modelOf(module);
+  const { violations, states, cuts } = explore(model, { limits: { states: STATES_MAX } });
+  if (violations.length > 0)
+    throw new Error(
+      'the model checker found a violation in the version of the protocol that is meant to be correct; run `coterie check` on it to see the counterexample',
+    );
+  return nothingFound(model.scope, states, cuts);
+}
+
+/** Returns the model that `coterie check` explores for a module. */
+export function modelOf({ nodes, spec, inputs = [], check }: ProtocolModule): ProcessModel<unknown> {
+  const all = nodes instanceof Map ? nodes : new Map(Object.entries(nodes));
+  return processModel({ inputs, ...spec, ...check, nodes: all });
+}

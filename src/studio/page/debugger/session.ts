@@ -1,0 +1,312 @@
+import { batch, computed, type ReadonlySignal, type Signal, signal } from '@preact/signals';
+import { address, type NodeId } from '../../../kernel/address.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
+import { lastStepNumber, positionAfterStep, stepNumberAt } from '../../../lab/scenarios/step-numbers.ts';
+import type { Budgets } from '../../../runtimes/check/process/options.ts';
+import type { Order } from '../../diagram/chart.ts';
+import type { Annotations, Role } from '../../diagram/frame.ts';
+import { LabRun } from '../../lab/lab-run.ts';
+import { follow } from '../../open.ts';
+import { goToLinked, isFault } from '../../position.ts';
+import { linkedPosition, type RunLink } from '../../run-link.ts';
+import type { Branch, Choice, Moment, Run, Violation } from '../../runs/run.ts';
+import { rolesIn } from '../../views/roles.ts';
+import type { Timeline } from '../../views/timeline.ts';
+import { timestampsOf } from '../../views/timestamps.ts';
+import type { Diagram } from '../graphics/diagram.ts';
+import type { Notice } from './notices.ts';
+
+/** A state field that the user chose to plot in the diagram, identified by its path in a process's state. */
+export interface Watched {
+  readonly node: NodeId;
+  readonly process: string;
+  readonly path: readonly string[];
+}
+
+export function nameOf({ node, process, path }: Watched): string {
+  return [node, process, ...path].filter((part) => part !== '').join('.');
+}
+
+/** Collects a watched field's changes over the run, for its plot in the diagram. */
+function lineOf(run: Run, field: Watched): NonNullable<Annotations['watched']>[number] {
+  const { node, process, path } = field;
+  const changes = run.changes(path).filter((each) => each.process === address(node, process));
+  return { node, name: path.join('.'), changes };
+}
+
+/** A notice appears if the solution takes longer than this. */
+const SLOW_EXECUTION_MS = 500;
+
+/** The UI state for one run, as signals: the current step, the selection, and the actions that change them. */
+export class Session {
+  readonly run: Run;
+  /**
+   * Incremented after each change to `run`. `run` is a plain mutable object, so the signals derived from it read this
+   * counter to know when to recompute.
+   */
+  readonly #version: Signal<number> = signal(0);
+  readonly at: ReadonlySignal<number>;
+  readonly branch: ReadonlySignal<Branch>;
+  /**
+   * `branches` and `violations` hold copies of the run's arrays. The run mutates its arrays in place, which a signal
+   * would not detect as a change.
+   */
+  readonly branches: ReadonlySignal<readonly Branch[]>;
+  readonly violations: ReadonlySignal<readonly Violation[]>;
+  readonly timeline: ReadonlySignal<Timeline>;
+  readonly moment: ReadonlySignal<Moment>;
+  readonly choices: ReadonlySignal<readonly Choice[]>;
+  /** The selected node, whose state is shown. Going to a step selects that step's node. */
+  readonly node: Signal<NodeId>;
+  readonly areAllNodesShown: Signal<boolean> = signal(false);
+  readonly filter: Signal<string> = signal('');
+  readonly watched: Signal<readonly Watched[]> = signal([]);
+  readonly order: Signal<Order> = signal('step');
+  /** The space-time diagram, or null until its canvas is mounted. */
+  readonly diagram: Signal<Diagram | null> = signal(null);
+  /** The branch being compared with the current branch, or null. */
+  readonly other: Signal<Branch | null> = signal(null);
+  /** Whether the user has navigated or chosen an event yet. */
+  readonly hasActed: Signal<boolean> = signal(false);
+  /**
+   * The fields of a studio link that restore the current view: the user's choices, the step, the selected node and the
+   * step filter.
+   */
+  readonly place: ReadonlySignal<Pick<RunLink, 'edits' | 'step' | 'at' | 'node' | 'only'>>;
+  /** The faults and timers that "Check from here" may use. */
+  readonly budgets: Signal<Budgets>;
+  readonly notice: Signal<Notice | null> = signal(null);
+  readonly odds: Signal<NonNullable<Annotations['odds']>> = signal([]);
+  /** The overlays for the diagram. */
+  readonly annotations: ReadonlySignal<Annotations>;
+  /** Number of steps shared with the compared branch, or null if no branch is compared. */
+  readonly common: ReadonlySignal<number | null>;
+  readonly roles: ReadonlySignal<readonly Role[]>;
+  readonly isPlaying: Signal<boolean> = signal(false);
+  #clock: ReturnType<typeof setInterval> | undefined;
+  /** The solution's work in progress, or null. */
+  #executing: Promise<boolean> | null = null;
+
+  constructor(run: Run) {
+    this.run = run;
+    this.budgets = signal(run.system.budgets);
+    const read = <T>(what: () => T): ReadonlySignal<T> => {
+      return computed(() => {
+        this.#version.value;
+        return what();
+      });
+    };
+    this.at = read(() => run.at);
+    this.branch = read(() => run.branch);
+    this.branches = read(() => [...run.branches]);
+    this.violations = read(() => [...run.branch.violations]);
+    this.timeline = read(() => run.timeline);
+    this.moment = read(() => run.moment());
+    this.choices = read(() => run.choices());
+    this.place = computed(() => {
+      const [at, node, only] = [this.at.value, this.node.value, this.filter.value];
+      const { edits, trace } = this.branch.value;
+      return { edits: [...edits], ...linkedPosition(trace, at), node, only: only === '' ? null : only };
+    });
+    const watched = computed(() => {
+      this.timeline.value;
+      return this.watched.value.map((each) => lineOf(run, each));
+    });
+    this.common = computed(() => {
+      this.timeline.value;
+      return this.other.value === null ? null : run.compare(this.other.value).common;
+    });
+    this.roles = read(() => rolesIn(run));
+    const timestamps = computed(() => {
+      this.timeline.value;
+      return run.whyNotExecuted === null && !(run instanceof LabRun)
+        ? timestampsOf(run.branch.trace, run.system.nodes)
+        : [];
+    });
+    this.annotations = computed(() => {
+      const { value: odds } = this.odds;
+      return {
+        violations: this.violations.value,
+        watched: watched.value,
+        roles: this.roles.value,
+        timestamps: timestamps.value,
+        ...(odds.length > 0 && { odds }),
+        ...(this.common.value !== null && { common: this.common.value }),
+      };
+    });
+    this.node = signal(this.#nodeAt(run.at) ?? run.timeline.nodes[0] ?? '');
+  }
+
+  goTo(at: number, branch: Branch = this.run.branch): void {
+    this.#change(() => this.run.goTo(Math.max(0, Math.min(at, branch.trace.steps.length)), branch));
+  }
+
+  /** Navigates to the branch, step and selection that a link names within this run. */
+  async open(link: Pick<RunLink, 'edits' | 'step' | 'at' | 'node' | 'only'>): Promise<void> {
+    const { edits, node, only } = link;
+    const [root] = this.run.branches;
+    const { run } = this;
+    if (run instanceof LabRun) {
+      await this.#executing;
+      await this.execute(async () => {
+        run.goTo(0, root);
+        await run.follow(edits);
+        goToLinked(run, link);
+      });
+    } else {
+      this.#change(() => {
+        run.goTo(0, root);
+        follow(run, edits);
+        goToLinked(run, link);
+      });
+    }
+    this.filter.value = only ?? '';
+    if (node !== null) this.node.value = node;
+  }
+
+  /** Goes to the end of the next or previous step. */
+  step(by: -1 | 1): void {
+    const {
+      at,
+      branch: { trace },
+    } = this.run;
+    const number = by === 1 ? stepNumberAt(trace, Math.min(at + 1, trace.steps.length)) : stepNumberAt(trace, at) - 1;
+    this.goTo(positionAfterStep(trace, number) ?? at);
+  }
+
+  /** Formats the number of the step at a position, or of the last step. */
+  numberOf(at: number | 'last', { trace }: Branch = this.run.branch): string {
+    return (at === 'last' ? lastStepNumber(trace) : stepNumberAt(trace, at)).toLocaleString('en');
+  }
+
+  take(choice: Choice): void {
+    const { run } = this;
+    if (run instanceof LabRun) void this.execute(() => run.follow([{ at: null, name: choice.name }]));
+    else this.#change(() => run.take(choice));
+  }
+
+  /**
+   * Waits for work that changes a lab's run, and shows its result or error. Returns whether it succeeded. Until then,
+   * the user cannot move or choose.
+   */
+  async execute(work: () => Promise<void>): Promise<boolean> {
+    if (this.#executing !== null) return false;
+    const waiting = { text: 'Waiting for the solution …' };
+    const slow = setTimeout(() => {
+      this.notice.value = waiting;
+    }, SLOW_EXECUTION_MS);
+    this.#executing = work().then(
+      () => true,
+      (error) => {
+        this.notice.value = { text: errorMessage(error) };
+        return false;
+      },
+    );
+    const hasSucceeded = await this.#executing;
+    this.#executing = null;
+    clearTimeout(slow);
+    if (this.notice.value === waiting) this.notice.value = null;
+    this.#change(() => {});
+    return hasSucceeded;
+  }
+
+  /** Executes a sequence of events, each given by its `Choice.name`, such as `deliver:a.17`. */
+  takeAll(names: readonly string[]): void {
+    this.#change(() => {
+      for (const name of names) this.run.take({ name });
+    });
+  }
+
+  runRandomly(steps: number): void {
+    const { run } = this;
+    if (run instanceof LabRun) void this.execute(() => run.followRandomly(steps));
+    else this.#change(() => run.runRandomly(steps));
+  }
+
+  /** Goes to the selected node's next step, or to its previous one. */
+  stepOfNode(by: -1 | 1): void {
+    const { lane, nodes } = this.run.timeline;
+    const selected = nodes.indexOf(this.node.value);
+    this.#seek(by, (row) => lane[row] === selected);
+  }
+
+  selectNode(by: -1 | 1): void {
+    const { nodes } = this.run.timeline;
+    const next = nodes[nodes.indexOf(this.node.value) + by];
+    if (next !== undefined) this.node.value = next;
+  }
+
+  toCause(): void {
+    const cause = this.run.timeline.cause[this.run.at - 1] ?? -1;
+    if (cause >= 0) this.goTo(cause + 1);
+  }
+
+  toConsequence(): void {
+    const { cause } = this.run.timeline;
+    const here = this.run.at - 1;
+    this.#seek(1, (row) => cause[row] === here);
+  }
+
+  /** Goes to the previous or next fault or violation. */
+  toNotable(by: -1 | 1): void {
+    const { steps } = this.run.branch.trace;
+    const broken = new Set(this.run.branch.violations.map(({ at }) => at - 1));
+    this.#seek(by, (row) => isFault(steps[row]) || broken.has(row));
+  }
+
+  play(): void {
+    clearInterval(this.#clock);
+    this.isPlaying.value = !this.isPlaying.value;
+    if (!this.isPlaying.value) return;
+    this.#clock = setInterval(() => {
+      if (this.run.at < this.run.timeline.count) this.step(1);
+      if (this.run.at >= this.run.timeline.count) this.play();
+    }, 700);
+  }
+
+  watch(field: Watched): void {
+    const isIt = (each: Watched): boolean => nameOf(each) === nameOf(field);
+    const { value } = this.watched;
+    this.watched.value = value.some(isIt) ? value.filter((each) => !isIt(each)) : [...value, field];
+  }
+
+  isWatched(field: Watched): boolean {
+    return this.watched.value.some((each) => nameOf(each) === nameOf(field));
+  }
+
+  toggleOrder(): void {
+    this.order.value = this.order.value === 'step' ? 'time' : 'step';
+  }
+
+  /** Starts comparing with a branch, or stops if that branch is already being compared. */
+  compareWith(other: Branch | null): void {
+    this.other.value = this.other.value === other ? null : other;
+  }
+
+  compareWithParent(): void {
+    this.compareWith(this.run.branch.parent);
+  }
+
+  #seek(by: -1 | 1, isIt: (row: number) => boolean): void {
+    const { count } = this.run.timeline;
+    for (let row = this.run.at - 1 + by; row >= 0 && row < count; row += by) {
+      if (isIt(row)) return this.goTo(row + 1);
+    }
+  }
+
+  #change(change: () => void): void {
+    if (this.#executing !== null) return;
+    batch(() => {
+      change();
+      this.#version.value += 1;
+      this.hasActed.value = true;
+      if (this.run.branch === this.other.value) this.other.value = null;
+      this.node.value = this.#nodeAt(this.run.at) ?? this.node.value;
+    });
+  }
+
+  #nodeAt(at: number): NodeId | undefined {
+    const { lane, nodes } = this.run.timeline;
+    return nodes[lane[at - 1] ?? -1];
+  }
+}

@@ -1,0 +1,202 @@
+import { effect } from '@preact/signals';
+import { html, render } from 'htm/preact';
+import { errorMessage } from '../../../kernel/realms.ts';
+import type { Trace } from '../../../kernel/traces/trace.ts';
+import { LabRun } from '../../lab/lab-run.ts';
+import { checkedModule } from '../../loader.ts';
+import { MISSING_MODULE, openLink } from '../../open.ts';
+import {
+  embedModule,
+  formatEdits,
+  formatLink,
+  linkTo,
+  linkToTrace,
+  NO_LINK,
+  parseLink,
+  type RunLink,
+  titleOf,
+} from '../../run-link.ts';
+import { checkedSystem, type ProtocolModule } from '../../runs/system.ts';
+import { loadPicture } from '../../views/picture.ts';
+import { findFailingStart, simulateSeed } from '../ask.ts';
+import { loader } from '../consent.ts';
+import { connectSolution } from '../lab/solution.ts';
+import { lessonOfOldLink } from '../lessons/lesson-links.ts';
+import { commandsOf, onKey } from './commands.ts';
+import { Session } from './session.ts';
+import { Studio, type Subject } from './studio.ts';
+import { check, findCause } from './tasks.ts';
+
+interface Shown {
+  readonly link: RunLink;
+  readonly session: Session;
+  readonly end: () => void;
+}
+
+let shown: Shown | null = null;
+let visits = 0;
+/**
+ * True while the view is being updated from a URL change, such as the Back button. It stops that update from being
+ * written back to the URL.
+ */
+let isGoingBack = false;
+
+export async function showAddress(): Promise<void> {
+  const link = await parseLink(location.hash);
+  const lesson = lessonOfOldLink(link);
+  if (lesson === null) await showRun(link);
+  else location.replace(lesson);
+}
+
+export async function showTrace(trace: string): Promise<void> {
+  await showRun({ ...NO_LINK, trace });
+}
+
+/**
+ * Shows the step that a link names. Reuses the current session if the link is to the same run, as after the Back
+ * button.
+ */
+async function showRun(link: RunLink): Promise<void> {
+  if (shown !== null && isSameRun(shown.link, link)) {
+    isGoingBack = true;
+    await shown.session.open(link).finally(() => {
+      isGoingBack = false;
+    });
+    return;
+  }
+  leaveRun();
+  const visit = visits;
+  const session = new Session(await openLink(await withFailingStart(link), loader, simulate, connectSolution));
+  if (link.node !== null) session.node.value = link.node;
+  session.filter.value = link.only ?? '';
+  const subject = await subjectOf(link, session);
+  // A run that is only listed has no processes to draw.
+  const { whyNotExecuted, branch } = session.run;
+  const hasModule = whyNotExecuted === null && branch.trace.header.hasStates !== true;
+  const picture = hasModule ? await loadPicture(branch.trace.header.subject, loader) : undefined;
+  if (visit !== visits) return; // the user has left while the run was loading
+  const commands = commandsOf(session, {
+    check: () => attempt(session, check),
+    odds: () => attempt(session, findCause),
+    share: () => attempt(session, () => share(link, session)),
+    help: () => document.querySelector('dialog')?.showModal(),
+    filter: () => document.getElementById('filter')?.focus(),
+    choose: () => document.querySelector<HTMLElement>('.choices button')?.focus(),
+  });
+  const keys = new AbortController();
+  addEventListener('keydown', (event) => onKey(event, commands), { signal: keys.signal });
+  const stop = effect(() => keepAddress(link, session));
+  shown = {
+    link,
+    session,
+    end: () => {
+      keys.abort();
+      stop();
+    },
+  };
+  document.title = `${subject.name} · Coterie studio`;
+  document.getElementById('said')?.remove();
+  // If the link names a deliberately buggy protocol but no seed, trace, choices or step, start the model checker at
+  // once to show a counterexample.
+  const isNew = link.seed === null && link.trace === null && link.edits.length === 0 && (link.at ?? link.step) === null;
+  if (isNew && subject.isBroken) commands.check.run();
+  render(
+    html`<${Studio} session=${session} commands=${commands} subject=${subject} picture=${picture} />`,
+    document.body,
+  );
+}
+
+/** A buggy protocol that has several initial states opens in the one that leads to its bug. */
+async function withFailingStart(link: RunLink): Promise<RunLink> {
+  const { run, seed, trace, edits, step, at } = link;
+  if (run === null || run.endsWith('.trace') || (seed ?? trace ?? step ?? at) !== null || edits.length > 0) return link;
+  const module = await checkedModule(run, loader);
+  if (module.mistake === undefined || [...checkedSystem(module).model.initial()].length === 1) return link;
+  return { ...link, edits: await findFailingStart(run).result };
+}
+
+/** Closes the current run, if any. */
+export function leaveRun(): void {
+  visits += 1;
+  shown?.end();
+  shown = null;
+}
+
+async function simulate(name: string, seed: number): Promise<Trace> {
+  if (!name.endsWith('.jsonc')) await loader.module(name); // load here first: a web worker cannot ask for consent to run the module
+  const said = document.getElementById('said');
+  const say = (done: string): void => {
+    if (said !== null) said.textContent = `Simulating ${name}, seed ${seed}${done} …`;
+  };
+  say('');
+  return simulateSeed(name, seed, (done) => say(`: ${done}`)).result;
+}
+
+function attempt(session: Session, task: (session: Session) => Promise<void>): void {
+  session.notice.value?.stop?.();
+  task(session).catch((error) => {
+    session.notice.value = { text: errorMessage(error) };
+  });
+}
+
+function isSameRun(one: RunLink, other: RunLink): boolean {
+  return one.run === other.run && one.seed === other.seed && one.trace === other.trace;
+}
+
+/** Maximum length of a trace that is kept in the URL. Longer traces do not fit even when compressed. */
+const TRACE_MAX = 400_000;
+
+/**
+ * Keeps the URL in sync with the session. Executing an event adds a browser history entry. Moving between existing
+ * steps replaces the current entry.
+ */
+function keepAddress({ run, seed, trace }: RunLink, session: Session): void {
+  const { value: place } = session.place;
+  if (isGoingBack) return;
+  if (trace !== null && trace.length > TRACE_MAX) return;
+  const link: RunLink = { ...NO_LINK, run, seed, trace, ...place };
+  const hashAtCall = location.hash;
+  void formatLink(link).then((hash) => {
+    // The user may have left the run while its link was being compressed.
+    const hasLeft = location.hash !== hashAtCall && !/[#&](?:run|trace)=/.test(location.hash);
+    if (hasLeft || shown?.session !== session || hash === location.hash) return;
+    const before = /&edits=([^&]*)/.exec(location.hash)?.[1] ?? '';
+    if (formatEdits(link.edits) === before) history.replaceState(null, '', hash);
+    else history.pushState(null, '', hash);
+  });
+}
+
+async function share(opened: RunLink, session: Session): Promise<void> {
+  const { node, only } = session.place.value;
+  const say = (text: string): void => {
+    session.notice.value = { text };
+  };
+  const { subject } = session.run.branch.trace.header;
+  const brought = subject.startsWith('own/') ? await embedModule(subject, loader.text) : subject;
+  const run = opened.run === subject ? brought : opened.run;
+  // The recipient has no solution with which to repeat the user's choices, so a lab's link has the branch's steps.
+  const hash =
+    session.run instanceof LabRun
+      ? await linkToTrace(session.run.branchTrace(), session.run.at, { node, only })
+      : await linkTo(session.run, { ...opened, run, node, only }, brought);
+  if (hash === null)
+    return say('This run is too long for a link. Send the trace file instead: the recipient can drop it on this page.');
+  await navigator.clipboard.writeText(new URL(location.pathname + hash, location.origin).href);
+  say('Link copied. It opens this branch at this step.');
+}
+
+async function subjectOf(link: RunLink, session: Session): Promise<Subject & { readonly isBroken: boolean }> {
+  const { subject, reason, hasStates } = session.run.branch.trace.header;
+  const name = link.run === null || link.run.endsWith('.trace') ? subject : link.run;
+  if (session.run instanceof LabRun)
+    return { name: name.replace(/^lab:/, ''), goal: session.run.explanation.description, isBroken: false };
+  // Runs with recorded states, and those of the store, a scenario file or a missing module, have no module to load.
+  if (hasStates === true || name === 'store' || name === MISSING_MODULE || name.endsWith('.jsonc'))
+    return { name, goal: reason ?? '', isBroken: false };
+  const { about, mistake, lesson } = (await loader.module(name)) as Partial<ProtocolModule>;
+  return {
+    name: titleOf(name),
+    goal: lesson?.goal ?? mistake ?? about?.what ?? reason ?? '',
+    isBroken: mistake !== undefined,
+  };
+}

@@ -1,0 +1,92 @@
+import { useSignal } from '@preact/signals';
+import { html } from 'htm/preact';
+import type { VNode } from 'preact';
+import { LabRun } from '../../lab/lab-run.ts';
+import { LabFailure } from '../lab/lab-failure.ts';
+import { LessonBar } from '../lessons/lesson-bar.ts';
+import { Branches } from '../panes/branches.ts';
+import { Choices } from '../panes/choices.ts';
+import { Now } from '../panes/moment.ts';
+import { Overview } from '../panes/overview.ts';
+import { Properties } from '../panes/properties.ts';
+import { Source } from '../panes/source.ts';
+import { Comparison, Space } from '../panes/space.ts';
+import { State } from '../panes/state.ts';
+import { Steps } from '../panes/steps.ts';
+import { WatchedFields } from '../panes/watched.ts';
+import { BudgetForm } from './budgets.ts';
+import { CommandButton, type Commands, KeyList } from './commands.ts';
+import { Notices } from './notices.ts';
+import type { Session } from './session.ts';
+
+/** On a narrow screen, these panes become tabs below the diagram. */
+const PANES = {
+  next: 'Next events',
+  overview: 'Picture',
+  state: 'State',
+  source: 'Source',
+  steps: 'Steps',
+  branches: 'Branches',
+} as const;
+
+export interface Subject {
+  readonly name: string;
+  /** One sentence, shown in the header, on what to look for in this run. */
+  readonly goal: string;
+}
+
+interface StudioProps {
+  readonly session: Session;
+  readonly commands: Commands;
+  readonly subject: Subject;
+  /** The protocol's `picture` export, if any. */
+  readonly picture: unknown;
+}
+
+export function Studio({ session, commands, subject, picture }: StudioProps): VNode {
+  const pane = useSignal<keyof typeof PANES>('next');
+  const { check, odds, share, help, runOn } = commands;
+  return html`
+    <header class="top">
+      <a class="brand" href="./">Coterie studio</a>
+      <h1>${subject.name}</h1>
+      <p class="goal">${subject.goal}</p>
+      <div class="actions">
+        <${CommandButton} command=${check} label="Check from here" />
+        <${BudgetForm} session=${session} check=${check.run} />
+        <${CommandButton} command=${odds} label="Find likely cause" />
+      </div>
+      <div class="tools"><${CommandButton} command=${share} label="Share" /><${CommandButton} command=${help} /></div>
+    </header>
+    <${Notices} session=${session} />
+    <${LessonBar} session=${session} />
+    ${session.run instanceof LabRun && html`<${LabFailure} session=${session} run=${session.run} />`}
+    <main key=${session} data-pane=${pane.value} data-nodes=${session.areAllNodesShown.value ? 'all' : 'one'}>
+      <${Steps} session=${session} />
+      <${Source} session=${session} />
+      <div class="middle">
+        <${Space} session=${session} />
+        <${Comparison} session=${session} />
+        <${Now} session=${session} commands=${commands} />
+        <div class="panes" role="tablist">
+          ${Object.entries(PANES).map(([name, title]) => {
+            return html`<button type="button" role="tab" aria-selected=${pane.value === name} onClick=${() => {
+              pane.value = name as keyof typeof PANES; // the cast is safe: `name` is a key of `PANES`
+            }}>${title}</button>`;
+          })}
+        </div>
+        <div class="next">
+          <h2>Next events <${CommandButton} command=${runOn} label="Run randomly" /></h2>
+          <${Choices} session=${session} />
+        </div>
+      </div>
+      <aside>
+        <${Properties} session=${session} />
+        <${WatchedFields} session=${session} />
+        <${State} session=${session} />
+      </aside>
+      <${Overview} session=${session} picture=${picture} />
+      <${Branches} session=${session} />
+    </main>
+    <${KeyList} commands=${commands} />`;
+}

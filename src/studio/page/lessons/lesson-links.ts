@@ -1,0 +1,51 @@
+/** The links between a lesson and the debugger. A lesson's URL has only its name, part and page. */
+import { equal } from '../../../kernel/data/equal.ts';
+import { formatTrace, parseTrace, type Trace } from '../../../kernel/traces/trace.ts';
+import { type Lesson, SUBJECT } from '../../../protocols/entry.ts';
+import { formatLink, linkedPosition, NO_LINK, type RunLink } from '../../run-link.ts';
+import { loader } from '../consent.ts';
+
+/** A lesson first shows the correct protocol, and then its buggy variant. */
+export type LessonPart = 'protocol' | 'bug';
+
+export function lessonLink(name: string, part: LessonPart, page = 1): string {
+  if (part === 'bug') return `#lesson=${name}&part=bug`;
+  return page === 1 ? `#lesson=${name}` : `#lesson=${name}&page=${page}`;
+}
+
+export async function lessonOf(name: string): Promise<Lesson> {
+  const { lesson } = await loader.module(`${name}/mistake`);
+  return lesson as Lesson; // a test checks that every `/mistake` module exports a lesson
+}
+
+/** Opens a lesson's run in the debugger. The trace's header names the lesson's page, to which the debugger links back. */
+export async function openDebugger({ header, steps }: Trace, at: number, page = 1): Promise<void> {
+  const trace = { header: { ...header, options: { lesson: page } }, steps };
+  location.hash = await formatLink({ ...NO_LINK, trace: formatTrace(trace), ...linkedPosition(trace, at) });
+}
+
+export interface LessonPlace {
+  readonly name: string;
+  readonly part: LessonPart;
+  readonly page: number;
+}
+
+/** Returns the lesson from which a run was opened, or null. */
+export function lessonOfRun({ header: { subject, options } }: Trace): LessonPlace | null {
+  const [, name, file] = SUBJECT.exec(subject) ?? [];
+  if (name === undefined || typeof options !== 'object' || options === null || !('lesson' in options)) return null;
+  return { name, part: file === 'mistake' ? 'bug' : 'protocol', page: Number(options.lesson) || 1 };
+}
+
+/**
+ * In 0.3, a lesson replaced its URL with that of its run: the correct protocol at step 0, or the counterexample without
+ * its end. Returns the lesson that such a link stands for, or null for any other link.
+ */
+export function lessonOfOldLink({ trace, edits, step }: RunLink): string | null {
+  if (trace === null || edits.length > 0) return null;
+  const { origin, subject, reason, options } = parseTrace(trace).header;
+  const [, name, file] = SUBJECT.exec(subject) ?? [];
+  if (name === undefined || origin !== 'check') return null;
+  if (file === 'mistake') return (reason ?? options) === undefined ? lessonLink(name, 'bug') : null;
+  return step === 0 && equal(options, { lesson: true }) ? lessonLink(name, 'protocol') : null;
+}

@@ -1,0 +1,44 @@
+import { html } from 'htm/preact';
+import type { VNode } from 'preact';
+import { meaningOf } from '../../../protocols/property-meanings.ts';
+import type { PropertyMoment } from '../../runs/run.ts';
+import type { Session } from '../debugger/session.ts';
+
+const KINDS = {
+  always: 'Must be true at every step',
+  eventually: 'Must become true in every fair run',
+  sometimes: 'Must become true in at least one run',
+} as const;
+
+/** The protocol's properties at the current step: which hold, why others are violated, and which goals are reached. */
+export function Properties({ session }: { readonly session: Session }): VNode {
+  // Violations come first, because the list may be longer than its panel.
+  const properties = session.moment.value.properties.toSorted(
+    (a, b) => Number(b.reason !== null) - Number(a.reason !== null),
+  );
+  const { subject } = session.branch.value.trace.header;
+  return html`<section class="properties" aria-label="Properties">
+    <ul>${properties.map(
+      (each) => html`<li key=${each.name} title=${`${KINDS[each.kind]}: ${statusOf(each)}`} class=${classOf(each)}>
+      <span class="mark" aria-hidden="true">${markOf(each)}</span>
+      <span><b>${each.name}</b> <span class=${each.reason === null ? 'unseen' : 'quiet'}>${statusOf(each)}</span>
+        <span class="meaning">${meaningOf(subject, each.name)}</span>${each.reason}</span>
+    </li>`,
+    )}</ul>
+  </section>`;
+}
+
+function classOf({ kind, holds }: PropertyMoment): string {
+  if (holds) return 'holds';
+  return kind === 'always' ? 'broken' : 'open';
+}
+
+function markOf({ kind, holds }: PropertyMoment): string {
+  if (holds) return '✓';
+  return kind === 'always' ? '✕' : '○';
+}
+
+function statusOf({ kind, holds }: PropertyMoment): string {
+  if (kind === 'always') return holds ? 'holds' : 'violated';
+  return holds ? 'reached' : 'not reached yet';
+}

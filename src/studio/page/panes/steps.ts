@@ -1,0 +1,161 @@
+import { useComputed, useSignal, useSignalEffect } from '@preact/signals';
+import { html } from 'htm/preact';
+import type { VNode } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import type { TraceStep } from '../../../kernel/traces/trace.ts';
+import type { Branch, Run } from '../../runs/run.ts';
+import { briefOf, filteredRows, foldedRows, type StepRow, writeTitles } from '../../views/step-rows.ts';
+import { StepKind } from '../../views/timeline.ts';
+import type { Session } from '../debugger/session.ts';
+import { type IconName, icon } from '../graphics/signs.ts';
+
+/** Rows are taller on touch screens. */
+const ROW_HEIGHT = matchMedia('(pointer: coarse)').matches ? 38 : 26;
+/** Number of extra rows rendered above and below the visible range. */
+const MARGIN = 10;
+
+/** Time slice for precomputing step titles in the background, short enough not to drop frames. */
+const SLICE_MS = 6;
+
+const SIGNS: Readonly<Record<StepKind, IconName>> = {
+  [StepKind.message]: 'deliver',
+  [StepKind.timer]: 'timer',
+  [StepKind.start]: 'play',
+  [StepKind.recover]: 'disk',
+  [StepKind.boot]: 'restart',
+  [StepKind.crash]: 'crash',
+  [StepKind.flush]: 'disk',
+  [StepKind.fate]: 'lose',
+  [StepKind.note]: 'cut',
+};
+
+function signOf(kind: StepKind, step: TraceStep | undefined): IconName {
+  const type = step !== undefined && 'reason' in step ? step.type : null;
+  if (type === 'duplicated') return 'twice';
+  return type === 'corrupted' ? 'corrupt' : SIGNS[kind];
+}
+
+/** The virtualized list of steps, which is also the accessible alternative to the diagram. */
+export function Steps({ session }: { readonly session: Session }): VNode {
+  const list = useRef<HTMLDivElement>(null);
+  const view = useSignal({ top: 0, height: 600 });
+  const unfolded = useSignal<ReadonlySet<number>>(new Set());
+  const rows = useComputed(() => {
+    session.timeline.value;
+    const filter = session.filter.value.trim();
+    return filter === '' ? foldedRows(session.run, unfolded.value) : filteredRows(session.run, filter);
+  });
+  const current = useComputed(() => placeOf(rows.value, session.at.value));
+  const measure = (): void => {
+    const { scrollTop: top = 0, clientHeight: height = 600 } = list.current ?? {};
+    view.value = { top, height };
+  };
+  useEffect(() => {
+    let next: number | null = 0;
+    const clock = setInterval(() => {
+      const end = performance.now() + SLICE_MS;
+      if (next !== null) next = writeTitles(session.run, next, () => performance.now() < end);
+      if (next === null) clearInterval(clock);
+    }, 2 * SLICE_MS);
+    return () => clearInterval(clock);
+  }, [session.timeline.value]);
+  const reveal = (): void => {
+    const top = current.value * ROW_HEIGHT;
+    const { current: element } = list;
+    if (element === null) return;
+    const isInSight = top >= element.scrollTop && top + ROW_HEIGHT <= element.scrollTop + element.clientHeight;
+    if (!isInSight) element.scrollTop = top - element.clientHeight / 2;
+    measure();
+  };
+  useSignalEffect(reveal);
+  useEffect(() => {
+    const size = new ResizeObserver(reveal);
+    if (list.current !== null) size.observe(list.current);
+    return () => size.disconnect();
+  }, []);
+  const first = Math.max(0, Math.floor(view.value.top / ROW_HEIGHT) - MARGIN);
+  const last = Math.ceil((view.value.top + view.value.height) / ROW_HEIGHT) + MARGIN;
+  // Only one row is a tab stop (a roving tabindex), because the list may have thousands of rows.
+  const stop = Math.min(Math.max(current.value, first), last - 1);
+  const unfold = (at: number): void => {
+    unfolded.value = new Set([...unfolded.value, at]);
+  };
+  return html`<section class="steps" aria-label="Steps">
+    <div class="filter">
+      ${icon('search')}
+      <input id="filter" type="search" placeholder="Filter: text, node, timer, lost …" aria-label="Filter the steps"
+        value=${session.filter.value} onInput=${(event: InputEvent) => {
+          session.filter.value = (event.target as HTMLInputElement).value; // the cast is safe: this handler is on an input element
+        }} />
+      <output>${session.filter.value === '' ? '' : rows.value.length.toLocaleString('en')}</output>
+    </div>
+    <div class="rows" style=${{ '--digits': String(session.timeline.value.numbers.at(-1) ?? 0).length }} ref=${list} onScroll=${measure}>
+      <ol style=${{ height: `${rows.value.length * ROW_HEIGHT}px` }} onKeyDown=${focusBeside}>
+        ${rows.value.slice(first, last).map((row, index) => {
+          return html`<${Row} key=${row.at} row=${row} place=${first + index} session=${session}
+            isCurrent=${first + index === current.value} isStop=${first + index === stop} unfold=${unfold} />`;
+        })}
+      </ol>
+    </div>
+  </section>`;
+}
+
+/** Moves the focus between rows with the up and down arrow keys. */
+function focusBeside(event: KeyboardEvent): void {
+  if (event.key !== 'ArrowUp' && event.key !== 'ArrowDown') return;
+  const row = event.target instanceof HTMLElement ? event.target.closest('li') : null;
+  const beside = event.key === 'ArrowUp' ? row?.previousElementSibling : row?.nextElementSibling;
+  beside?.querySelector('button')?.focus();
+  event.preventDefault();
+  event.stopPropagation();
+}
+
+/** Returns the index of the row that contains step `at`, or of the last row before that step. */
+function placeOf(rows: readonly StepRow[], at: number): number {
+  let [low, high] = [0, rows.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((rows[middle]?.at ?? 0) <= at) low = middle + 1;
+    else high = middle;
+  }
+  return low - 1;
+}
+
+interface RowProps {
+  readonly row: StepRow;
+  readonly place: number;
+  readonly session: Session;
+  readonly isCurrent: boolean;
+  readonly isStop: boolean;
+  readonly unfold: (at: number) => void;
+}
+
+function Row({ row: { at, count }, place, session, isCurrent, isStop, unfold }: RowProps): VNode {
+  const { run } = session;
+  const { branch, timeline } = run;
+  const isBroken = session.violations.value.some((each) => each.at >= at && each.at < at + count);
+  const kind = timeline.kind[at - 1] as StepKind; // the cast is safe: `timelineOf` stores only `StepKind` values
+  const style = { height: `${ROW_HEIGHT}px`, transform: `translateY(${place * ROW_HEIGHT}px)` };
+  const go = (): void => (count === 1 ? session.goTo(at) : unfold(at));
+  return html`<li style=${style} class=${isBroken ? 'broken' : ''}>
+    <button type="button" tabIndex=${isStop ? 0 : -1} aria-current=${isCurrent ? 'step' : null} title=${run.titleOf(at)} onClick=${go}>
+      <span class="number">${timeline.numbers[at - 1]}</span>
+      ${count === 1 ? icon(isBroken ? 'crash' : signOf(kind, branch.trace.steps[at - 1])) : icon('next')}
+      ${count === 1 ? briefly(branch, at) : folded(run, at, count)}
+    </button>
+  </li>`;
+}
+
+function folded({ timeline: { nodes, lane } }: Run, at: number, count: number): VNode {
+  const isOfOne = lane[at - 1] === lane[at + count - 2];
+  return isOfOne
+    ? html`<b>${nodes[lane[at - 1] ?? -1]}</b> <i>${count} local events</i>`
+    : html`<b>all</b> <i>start</i>`;
+}
+
+function briefly({ trace }: Branch, at: number): VNode | null {
+  const step = trace.steps[at - 1];
+  if (step === undefined) return null;
+  const { node, what, from, contents } = briefOf(step);
+  return html`<b>${node}</b> <span>${what}</span> ${from !== null && html`<i>from ${from}</i>`} <code>${contents}</code>`;
+}
