@@ -6,8 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { type AnyProcess, type Boot, Process } from '../src/exports/kernel.ts';
-import { DEFAULT_LIMITS, DEFAULT_TIMING, membershipOf, PULSE, Pulse, Replica } from '../src/exports/protocols.ts';
 import { FORMAT } from '../src/kernel/version.ts';
+import { membershipOf } from '../src/replication/membership.ts';
+import { PULSE, Pulse } from '../src/replication/node-heartbeat.ts';
+import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../src/replication/options.ts';
+import { Replica } from '../src/replication/replica.ts';
 import { Host } from '../src/runtimes/host/host.ts';
 import { StoreMachine } from '../src/store/machine/machine.ts';
 import { parseFlags, positiveInteger } from './flags.ts';
@@ -127,7 +130,7 @@ class Cluster {
     const endMs = performance.now() + TIMEOUT_MS;
     while (sum(await this.ask(), (report) => report[what]) < wanted) {
       if (performance.now() > endMs) throw new Error(`not all are ${what} after ${TIMEOUT_MS} ms`);
-      await wait(20);
+      await wait(what === 'stored' ? 1_000 : 20); // the flush takes seconds, and is not timed
     }
   }
 }
