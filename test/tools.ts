@@ -11,6 +11,23 @@ const DIRECTORIES = [
   ...globSync('/usr/lib/postgresql/*/bin'),
 ];
 
+const NOT_IN_DEBIAN = /^(?:kube|helm)/;
+/** The packages that are not named after their program. */
+const DEBIAN_PACKAGES: Readonly<Record<string, string>> = {
+  bwrap: 'bubblewrap',
+  'dpkg-deb': 'dpkg',
+  etcd: 'etcd-server',
+  etcdctl: 'etcd-client',
+  h2load: 'nghttp2-client',
+  ip: 'iproute2',
+  nghttp: 'nghttp2-client',
+  patronictl: 'patroni',
+  postgres: 'postgresql-15',
+  psql: 'postgresql-15',
+  setsid: 'util-linux',
+  'systemd-analyze': 'systemd',
+};
+
 /** Returns the path of a program, or null if it is not installed. */
 export function findTool(name: string): string | null {
   return DIRECTORIES.map((directory) => join(directory, name)).find((path) => existsSync(path)) ?? null;
@@ -23,11 +40,24 @@ export function tool(name: string): string {
   return path;
 }
 
-/** Returns a test's `skip` option. In CI a missing program is an error instead. */
+/** Returns a test's `skip` option. The reason says how to get what is missing. In CI, it is an error instead. */
+export function skipUnless(isAvailable: boolean, reason: string): string | false {
+  if (!isAvailable && process.env['CI'] === 'true') throw new Error(`CI skips no test: ${reason}`);
+  return !isAvailable && reason;
+}
+
+/** Returns the `skip` option of a test that runs these programs. */
 export function skipWithout(...names: readonly string[]): string | false {
   const missing = names.filter((name) => findTool(name) === null);
-  if (missing.length === 0) return false;
-  const reason = `not installed: ${missing.join(', ')} (see .ci/run)`;
-  if (process.env['CI'] === 'true') throw new Error(reason);
-  return reason;
+  const packages = [...new Set(missing.map((name) => DEBIAN_PACKAGES[name] ?? name))].join(' ');
+  const command = missing.some((name) => NOT_IN_DEBIAN.test(name))
+    ? '.ci/run --install-only'
+    : `apt-get install ${packages}`;
+  return skipUnless(missing.length === 0, `needs ${missing.join(', ')}: ${command}`);
+}
+
+/** Returns the `skip` option of a test that uses the npm packages in `test/clients`. */
+export function skipWithoutClients(): string | false {
+  const isInstalled = existsSync(new URL('clients/node_modules/.package-lock.json', import.meta.url));
+  return skipUnless(isInstalled, 'needs third-party clients: npm ci --prefix test/clients --ignore-scripts');
 }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,13 +8,13 @@ import { connect } from '../../src/exports/coterie.ts';
 import { TestCluster } from '../e2e/cluster.ts';
 import { execute } from '../e2e/command.ts';
 import { Etcd, isEtcdMissing } from '../e2e/etcd.ts';
+import { skipUnless, skipWithoutClients } from '../tools.ts';
 
 /** Resolves with the names of the tests that pass at an etcd, or at what takes its place. */
 type Suite = (endpoint: string) => Promise<readonly string[]>;
 
 /** Debian's packages are for this one. */
 const PYTHON = '/usr/bin/python3';
-const { CI } = process.env;
 const PACKAGES = join(import.meta.dirname, 'node_modules');
 const SOURCES = join(import.meta.dirname, '../../src');
 
@@ -34,10 +33,8 @@ describe("others' clients pass the same tests here as on a real etcd", { skip: i
   });
   after(() => Promise.all([etcd.stop(), cluster.close()]));
 
-  function compare(name: string, suite: Suite, missing: string | null): void {
-    if (missing !== null && CI === 'true') throw new Error(`${name} is missing: ${missing}`);
-    if (missing !== null) console.error(`SKIPPED: the tests with ${name}, as it is not installed (${missing})`);
-    it(name, { skip: missing !== null }, async (t) => {
+  function compare(name: string, suite: Suite, skip: string | false): void {
+    it(name, { skip }, async (t) => {
       const [theirs = [], first = []] = await Promise.all(endpoints.map(suite));
       const ours = new Set(first);
       const failed = (): string[] => theirs.filter((test) => !ours.has(test));
@@ -51,12 +48,12 @@ describe("others' clients pass the same tests here as on a real etcd", { skip: i
     });
   }
 
-  const noPackages = existsSync(PACKAGES) ? null : 'npm ci --prefix test/clients --ignore-scripts';
+  const noPackages = skipWithoutClients();
   for (const name of ['etcd3', '@keyv/etcd', 'rate-limiter-flexible']) compare(name, onNode(name), noPackages);
   compare('our adapter for Keyv', onNode('keyv-coterie'), noPackages);
 
   const isToozThere = spawnSync(PYTHON, ['-c', 'import testtools, fixtures, tooz.tests']).status === 0;
-  const noTooz = isToozThere ? null : 'apt-get install python3-tooz python3-testtools python3-fixtures';
+  const noTooz = skipUnless(isToozThere, 'needs tooz: apt-get install python3-tooz python3-testtools python3-fixtures');
   compare('tooz, its locks and groups', inPython('test_coordination.TestAPI'), noTooz);
   compare('tooz, its partitions', inPython('test_partitioner.TestPartitioner'), noTooz);
 
@@ -77,7 +74,7 @@ describe("others' clients pass the same tests here as on a real etcd", { skip: i
   }
 });
 
-describe('our adapters', { skip: !existsSync(PACKAGES), concurrency: true }, () => {
+describe('our adapters', { skip: skipWithoutClients(), concurrency: true }, () => {
   it("pass abstract-level's suite", async () => {
     const { code, stdout } = await execute(process.execPath, [join(import.meta.dirname, 'abstract-level.js')]);
     assert.equal(code, 0, stdout.match(/^not ok.*/gm)?.join('\n') ?? stdout.slice(-1_000));

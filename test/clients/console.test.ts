@@ -1,15 +1,14 @@
 /** Runs the manual's own lines for mounting the console in each framework. */
+
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { createConsole } from '../../src/exports/console.ts';
 import { open } from '../../src/exports/coterie.ts';
 import { actionOf, send, toForm } from '../../src/store/client/console/console.fixture.ts';
+import { skipWithoutClients } from '../tools.ts';
 
-const { CI } = process.env;
-const isMissing = CI !== 'true' && !existsSync(join(import.meta.dirname, 'node_modules/hono'));
-const skip = isMissing && 'npm ci --prefix test/clients --ignore-scripts';
+const skip = skipWithoutClients();
 const manual = readFileSync(new URL('../../docs/operations/console.md', import.meta.url), 'utf8');
 
 function linesAfter(comment: string): string {

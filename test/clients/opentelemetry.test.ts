@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { execute } from '../e2e/command.ts';
+import { skipWithoutClients } from '../tools.ts';
 
-const { CI } = process.env;
-const isMissing = CI !== 'true' && !existsSync(join(import.meta.dirname, 'node_modules/@opentelemetry'));
-const skip = isMissing && 'npm ci --prefix test/clients --ignore-scripts';
+const skip = skipWithoutClients();
 
 test("a store's calls are spans below their callers', also when they run at once", { skip }, async () => {
   const { stdout, stderr } = await execute(process.execPath, [join(import.meta.dirname, 'opentelemetry.js')]);

@@ -1,15 +1,14 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { copyBuild } from '../built.ts';
+import { skipWithoutClients } from '../tools.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 export const TOOLS = join(import.meta.dirname, 'node_modules');
 
-const INSTALL = 'npm ci --prefix test/clients --ignore-scripts';
-export const lacksPackages = existsSync(join(TOOLS, 'jest')) ? false : `needs: ${INSTALL}`;
-if (lacksPackages && process.env['CI'] === 'true') throw new Error(`the test tools are missing: ${INSTALL}`);
+export const lacksPackages = skipWithoutClients();
 
 /** A user's project in a temporary directory, with the built package in its node_modules. */
 export class Project {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
+import { CHROMIUM, skip } from './studio-process.ts';
 import { tracedSeed } from './traced-seed.ts';
 
 const ROOT = new URL('../../', import.meta.url);
@@ -16,7 +17,6 @@ const SCENARIO = 'scenarios/everything.jsonc';
 const SEEDS = [3, 12];
 /** Scenarios need this package, and no other. */
 const PARSER = '/node_modules/@humanwhocodes/momoa/dist/momoa.js';
-const CHROMIUM = whereIsChromium();
 
 /** Runs the seeds in the browser, and Node's traces of them too, and sends both back. */
 const PAGE = `<!doctype html><meta charset="utf-8">
@@ -61,9 +61,8 @@ after(async () => {
 });
 
 test('a seed gives the same trace in a browser as in Node, byte for byte, and a trace of Node replays there', {
-  skip: CHROMIUM === null && process.env['CI'] !== 'true' ? 'there is no chromium here: install it to run this' : false,
+  skip,
 }, async () => {
-  assert.ok(CHROMIUM !== null, 'there is no chromium here: install the Debian package chromium');
   const scenario = readFileSync(new URL(SCENARIO, ROOT), 'utf8');
   for (const seed of SEEDS) recorded.set(`/recorded/${seed}`, tracedSeed(scenario, seed));
   const { port } = server.address() as AddressInfo;
@@ -110,18 +109,6 @@ function serveSource(path: string, response: ServerResponse): void {
   const source = readFileSync(new URL(`.${path}`, ROOT), 'utf8');
   response.setHeader('content-type', 'text/javascript; charset=utf-8');
   response.end(path.endsWith('.ts') ? stripTypeScriptTypes(source) : source);
-}
-
-function whereIsChromium(): string | null {
-  for (const name of ['chromium', 'chromium-browser']) {
-    try {
-      execFileSync(name, ['--version'], { stdio: 'ignore' });
-      return name;
-    } catch {
-      // another name, then
-    }
-  }
-  return null;
 }
 
 async function stopped(child: ChildProcess): Promise<void> {

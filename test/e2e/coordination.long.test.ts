@@ -44,7 +44,7 @@ interface Served {
   stop(): Promise<void>;
 }
 
-const SERVERS: readonly { readonly name: string; readonly skip: boolean; start(): Promise<Served> }[] = [
+const SERVERS: readonly { readonly name: string; readonly skip: string | false; start(): Promise<Served> }[] = [
   {
     name: 'three members',
     skip: false,

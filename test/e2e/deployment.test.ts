@@ -1,10 +1,12 @@
 /** Runs the command lines, settings and probes of the deployment files. Only paths, hosts and ports are replaced. */
+
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { skipWithout } from '../tools.ts';
 import { execute } from './command.ts';
 import { freePorts } from './ports.ts';
 import { ROOT } from './program.ts';
@@ -61,7 +63,7 @@ test('the image serves only when it is told how to be secured, and is healthy on
   await soon('it is healthy', async () => (await execute(process.execPath, check, { env })).code === 0);
 });
 
-test('systemd finds no fault with the unit', { skip: !existsSync('/usr/bin/systemd-analyze') }, async () => {
+test('systemd finds no fault with the unit', { skip: skipWithout('systemd-analyze') }, async () => {
   const { code, stderr } = await execute('systemd-analyze', ['verify', join(ROOT, 'deploy/coterie.service')]);
   assert.doesNotMatch(stderr, /coterie/);
   assert.equal(code, 0);

@@ -1,17 +1,14 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '../../src/exports/coterie.ts';
+import { skipWithout } from '../tools.ts';
 import { execute } from './command.ts';
 import { freePorts } from './ports.ts';
 
-// Debian packages etcd itself. Where checks must be complete, its absence is a failure.
-export const isEtcdMissing: boolean = spawnSync('etcd', ['--version']).error !== undefined;
-if (isEtcdMissing && process.env['CI'] === 'true') throw new Error('etcd is missing: install etcd-server');
-if (isEtcdMissing)
-  console.error('SKIPPED: the comparison with etcd, as it is not installed (apt-get install etcd-server)');
+export const isEtcdMissing: string | false = skipWithout('etcd', 'etcdctl');
 
 /** Runs one member of etcd, alone. */
 export class Etcd {

@@ -1,16 +1,10 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { after, before, describe, it } from 'node:test';
+import { skipWithout } from '../tools.ts';
 import { TestCluster } from './cluster.ts';
 import { execute } from './command.ts';
 
-const { CI } = process.env;
-const missing = spawnSync('etcdctl', ['version']).error !== undefined;
-if (missing && CI === 'true') throw new Error('etcdctl is missing: install etcd-client');
-if (missing)
-  console.error('SKIPPED: the tests with etcdctl, as it is not installed (Debian: apt-get install etcd-client)');
-
-describe('etcdctl, through a follower of a cluster of three', { skip: missing }, () => {
+describe('etcdctl, through a follower of a cluster of three', { skip: skipWithout('etcdctl') }, () => {
   let cluster: TestCluster;
   let endpoint: string;
 

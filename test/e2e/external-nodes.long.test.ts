@@ -78,7 +78,9 @@ test('a process that leaves the group and keeps stdout open does not block the c
 });
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {
-  test(`${signal} during a step leaves no process behind`, { skip: process.platform !== 'linux' }, async () => {
+  test(`${signal} during a step leaves no process behind`, {
+    skip: process.platform !== 'linux' && 'needs Linux',
+  }, async () => {
     const file = join(directory, signal);
     writeFileSync(file, '');
     // The step has begun once the request arrives. Before that, the process that cleans up may not have started.

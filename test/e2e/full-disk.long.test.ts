@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
+import { skipUnless } from '../tools.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { trackTimers } from './timers.ts';
@@ -36,7 +37,7 @@ async function isRefused(store: Store, key: string): Promise<boolean> {
 
 test('a member whose disk is full refuses writes, reads, deletes and compacts, and writes again when space is freed', async (t) => {
   const disk = await smallDisk(48);
-  if (disk === null) return t.skip('this user may not mount a file system');
+  if (disk === null) return t.skip(skipUnless(false, 'needs root, to mount a file system'));
   const [port = 0, calls = 0] = await freePorts(2);
   const node = new TestNode({ name: 'a', client: `127.0.0.1:${port}`, calls }, join(disk, 'a'), []);
   t.after(async () => {
@@ -78,7 +79,7 @@ test('a member whose disk is full refuses writes, reads, deletes and compacts, a
 
 test('a store whose disk fills while it is idle refuses the very next write, and takes one when space is freed', async (t) => {
   const disk = await smallDisk(48);
-  if (disk === null) return t.skip('this user may not mount a file system');
+  if (disk === null) return t.skip(skipUnless(false, 'needs root, to mount a file system'));
   t.after(async () => {
     execFileSync('umount', ['--lazy', disk]);
     await rm(disk, { recursive: true });
@@ -106,7 +107,7 @@ test('a leader whose disk is full transfers leadership to a member with free spa
     if (disk !== null) await rm(disk, { recursive: true });
     await cluster.close();
   });
-  if (disk === null) return t.skip('this user may not mount a file system');
+  if (disk === null) return t.skip(skipUnless(false, 'needs root, to mount a file system'));
   await full.kill();
   execFileSync('cp', ['-a', `${full.directory}/.`, disk]);
   execFileSync('mount', ['--bind', disk, full.directory]);

@@ -10,13 +10,14 @@ import { connect, op } from '../../src/exports/coterie.ts';
 import { WatchCreate, watchService } from '../../src/store/api/watch_pb.ts';
 import { loadGlibc } from '../../src/store/server/memory/glibc.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
+import { skipUnless } from '../tools.ts';
 import { MAIN } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { until } from './until.ts';
 
 const MIB = 2 ** 20;
 const KEYS = 200;
-const skip = loadGlibc() === null && 'needs glibc and the optional package koffi';
+const skip = skipUnless(loadGlibc() !== null, 'needs glibc and the optional package koffi');
 
 async function serve(t: TestContext, ...flags: string[]) {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-memory-'));

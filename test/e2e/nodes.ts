@@ -1,14 +1,15 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { skipUnless } from '../tools.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const { engines } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const OLDEST_VERSION = `${engines.node.replace('>=', '')}.0`;
 const OLDEST_NODE = join(ROOT, '.tmp/oldest-node/node_modules/node/bin/node');
-const skipOldest =
-  !existsSync(OLDEST_NODE) && process.env['CI'] !== 'true'
-    ? `Node ${OLDEST_VERSION} is missing: npm install --prefix .tmp/oldest-node node@${OLDEST_VERSION}`
-    : false;
+const skipOldest = skipUnless(
+  existsSync(OLDEST_NODE),
+  `needs Node ${OLDEST_VERSION}: npm install --prefix .tmp/oldest-node node@${OLDEST_VERSION}`,
+);
 
 /** The oldest supported version of Node, and the one that runs the tests. */
 export const NODES: readonly { name: string; node: string; skip: string | false }[] = [

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import type { Overview } from '../../src/store/sharding/placement/messages.ts';
+import { skipWithout } from '../tools.ts';
 import { TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Load } from './load.ts';
@@ -14,7 +15,7 @@ import { freePorts } from './ports.ts';
 import { until } from './until.ts';
 
 const env = { ETCDCTL_API: '3' };
-const skip = spawnSync('etcdctl', ['version']).error !== undefined; // etcdctl.test.ts says so
+const skip = skipWithout('etcdctl');
 
 describe('four nodes under load, whose groups split and move', { skip }, () => {
   let directory: string;

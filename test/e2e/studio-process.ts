@@ -1,13 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { TestContext } from 'node:test';
+import { findTool, skipWithout } from '../tools.ts';
 import { MAIN } from './cluster.ts';
 
-export const CHROMIUM = '/usr/bin/chromium';
-export const skip: string | false =
-  !existsSync(CHROMIUM) && process.env['CI'] !== 'true' ? 'there is no chromium here: install it to run this' : false;
+export const CHROMIUM: string = findTool('chromium') ?? findTool('chromium-browser') ?? '';
+export const skip: string | false = CHROMIUM === '' && skipWithout('chromium');
 
 /** Runs `coterie studio` until the test ends, and returns the address that it prints. */
 export async function startStudio(

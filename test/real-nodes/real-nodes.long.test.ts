@@ -3,10 +3,11 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { skipUnless } from '../tools.ts';
 import { runRealNodes, whyUnsupported } from './sandbox.ts';
 
-const skip = whyUnsupported() ?? false;
-if (skip && process.env['CI'] === 'true') throw new Error(skip);
+const unsupported = whyUnsupported();
+const skip = unsupported !== null && skipUnless(false, unsupported);
 
 test('five real nodes keep their guarantees through each kind of fault, while ranges split and merge', {
   skip,

@@ -2,6 +2,7 @@
  * Builds a release, and runs the files that it ships in a Debian root without Node. No container engine, kubelet or
  * systemd is involved. With RELEASE_DIRECTORY set, it tests the files there instead of building them.
  */
+
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +14,7 @@ import { ARCHITECTURE, install, VERSION } from '../../scripts/release/shared.ts'
 import { execute } from '../e2e/command.ts';
 import { Program, ROOT } from '../e2e/program.ts';
 import { until } from '../e2e/until.ts';
-import { skipWithout, tool } from '../tools.ts';
+import { skipUnless, skipWithout, tool } from '../tools.ts';
 import { inSandbox, privateNetwork, type Sandbox, signalSandbox, succeed, unpackImage } from './sandbox.ts';
 
 const NAME = `coterie-${VERSION}-linux-${ARCHITECTURE}`;
@@ -27,11 +28,10 @@ const FILES = {
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const WRONG_NODE = '#!/bin/sh\necho "the wrong Node ran" >&2\nexit 1\n';
 
-const isAllowed = process.getuid?.() === 0 || process.env['CI'] === 'true';
 const skip =
   skipWithout('mmdebstrap', 'umoci', 'skopeo', 'bwrap', 'dpkg-deb', 'ip', 'etcd', 'etcdctl') ||
   skipWithout('helm', 'kubectl', 'kube-apiserver', 'kube-controller-manager') ||
-  (!isAllowed && 'needs root');
+  skipUnless(process.getuid?.() === 0, 'needs root');
 /** For the build and all tests together, on a busy machine. */
 const TIMEOUT_MS = 1_800_000;
 

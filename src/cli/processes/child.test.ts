@@ -20,7 +20,7 @@ function isAlive(pid) {
   }
 }
 
-describe('an aborted command', { concurrency: true, skip: process.platform !== 'linux' }, () => {
+describe('an aborted command', { concurrency: true, skip: process.platform !== 'linux' && 'needs Linux' }, () => {
   for (const [kind, options] of Object.entries({ 'in its own group': { input: '' }, 'in our group': {} })) {
     for (const [what, script] of Object.entries(SCRIPTS)) {
       it(`${kind} does not leave ${what}`, async () => {

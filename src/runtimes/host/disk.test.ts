@@ -45,7 +45,9 @@ describe('making a directory', () => {
     await assert.rejects(makeDirectory(join(file, 'below', 'it')), { code: 'ENOTDIR' });
   });
 
-  it('fails where the system makes none, instead of trying for ever', { skip: process.platform !== 'linux' }, () =>
-    assert.rejects(makeDirectory('/proc/coterie/data'), { message: 'cannot create a directory in "/proc"' }),
+  it(
+    'fails where the system makes none, instead of trying for ever',
+    { skip: process.platform !== 'linux' && 'needs Linux' },
+    () => assert.rejects(makeDirectory('/proc/coterie/data'), { message: 'cannot create a directory in "/proc"' }),
   );
 });

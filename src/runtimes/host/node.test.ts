@@ -1,5 +1,7 @@
+import assert from 'node:assert/strict';
 import { after } from 'node:test';
 import { setTimeout as passed } from 'node:timers/promises';
+import { PATIENCE_MS } from '../../../test/e2e/until.ts';
 import { nodeSuite, type Scenario } from '../../kernel/node.suite.ts';
 import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
 import type { StorageEngine } from './durable-storage.ts';
@@ -12,7 +14,6 @@ const CRASHES = [0, 1, 2, 4, 8, 16, 32, 'output'] as const;
 const DISK_MS = 3;
 /** Any work that a scenario has going on when its outcome is complete is over by then. */
 const QUIET_MS = 50;
-const OUTCOME_MS_MAX = 10_000;
 
 const cleanings: (() => Promise<void>)[] = [];
 const clean = { after: (remove: () => Promise<void>): unknown => cleanings.push(remove) };
@@ -47,9 +48,10 @@ class Run {
   async outcome(): Promise<string> {
     const directory = await temporaryDirectory(clean);
     let host = await this.#open(directory);
+    await using _ = { [Symbol.asyncDispose]: () => host.close() };
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, this.#scenario.pauseMs ?? 0);
     if (this.#moment !== null) {
-      if (this.#moment === 'output') await this.#until(() => this.#seen.length > 0);
+      if (this.#moment === 'output') await this.#until('output', () => this.#seen.length > 0);
       else await passed(this.#moment);
       this.#life += 1;
       this.#disk = new MemoryDisk(this.#disk.files);
@@ -57,9 +59,8 @@ class Run {
       await host.close();
       host = await this.#open(directory);
     }
-    await this.#until(() => this.#scenario.outcomes.includes(this.#seen.join(' ')));
+    await this.#until('allowed outcome', () => this.#scenario.outcomes.includes(this.#seen.join(' ')));
     await passed(QUIET_MS);
-    await host.close();
     return this.#seen.join(' ');
   }
 
@@ -98,7 +99,8 @@ class Run {
     };
   }
 
-  async #until(isSo: () => boolean): Promise<void> {
-    for (let waitedMs = 0; !isSo() && waitedMs < OUTCOME_MS_MAX; waitedMs += 1) await passed(1);
+  async #until(what: string, isSo: () => boolean): Promise<void> {
+    for (const deadline = performance.now() + PATIENCE_MS; !isSo(); await passed(1))
+      assert(performance.now() < deadline, `no ${what} (crash: ${this.#moment}); got "${this.#seen.join(' ')}"`);
   }
 }

@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict';
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { type TestContext, test } from 'node:test';
+import { skipWithout } from '../../../test/tools.ts';
 import { serveEtcd } from './etcd.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';
 
-// These tests need etcdctl, which Debian packages. They fail in CI if it is missing, and are skipped elsewhere.
-const isMissing = spawnSync('etcdctl', ['version']).error !== undefined;
-const { CI } = process.env;
-const skip = isMissing && CI !== 'true' ? 'etcdctl is not installed: apt-get install etcd-client' : false;
-if (skip) console.error(`SKIPPED: the tests with etcdctl; ${skip}`);
+const skip = skipWithout('etcdctl');
 
 type Etcdctl = (...words: string[]) => Promise<string>;
 

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
+import { skipUnless } from '../../../../test/tools.ts';
 import { LmdbEngine } from '../lmdb/engine.ts';
 import { temporaryDirectory } from '../test-host.fixture.ts';
 import { DirectoryLock } from './lock.ts';
@@ -16,8 +17,10 @@ import { type Location, locate, processStartId, UNKNOWN } from './lock-system.ts
 
 const HELD = { code: 'directoryHeld', message: /is in use by/ };
 const CONTAINER = ['unshare', '--user', '--map-root-user', '--pid', '--net', '--fork', '--mount-proc', '--kill-child'];
-const NO_CONTAINERS = spawnSync('unshare', [...CONTAINER.slice(1), 'true']).status !== 0 && 'no pid namespaces here';
-assert(!NO_CONTAINERS || process.env['CI'] !== 'true', 'CI must allow pid namespaces: see .ci/run');
+const NO_CONTAINERS = skipUnless(
+  spawnSync('unshare', [...CONTAINER.slice(1), 'true']).status === 0,
+  'needs Linux with user and pid namespaces',
+);
 
 interface Holder {
   take(): Promise<string>;

@@ -1,19 +1,20 @@
 /** Interoperability with nghttp2's tools. Go's client is covered by etcdctl.test.ts, and grpc-js by etcd.test.ts. */
+
 import assert from 'node:assert/strict';
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
+import { skipWithout } from '../../../../../../test/tools.ts';
 import { kvService } from '../../../../api/kv_pb.ts';
 import { put } from '../../../../machine/requests.ts';
 import { serveEtcd } from '../../../etcd.ts';
 import { FakeMember } from '../../../member/fake-member.fixture.ts';
 import { message } from './raw-caller.fixture.ts';
 
-const skip =
-  spawnSync('nghttp', ['--version']).error !== undefined && 'nghttp is not installed: apt-get install nghttp2-client';
+const skip = skipWithout('nghttp', 'h2load');
 
 /** Runs a tool that overwrites an existing key and requests its previous value. */
 async function putBy(t: TestContext, command: string, value: Buffer): Promise<{ stdout: Buffer; puts: number }> {
