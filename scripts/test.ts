@@ -1,13 +1,21 @@
-/** `npm test`: runs test files in one pool, so that some compute while others wait. */
+/** `npm test`: runs groups of test files in a pool of processes, so that some compute while others wait. */
 import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { join } from 'node:path';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
 import { COMPILE_CACHE, fillCompileCache } from './test/compile-cache.ts';
-import { DURATIONS_FILE, describeSlowest, recordDurations } from './test/durations.ts';
+import { DURATIONS_FILE, recordCosts, seconds } from './test/durations.ts';
+import { groupFiles } from './test/groups.ts';
+import { runGroup } from './test/run-group.ts';
 import { type Selection, SUITES, type Suite, select, suiteOf } from './test/select.ts';
+import { Summary } from './test/summary.ts';
+
+const PROCESSES_AT_ONCE = 4;
+/** Ends a test that hangs. On a busy machine, a long test that installs packages or restarts clusters takes minutes. */
+const TIMEOUT_SECONDS = { short: 300, long: 900 };
+const STATIC_CHECKS = ['types', 'lint', 'unused'];
 
 const USAGE = `Usage: npm test -- [PATH...] [flags]
 
@@ -17,24 +25,29 @@ A PATH is a test file, a folder, or a source file with tests of the same name.
       --long          Also run the files named *.long.test.ts. One that is named as a PATH always runs
       --only SUITE    Run only one suite: ${SUITES.join(', ')}
   -t, --name PATTERN  Run only the tests whose name matches this regular expression. May be repeated
+  -v, --verbose       Print each test and its output. The default for one file, and with --name
+      --isolate       Run each file in a process of its own, instead of a folder's files in one
+  -u, --update        Rewrite the golden files and generated pages that the tests compare with
+      --timeout N     Fail a test after N seconds. Default: ${TIMEOUT_SECONDS.short}, or ${TIMEOUT_SECONDS.long} if long files run
   -w, --watch         Run a test file again when it or a module that it imports changes
   -h, --help          Show this text
 
-Each file's latest duration is kept in ${DURATIONS_FILE}.`;
-
-const FILES_AT_ONCE = 4;
-/** Ends a test that hangs. On a busy machine, a long test that installs packages or restarts clusters takes minutes. */
-const TIMEOUT_MS = { short: 300_000, long: 900_000 };
-const STATIC_CHECKS = ['types', 'lint', 'unused'];
+Each file's latest CPU time and duration are kept in ${DURATIONS_FILE}.`;
 
 interface Plan extends Selection {
   readonly names: RegExp[];
+  readonly testTimeoutMs: number;
+  readonly verbose: boolean;
+  readonly isolate: boolean;
+  readonly update: boolean;
   readonly watch: boolean;
 }
 
 const plan = planOrExit();
 if (process.argv.length === 2) runStaticChecks();
-runTests(plan);
+prepareEnvironment(plan.files);
+if (plan.watch) watchTests(plan);
+else await runTests(plan);
 
 function planOrExit(): Plan {
   try {
@@ -46,7 +59,11 @@ function planOrExit(): Plan {
         name: { type: 'string', short: 't', multiple: true },
         // The name of the same flag in `node --test`.
         'test-name-pattern': { type: 'string', multiple: true },
-        watch: { type: 'boolean', short: 'w' },
+        verbose: { type: 'boolean', short: 'v' },
+        isolate: { type: 'boolean', default: false },
+        update: { type: 'boolean', short: 'u', default: false },
+        timeout: { type: 'string' },
+        watch: { type: 'boolean', short: 'w', default: false },
         help: { type: 'boolean', short: 'h' },
       },
     });
@@ -61,7 +78,8 @@ function planOrExit(): Plan {
         ? select(['.'], '.', suites)
         : select(positionals, process.env['INIT_CWD'] ?? '.', suites);
     const names = [...(values.name ?? []), ...(values['test-name-pattern'] ?? [])].map((name) => new RegExp(name));
-    return { ...selection, names, watch: values.watch ?? false };
+    const verbose = values.verbose ?? (names.length > 0 || selection.files.length === 1);
+    return { ...values, ...selection, names, verbose, testTimeoutMs: timeoutMsOf(values.timeout, selection.files) };
   } catch (error) {
     console.error(`npm test: ${error instanceof Error ? error.message : error}\nSee npm test -- --help`);
     process.exit(2);
@@ -74,51 +92,77 @@ function suitesOf(only: string | undefined, long: boolean): Suite[] {
   return long ? [...suites, 'long'] : suites;
 }
 
+function timeoutMsOf(typed: string | undefined, files: readonly string[]): number {
+  if (typed === undefined)
+    return 1000 * TIMEOUT_SECONDS[files.some((file) => suiteOf(file) === 'long') ? 'long' : 'short'];
+  if (!/^[1-9]\d{0,5}$/.test(typed)) throw new Error(`--timeout must be from 1 to 999999 seconds (got "${typed}")`);
+  return 1000 * Number(typed);
+}
+
 function runStaticChecks(): void {
+  console.log('Checking types, lint and unused code');
   for (const script of STATIC_CHECKS) {
     const { status } = spawnSync(`npm run -s ${script}`, { shell: true, stdio: 'inherit' });
     if (status !== 0) process.exit(status ?? 1);
   }
 }
 
-function runTests({ files, omittedLong, names, watch }: Plan): void {
+function prepareEnvironment(files: readonly string[]): void {
   const resolver = join(import.meta.dirname, '../test/resolve-sources.cjs');
   process.env['NODE_COMPILE_CACHE'] = COMPILE_CACHE;
   process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} --require ${JSON.stringify(resolver)}`;
   if (files.some((file) => suiteOf(file) !== 'unit')) {
     fillCompileCache([...files, ...globSync(['src/{cli,protocols,store,runtimes}/**/*.ts', 'test/e2e/*.ts'])]);
   }
+}
 
-  const durations = new Map<string, number>();
-  let ranTests = false;
-  const timeoutMs = TIMEOUT_MS[files.some((file) => suiteOf(file) === 'long') ? 'long' : 'short'];
-  const events = run({
-    files,
-    watch,
-    concurrency: FILES_AT_ONCE,
-    execArgv: [`--test-timeout=${timeoutMs}`],
-    ...(names.length > 0 && { testNamePatterns: names }),
-  })
-    .on('test:fail', () => {
-      process.exitCode = 1;
-    })
-    .on('test:complete', ({ name, file, details }) => {
-      // Node reports each file's process as a test with the file's name.
-      if (resolve(name) === file) durations.set(relative('.', file), Math.round(details.duration_ms));
-      else if (details.type !== 'suite') ranTests = true;
+function nodeFlagsOf({ names, update }: Plan): string[] {
+  return [...names.map((name) => `--test-name-pattern=${name}`), ...(update ? ['--test-update-snapshots'] : [])];
+}
+
+/** Node's own runner knows what each file imports. */
+function watchTests(plan: Plan): void {
+  const execArgv = [...nodeFlagsOf(plan), `--test-timeout=${plan.testTimeoutMs}`];
+  run({ files: plan.files, watch: true, concurrency: PROCESSES_AT_ONCE, execArgv })
+    .compose(new spec())
+    .pipe(process.stdout);
+}
+
+async function runTests(plan: Plan): Promise<void> {
+  const { files, names, omittedLong, testTimeoutMs } = plan;
+  const summary = new Summary(plan.verbose);
+  const stop = new AbortController();
+  process.on('exit', () => stop.abort());
+  for (const signal of ['SIGINT', 'SIGTERM']) {
+    process.on(signal, () => {
+      summary.print();
+      console.error(`npm test: interrupted after ${summary.costs.size} of ${files.length} files`);
+      process.exit(1);
     });
+  }
 
-  const summarize = (): void => {
-    if (names.length > 0 && !ranTests) {
-      console.error(`npm test: no test's name matches ${names.join(' or ')}`);
-      process.exitCode ||= 2;
+  const waiting = groupFiles(files, plan.isolate).values();
+  let ended = 0;
+  const work = async (): Promise<void> => {
+    for (const group of waiting) {
+      const startedAt = performance.now();
+      await runGroup(group.files, { nodeFlags: nodeFlagsOf(plan), testTimeoutMs, signal: stop.signal }, summary);
+      ended += group.files.length;
+      const mark = summary.hasFailure(group.files) ? '✖' : '✔';
+      const progress = `[${String(ended).padStart(String(files.length).length)}/${files.length} files]`;
+      if (!plan.verbose) console.log(`${progress} ${mark} ${group.name} (${seconds(performance.now() - startedAt)})`);
     }
-    // With a name filter, only a part of each file has run.
-    if (names.length === 0) recordDurations(durations);
-    if (ranTests) console.log(`\n${describeSlowest(durations)}`);
-    if (omittedLong > 0) console.log(`Long test files left out: ${omittedLong}. Add --long to run them.`);
   };
-  // The reporter prints a round's last lines after this event.
-  events.on('test:watch:drained', () => setImmediate(summarize));
-  events.compose(new spec()).on('end', summarize).pipe(process.stdout);
+  await Promise.all(Array.from({ length: PROCESSES_AT_ONCE }, work));
+
+  if (names.length > 0 && summary.results.length === 0) {
+    console.error(`npm test: no test's name matches ${names.join(' or ')}`);
+    process.exitCode = 2;
+    return;
+  }
+  // With a name filter, only a part of each file has run.
+  if (names.length === 0) recordCosts(summary.costs);
+  summary.print();
+  if (omittedLong > 0) console.log(`Long test files left out: ${omittedLong}. Add --long to run them.`);
+  if (summary.hasFailure(files)) process.exitCode = 1;
 }

@@ -1,34 +1,45 @@
-/** Keeps the latest duration of each test file, in milliseconds. */
+/** Keeps the latest CPU time and duration of each test file. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 export const DURATIONS_FILE = '.tmp/test-durations.json';
-const SLOWEST_SHOWN = 10;
+const FILES_SHOWN = 5;
 
-type Durations = ReadonlyMap<string, number>;
+export interface Cost {
+  /** The first file of a process also pays for loading the code that its group shares. */
+  readonly cpuMs: number;
+  readonly elapsedMs: number;
+}
 
-/** Adds a run's durations to those of earlier runs, and drops the files that no longer exist. */
-export function recordDurations(durations: Durations): void {
-  const all = slowestFirst(new Map([...recorded(), ...durations])).filter(([file]) => existsSync(file));
+type Costs = ReadonlyMap<string, Cost>;
+
+/** Adds a run's costs to those of earlier runs, and drops the files that no longer exist. */
+export function recordCosts(costs: Costs): void {
+  const all = mostExpensiveFirst(new Map([...recorded(), ...costs])).filter(([file]) => existsSync(file));
   mkdirSync(dirname(DURATIONS_FILE), { recursive: true });
   writeFileSync(DURATIONS_FILE, `${JSON.stringify(Object.fromEntries(all), null, 2)}\n`);
 }
 
-export function describeSlowest(durations: Durations): string {
-  const shown = slowestFirst(durations).slice(0, SLOWEST_SHOWN);
-  const rows = shown.map(([file, ms]) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${file}`);
-  return ['Slowest files:', ...rows].join('\n');
+export function describeCosts(costs: Costs): string {
+  const totalMs = [...costs.values()].reduce((sum, { cpuMs }) => sum + cpuMs, 0);
+  const shown = mostExpensiveFirst(costs).slice(0, FILES_SHOWN);
+  const rows = shown.map(([file, { cpuMs }]) => `${seconds(cpuMs).padStart(9)}  ${file}`);
+  return [`CPU time: ${seconds(totalMs)}. The most expensive files:`, ...rows].join('\n');
 }
 
-function recorded(): [string, number][] {
+export function seconds(ms: number): string {
+  return `${(ms / 1000).toFixed(1)} s`;
+}
+
+function recorded(): [string, Cost][] {
   try {
-    return Object.entries(JSON.parse(readFileSync(DURATIONS_FILE, 'utf8')));
+    return Object.entries<Cost>(JSON.parse(readFileSync(DURATIONS_FILE, 'utf8'))).filter(([, { cpuMs }]) => cpuMs >= 0);
   } catch {
     // A missing or damaged record is started anew.
     return [];
   }
 }
 
-function slowestFirst(durations: Durations): [string, number][] {
-  return [...durations].sort(([, a], [, b]) => b - a);
+function mostExpensiveFirst(costs: Costs): [string, Cost][] {
+  return [...costs].sort(([, a], [, b]) => b.cpuMs - a.cpuMs);
 }

@@ -1,3 +1,4 @@
+// Needs its own process: `project.ts` makes one project for each process.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TestCluster } from '../e2e/cluster.ts';

@@ -1,3 +1,4 @@
+// Needs its own process: `project.ts` makes one project for each process.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';

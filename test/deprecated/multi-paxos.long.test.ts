@@ -1,3 +1,4 @@
+// Needs its own process: `project.ts` makes one project for each process.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

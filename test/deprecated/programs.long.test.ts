@@ -1,3 +1,4 @@
+// Needs its own process: `project.ts` makes one project for each process.
 import assert from 'node:assert/strict';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';

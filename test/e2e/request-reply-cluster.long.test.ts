@@ -1,3 +1,4 @@
+// Needs its own process: it sets `TestNode.servesCalls`.
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';

@@ -1,3 +1,4 @@
+// Needs its own process: it sets `TestNode.servesCalls`.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';

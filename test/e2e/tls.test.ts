@@ -1,3 +1,4 @@
+// Needs its own process: it sets `TestNode.servesCalls`.
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';

@@ -1,3 +1,4 @@
+// Needs its own process: it sets `TestNode.servesCalls`.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';

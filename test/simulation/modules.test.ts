@@ -1,3 +1,4 @@
+// Needs its own process: it sets a flag of V8, and compares the globals before and after a simulation.
 /** How simulated programs load their modules. Real Node is the reference. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';

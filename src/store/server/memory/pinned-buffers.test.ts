@@ -1,3 +1,4 @@
+// Needs its own process: it sets a flag of V8, and measures the process's memory.
 import assert from 'node:assert/strict';
 import { mkdtempDisposable } from 'node:fs/promises';
 import { connect as connectHttp2 } from 'node:http2';
