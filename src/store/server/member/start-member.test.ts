@@ -63,11 +63,13 @@ async function stoppedCluster(t: TestContext) {
 
 test('a start does not wait for peers that answer or refuse the connection', async (t) => {
   const { start } = await stoppedCluster(t);
+  const deadline = AbortSignal.timeout(PATIENCE_MS);
   t.mock.timers.enable({ apis: ['setTimeout'] }); // so the wait for a silent peer would never end
-  await start('a');
-  const c = await start('c');
+  const starting = start('a').then(() => start('c'));
+  await Promise.race([starting, once(deadline, 'abort')]);
   t.mock.timers.reset();
-  await write(c);
+  assert(!deadline.aborted, 'the members did not start while their timers stood still');
+  await write(await starting);
 });
 
 describe('starting members', { concurrency: true }, () => {
