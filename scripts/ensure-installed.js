@@ -1,7 +1,9 @@
-// Runs before the scripts of package.json, on whatever Node the machine has, and installs what is missing: for
+// Runs first in the scripts of package.json, on whatever Node the machine has, and installs what is missing: for
 // `npm test` (`ensure-installed.js all`) everything; for the others what running needs, a tenth of it, and Node itself
 // only if the machine's own is too old. `ensure-installed.js studio` adds the libraries and the bundler, which the
 // studio needs when it runs from the sources.
+//
+// A script calls this in parentheses. Otherwise its shell would remember where `node` was, and miss the installed one.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 

@@ -47,7 +47,7 @@ test('every source file that the docs name exists', () => {
   const dead = [];
   for (const page of globSync(['*.md', 'docs/**/*.md'], { cwd: ROOT })) {
     for (const [, path] of read(page).matchAll(
-      /`((?:src|test|bench|examples|store|runtimes|protocols)\/[\w./-]+(?:\.ts|\/))`/g,
+      /`((?:src|test|bench|docs|examples|store|runtimes|protocols)\/[\w./-]+(?:\.ts|\.md|\/))`/g,
     )) {
       if (isDead(path) && isDead(`src/${path}`)) dead.push(`${page}: ${path}`);
     }

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 
 const ROOT = join(import.meta.dirname, '..');
 
-test('what the pages of the package link to is in the package, and no test is', () => {
+test('what the pages of the package link to is in the package, and no test or page for contributors is', () => {
   const packed = execFileSync('npm', ['pack', '--dry-run', '--ignore-scripts', '--json'], { cwd: ROOT, stdio: 'pipe' });
   const [{ files }] = JSON.parse(packed.toString()) as [{ readonly files: readonly { readonly path: string }[] }];
   const shipped = files.map(({ path }) => path);
@@ -18,5 +18,6 @@ test('what the pages of the package link to is in the package, and no test is', 
     }
   }
   assert.deepEqual(dead, []);
-  assert.ok(!shipped.some((path) => /\.(?:test|fixture|suite)\.ts$/.test(path)));
+  const unwanted = /\.(?:test|fixture|suite)\.ts$|^(?:ARCHITECTURE|CONTRIBUTING|docs\/internals|examples\/libraries)/;
+  assert.deepEqual(shipped.filter((path) => unwanted.test(path)), []);
 });
