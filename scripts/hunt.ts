@@ -1,13 +1,4 @@
-/**
- * Runs seeds of the store's fault-injection scenarios and protocol fuzzers until the time is up or a seed fails.
- *
- *   npm run hunt -- --minutes 60          start at a random seed
- *   npm run hunt -- --fuzz                run only the fuzzers
- *   npm run hunt -- --wide                run the tests' wide seed ranges once, however long they take
- *   npm run hunt -- --real                inject faults into five real nodes in network namespaces instead
- *   npm run -s coterie -- sim everything --seed 259   rerun one seed, shrink it and print it
- */
-
+/** `npm run hunt`: the searches for faults that take too long for CI. */
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { globSync, readFileSync } from 'node:fs';
@@ -19,9 +10,22 @@ import { fuzz } from '../test/fuzz/fuzzers.ts';
 import { runRealNodes, whyUnsupported } from '../test/real-nodes/sandbox.ts';
 import { shipped } from '../test/simulation/shipped.ts';
 
+const USAGE = `Usage: npm run hunt -- [flags]
+
+Runs new seeds of the store's fault-injection scenarios and protocol fuzzers until the time is up or a seed fails.
+Without flags, it then runs the wide tests too.
+
+  --minutes N   How long to run new seeds. Default: 10
+  --from SEED   The first seed. Default: a random one
+  --fuzz        Run only the fuzzers
+  --real        Inject faults into five real nodes in network namespaces instead
+  --json        Print progress as JSON
+  --wide        Run only the wide tests: all seeds and cases, where the suites run a sample`;
+
 const SCENARIOS = ['everything', 'native-clients', 'shards', 'partitions', 'link-cut', 'dead-shard'];
 const REPORT_EVERY_MS = 5_000;
 const REAL_SEED_MS_MAX = 300_000;
+const WIDE_TIMEOUT_SECONDS = 3_600;
 
 const { values } = parseArgs({
   options: {
@@ -35,9 +39,8 @@ const { values } = parseArgs({
   },
 });
 
-if (values.help)
-  console.log('npm run hunt -- [--minutes N] [--from SEED] [--fuzz | --real] [--json]\nnpm run hunt -- --wide');
-else if (values.wide) runWideRanges();
+if (values.help) console.log(USAGE);
+else if (values.wide) runWideTests();
 else {
   const minutes = Number(values.minutes);
   if (!(minutes > 0)) throw new RangeError(`--minutes takes a number above 0: got ${values.minutes}`);
@@ -45,15 +48,26 @@ else {
   if (values.real && (values.fuzz || values.json))
     throw new RangeError('--real cannot be combined with --fuzz or --json');
   await (values.real ? huntRealNodes : values.fuzz ? fuzzAlone : hunt)(minutes, from);
+  if (process.argv.length === 2 && process.exitCode === undefined) runWideTests();
 }
 
-/** Runs the test files that take their number of seeds from `test/seeds.ts`. */
-function runWideRanges(): void {
+/** Runs the test files that import `test/seeds.ts`, directly or through other modules. */
+function runWideTests(): void {
   if (process.argv.length > 3) throw new RangeError('--wide cannot be combined with other flags');
-  const tests = globSync('{src,test}/**/*.test.ts', { exclude: ['**/node_modules'] });
-  const files = tests.filter((file) => readFileSync(file, 'utf8').includes('seedCount('));
+  const modules = globSync('{src,test}/**/*.ts', { exclude: ['**/node_modules'] });
+  const imports = new Map(modules.map((file) => [file, importsOf(file)]));
+  const importers = new Set([join('test', 'seeds.ts')]);
+  for (const found of importers)
+    for (const [file, imported] of imports) if (imported.includes(found)) importers.add(file);
+  const files = [...importers].filter((file) => file.endsWith('.test.ts'));
   const env = { ...process.env, SEEDS: 'wide', INIT_CWD: process.cwd() };
-  process.exitCode = spawnSync(process.execPath, ['scripts/test.ts', ...files], { env, stdio: 'inherit' }).status ?? 1;
+  const command = ['scripts/test.ts', `--timeout=${WIDE_TIMEOUT_SECONDS}`, ...files];
+  process.exitCode = spawnSync(process.execPath, command, { env, stdio: 'inherit' }).status ?? 1;
+}
+
+function importsOf(file: string): string[] {
+  const paths = readFileSync(file, 'utf8').match(/(?<= from ')\.[^']*/g) ?? [];
+  return paths.map((path) => join(file, '..', path));
 }
 
 /** Uses a new cluster for each seed, so that the history to check stays short. */

@@ -1,3 +1,4 @@
+// Needs its own process: it changes the working directory.
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -61,6 +62,7 @@ test('a wrong flag, suite or pattern is a usage error', () => {
   for (const [args, message] of [
     [['--lnog'], /Unknown option '--lnog'/],
     [['--only', 'short'], /--only must be one of unit, e2e, long/],
+    [['--timeout', '5s'], /--timeout must be from 1/],
     [['--name', '('], /Invalid regular expression/],
   ]) {
     const { status, output } = npmTest(...args);
@@ -77,15 +79,82 @@ test('only a run without arguments starts with the static checks', () => {
   assert.equal(part.status, 0, part.output);
   assert.match(
     part.output,
-    /a job runs.*Slowest files:\n +[\d.]+ s {2}src\/queue\/job\.test\.ts\nLong test files left/s,
+    /a job runs.*expensive files:\n +[\d.]+ s {2}src\/queue\/job\.test\.ts\n.*ℹ pass 1\n.*Long test files left/s,
   );
 });
 
 test('a failing test fails the run, and durations of earlier runs are kept', () => {
-  write('.tmp/test-durations.json', JSON.stringify({ 'src/queue/job.test.ts': 7, 'deleted.test.ts': 9 }));
+  write(
+    '.tmp/test-durations.json',
+    JSON.stringify({ 'src/queue/job.test.ts': { cpuMs: 7 }, 'deleted.test.ts': { cpuMs: 9 } }),
+  );
   assert.equal(npmTest('src/queue-2').status, 1);
   const durations = JSON.parse(readFileSync('.tmp/test-durations.json', 'utf8'));
   assert.deepEqual(Object.keys(durations), ['src/queue-2/broken.test.ts', 'src/queue/job.test.ts']);
+});
+
+/** Writes a folder of test files, and runs it. */
+function runFolder(t, files, ...flags) {
+  t.after(() => rmSync('src/folder', { recursive: true, force: true }));
+  const imports = `import assert from 'node:assert';\nimport { after, before, beforeEach, describe, test } from 'node:test';`;
+  for (const [name, code] of Object.entries(files)) write(`src/folder/${name}.test.ts`, `${imports}\n${code}`);
+  return npmTest('src/folder', ...flags);
+}
+
+test("a folder's files share a process, but no hooks and no environment", (t) => {
+  const files = {
+    a: `globalThis.log = []; beforeEach(() => log.push('each')); after(() => log.push('after')); test('a', () => {});`,
+    b: `await import('node:os'); test('b', () => assert.deepEqual(log, ['each', 'after']));`,
+    c: `// Needs its own process: it is an example.\ntest('c', () => assert.equal(globalThis.log, undefined));`,
+    d: `test('d', () => { process.env.CHANGED = log.length; });`,
+    e: `test('e', () => assert.equal(process.env.CHANGED, undefined));`,
+  };
+  const { status, output } = runFolder(t, files);
+  assert.equal(status, 0, output);
+  assert.match(output, /ℹ pass 5\n/);
+  assert.match(runFolder(t, files, '--isolate').output, /b\.test\.ts: b\n.*\n.*log is not defined/);
+});
+
+test('every kind of failure names its file, and the files after it still run', (t) => {
+  const broken = {
+    assertion: `describe('outer', () => test('inner', () => { console.log('a clue'); assert.fail('wrong'); }));`,
+    syntax: 'const;',
+    loading: `throw new Error('while loading');`,
+    before: `before(() => assert.fail()); test('x', () => {});`,
+    after: `after(() => assert.fail()); test('x', () => {});`,
+    exit: `test('x', () => process.exit(0));`,
+    signal: `test('x', () => process.kill(process.pid, 'SIGKILL'));`,
+    code: `test('x', () => { process.exitCode = 3; });`,
+    late: `test('x', () => { setTimeout(() => assert.fail('too late'), 400); });`,
+    rejection: `test('x', () => { Promise.reject(new Error('unhandled')); });`,
+  };
+  const healthy = Object.keys(broken).map((name) => [`${name}2`, `test('fine', () => console.log('noise'));`]);
+  const { status, output } = runFolder(t, { ...broken, ...Object.fromEntries(healthy) });
+  assert.equal(status, 1);
+  assert.deepEqual(output.match(/(?<=Run it alone: .*folder\/)\w+/g), Object.keys(broken).sort(), output);
+  assert.match(output, /outer > inner\n +test at .*assertion\.test\.ts:3\n.*wrong.*a clue.*too late.*while loading/s);
+  assert.doesNotMatch(output, /\bfine|node:internal/);
+  const ended = JSON.parse(readFileSync('.tmp/test-durations.json', 'utf8'));
+  for (const [name] of healthy) assert(`src/folder/${name}.test.ts` in ended, name);
+});
+
+test('a file that hangs fails', (t) => {
+  const files = {
+    leak: `test('x', () => { setInterval(() => {}, 1000); });`,
+    loop: `test('x', () => { Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0); });`,
+    promise: `test('x', () => new Promise(() => {}));`,
+  };
+  const { output } = runFolder(t, files, '--timeout', '1');
+  assert.deepEqual(output.match(/(?<=Run it alone: .*folder\/)\w+/g), Object.keys(files), output);
+});
+
+test('each reason for skipping is printed once, and a missing tool fails in CI', (t) => {
+  const tools = `import { skipWithout } from '${new URL('tools.ts', import.meta.url)}';`;
+  const needing = (CI) =>
+    `${tools} process.env.CI = '${CI}'; describe('x', { skip: skipWithout('absent') }, () => {});`;
+  const { status, output } = runFolder(t, { a: needing(''), b: needing('') });
+  assert.deepEqual([status, output.match(/.*absent/g)], [0, ['    2  needs absent: apt-get install absent']]);
+  assert.match(runFolder(t, { a: needing('true') }).output, /CI skips no test: needs absent.*ℹ fail 1/s);
 });
 
 test('a name filter runs only the matching tests, and must match one', () => {
@@ -94,9 +163,9 @@ test('a name filter runs only the matching tests, and must match one', () => {
   assert.equal(some.status, 0, some.output);
   assert.match(some.output, /✔ a job runs/);
   assert.equal(existsSync('.tmp'), false, 'the duration of a part of a file is not recorded');
-  const none = npmTest('src/queue', '--name', 'nothing');
+  const none = npmTest('src/queue', '--name', 'queue');
   assert.equal(none.status, 2);
-  assert.match(none.output, /no test's name matches \/nothing\//);
+  assert.match(none.output, /no test's name matches \/queue\//);
 });
 
 test('--watch runs a test again when a module that it imports changes', async (t) => {
@@ -112,7 +181,7 @@ test('--watch runs a test again when a module that it imports changes', async (t
       () => output.includes(text) || undefined,
       () => `no "${text}" in:\n${output}`,
     );
-  await printed('Slowest files');
+  await printed('✔ a job runs');
   write('src/queue/job.ts', `export const title = 'a changed job runs';`);
   await printed('✔ a changed job runs');
 });

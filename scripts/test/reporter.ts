@@ -21,6 +21,8 @@ export type WorkerMessage =
   | { readonly type: 'fileEnded'; readonly cost: Cost };
 
 const CLOSING_COUNT = /^(?:tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [\d.]+$/;
+const NODE_FRAME = /\n +at (?:.*[ (])?node:\S*/g;
+const ROOT = process.cwd();
 // Taken now, because a test may mock it.
 const { writeSync } = fs;
 
@@ -41,8 +43,8 @@ export default async function report(events: AsyncIterable<TestEvent>): Promise<
       process.exitCode = 1;
       const { error } = data.details;
       if (Reflect.get(error, 'failureType') === 'subtestsFailed') continue;
-      const place = name && data.file ? `test at ${relative('.', data.file)}:${data.line}\n` : '';
-      const detail = place + inspect(error.cause ?? error);
+      const place = name && data.file ? `test at ${relative(ROOT, data.file)}:${data.line}\n` : '';
+      const detail = place + inspect(error.cause ?? error).replace(NODE_FRAME, '');
       send({ type: 'result', outcome: 'fail', name: name || 'outside its tests', detail });
     } else if (data.skip !== undefined) {
       send({ type: 'result', outcome: 'skipped', name, detail: typeof data.skip === 'string' ? data.skip : name });

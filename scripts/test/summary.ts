@@ -42,7 +42,8 @@ export class Summary {
       for (const { name, detail } of failures) console.log(`\n✖ ${file}: ${name}\n${indent(detail)}`);
       const output = this.#outputs.get(file);
       if (output !== undefined) console.log(`\nOutput of ${file}:\n${indent(output)}`);
-      console.log(`\nRun it alone: npm test -- ${file}`);
+      const { SEEDS } = process.env;
+      console.log(`\nRun it alone: ${SEEDS === undefined ? '' : `SEEDS=${SEEDS} `}npm test -- ${file}`);
     }
     console.log();
     for (const [name, { length }] of Object.entries({ tests: this.results, pass, fail, skipped }))

@@ -1,0 +1,28 @@
+# Runs new seeds, and the exhaustive forms of the tests of which CI runs a sample.
+name: Hunt
+
+on:
+  schedule:
+    - cron: "23 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  hunt:
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    container:
+      image: node:20-bookworm
+      # Tests create namespaces, which Docker forbids by default.
+      options: --init --privileged
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - name: Install the same tools as CI
+        run: .ci/run --install-only
+      - run: npm run hunt
