@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { grade, solution, testMistakes, testReference, testSkeletons } from './grading.ts';
+import { grade, solution, testMistakes, testReference, testSecondReference, testSkeletons } from './grading.ts';
 
 testSkeletons('consensus', 'one-client');
 testReference('consensus', 'raft');
-testReference('consensus', 'paxos');
+testSecondReference('consensus', 'paxos');
 
 const UP_TO_DATE = 'lastTerm > ownTerm || (lastTerm === ownTerm && lastIndex >= this.lastIndex)';
 const WRITE_NEW_ENTRIES = 'if (firstNew >= 0) this.write(after + firstNew, entries.slice(firstNew));';

@@ -1,7 +1,7 @@
 /** Grades reference solutions and their deliberately wrong variants, with the commands that a student uses. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { copyFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -12,6 +12,7 @@ import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { runSeeds } from '../../src/lab/course/grade.ts';
 import { solutionCommand } from '../../src/lab/course/workspace.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
+import { IS_WIDE } from '../seeds.ts';
 import { skipWithout } from '../tools.ts';
 
 const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
@@ -47,18 +48,22 @@ export async function skeleton(t, lab, language = 'typescript'): Promise<string>
 const languageOf = (lab, name) => (existsSync(join(SOLUTIONS, lab, name, 'solution.py')) ? 'python' : 'typescript');
 const skipFor = (language) => language === 'python' && skipWithout('python3');
 
-/** Returns a new directory with `solutions/LAB/NAME`. Each edit replaces a text that occurs once in the solution. */
-export async function solution(t, lab, name, edits: readonly (readonly [string, string])[] = []): Promise<string> {
-  const directory = await skeleton(t, lab, languageOf(lab, name));
-  // A recursive cpSync keeps symbolic links, even with `dereference`, and an edit would then change the original.
-  const names = readdirSync(join(SOLUTIONS, lab, name));
-  for (const file of names) copyFileSync(join(SOLUTIONS, lab, name, file), join(directory, file));
-  const files = names.map((file) => join(directory, file));
+/** Returns the files of `solutions/LAB/NAME`. Each edit replaces a text that occurs once in the solution. */
+function editedFiles(lab, name, edits: Mistake['edits']) {
+  const source = join(SOLUTIONS, lab, name);
+  const files = readdirSync(source).map((file) => ({ file, text: readFileSync(join(source, file), 'utf8') }));
   for (const [before, after] of edits) {
-    const places = files.flatMap((file) => readFileSync(file, 'utf8').split(before).slice(1).fill(file));
+    const places = files.flatMap((each) => each.text.split(before).slice(1).fill(each));
     assert.equal(places.length, 1, `the solution must contain this once: ${before}`);
-    writeFileSync(places[0], readFileSync(places[0], 'utf8').split(before).join(after));
+    places[0].text = places[0].text.split(before).join(after);
   }
+  return files;
+}
+
+/** Returns a new directory with `solutions/LAB/NAME`, after the edits. */
+export async function solution(t, lab, name, edits: Mistake['edits'] = []): Promise<string> {
+  const directory = await skeleton(t, lab, languageOf(lab, name));
+  for (const { file, text } of editedFiles(lab, name, edits)) writeFileSync(join(directory, file), text);
   // The grader starts a solution up to six times for each test, and kills it before Node has saved the compiled code.
   if (languageOf(lab, name) === 'typescript') fillCompileCache([join(directory, 'solution.ts')]);
   return directory;
@@ -95,6 +100,18 @@ export function testReference(lab, name) {
   });
 }
 
+/** For a lab's second solution: `npm run hunt` grades it whole, and the long suite runs one seed of each simulation. */
+export function testSecondReference(labName, name) {
+  if (IS_WIDE) return testReference(labName, name);
+  const language = languageOf(labName, name);
+  test(`the ${name} solution of ${labName} passes one seed of each simulation`, { skip: skipFor(language) }, async (t) => {
+    const [lab, cwd] = [await loadLab(labName), await solution(t, labName, name)];
+    using program = startProgram(solutionCommand(cwd, language), { cwd, stepTimeoutMs: STEP_TIMEOUT_MS });
+    for (const labTest of lab.tests.filter((each) => !each.name.startsWith('search')))
+      assert.equal(runSeeds(lab, { ...labTest, seeds: 1 }, program).failed?.failure.message, undefined, labTest.name);
+  });
+}
+
 export interface Mistake {
   /** Completes "a solution that …". */
   readonly what: string;
@@ -103,24 +120,33 @@ export interface Mistake {
   readonly fails: Readonly<Record<string, string>>;
 }
 
-/** The kinds of failure for which a mistake of this file's lab goes through `lab test`. */
-const reportedKinds = new Set<string>();
+/** The kinds of failure for which each lab has a mistake so far. */
+const knownKinds = new Set<string>();
+
+function addsKind(kinds: readonly string[]): boolean {
+  const { size } = knownKinds;
+  for (const kind of kinds) knownKinds.add(kind);
+  return knownKinds.size > size;
+}
 
 /**
- * Declares, for each mistake in `solutions/LAB/NAME`, the test that it loses points. Shrinking a failed run takes far
- * longer than finding it, so only a lab's first mistake with each kind of failure is shrunk, reported and saved.
+ * Declares the tests that the mistakes in `solutions/LAB/NAME` lose points. `npm run hunt` grades all of them, and the
+ * long suite grades a lab's first mistake with each kind of failure. Shrinking a failed run takes far longer than finding
+ * it, so the hunt shrinks one failure of each kind, and the long suite one of a simulation and one of a search.
  */
 export function testMistakes(lab, name, mistakes: readonly Mistake[]) {
   const language = languageOf(lab, name);
+  const methodOf = (test: string) => `${lab} ${test.startsWith('search') ? 'search' : 'simulation'}`;
   for (const { what, edits, fails } of mistakes) {
-    const kinds = Object.entries(fails).map(
-      ([test, property]) => `${property} in a ${test.startsWith('search') ? 'search' : 'simulation'}`,
-    );
-    const isNewKind = kinds.some((kind) => !reportedKinds.has(kind));
-    for (const kind of kinds) reportedKinds.add(kind);
+    const isNewMethod = addsKind(Object.keys(fails).map(methodOf));
+    const isNewKind = addsKind(Object.entries(fails).map(([test, property]) => `${methodOf(test)} ${property}`));
+    if (!IS_WIDE && !isNewKind) {
+      test(`${lab}: the edits for a solution that ${what} still apply`, () => void editedFiles(lab, name, edits));
+      continue;
+    }
     test(`${lab}: a solution that ${what} loses points`, { skip: skipFor(language) }, async (t) => {
       const directory = await solution(t, lab, name, edits);
-      if (isNewKind) await assertReported(directory, fails);
+      if (IS_WIDE ? isNewKind : isNewMethod) await assertReported(directory, fails);
       else await assertCaught(directory, lab, language, fails);
     });
   }
