@@ -41,7 +41,7 @@ export class Summary {
     for (const [file, failures] of Map.groupBy(fail, ({ file }) => file)) {
       for (const { name, detail } of failures) console.log(`\n✖ ${file}: ${name}\n${indent(detail)}`);
       const output = this.#outputs.get(file);
-      if (output !== undefined) console.log(`\nOutput of ${file}:\n${indent(output)}`);
+      if (output?.trim()) console.log(`\nOutput of ${file}:\n${indent(output)}`);
       const { SEEDS } = process.env;
       console.log(`\nRun it alone: ${SEEDS === undefined ? '' : `SEEDS=${SEEDS} `}npm test -- ${file}`);
     }

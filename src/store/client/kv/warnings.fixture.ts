@@ -1,4 +1,5 @@
 import type { TestContext } from 'node:test';
+import { emitted } from './warnings.ts';
 
 export interface Warning {
   readonly message: string;
@@ -8,6 +9,7 @@ export interface Warning {
 
 /** Collects process warnings in place of printing them, until the test ends. */
 export function collectWarnings(t: TestContext): Warning[] {
+  emitted.clear(); // else an earlier test would hide a warning that is given once
   const warnings: Warning[] = [];
   t.mock.method(process, 'emitWarning', (message: string, options: object) => {
     warnings.push({ message, ...options });

@@ -25,7 +25,7 @@ export function isWarningEvent(event: unknown): event is WarningCode {
 
 /** Maximum number of warnings remembered for deduplication. It bounds memory if option names come from data. */
 const REMEMBERED_MAX = 1_000;
-const emitted = new Set<string>();
+export const emitted: Set<string> = new Set();
 
 /** Emits a process warning named `Coterie`. `detail` is printed on the lines below the message. */
 export function warn(code: WarningCode, message: string, detail?: string): void {
