@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulate } from '../../store/simulated/index.ts';
+import { simulate } from '../../exports/testing.ts';
 
 test('an exit drops the ticks of a program after a test runner has put back the real nextTick', async () => {
   const before = Object.getOwnPropertyDescriptor(process, 'nextTick');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { AddressInfo, Server } from 'node:net';
 import { test } from 'node:test';
-import { simulate } from '../../../../store/simulated/index.ts';
+import { simulate } from '../../../../exports/testing.ts';
 
 /** Runs a simulation without a store and without random faults. */
 export async function simulateSeed(code: Parameters<typeof simulate>[1], seed = 1): Promise<void> {
