@@ -9,6 +9,7 @@ import { readFileSync } from 'node:fs';
 import { describe, mock } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { cachedDataVersionTag } from 'node:v8';
 import { send } from './reporter.ts';
 
 /** A suite with the file's name would be selected whole by a `--name` that matches its path. */
@@ -43,7 +44,9 @@ for (const file of files) {
 clearInterval(keepAlive);
 
 function processState(): string {
-  return JSON.stringify([process.exitCode, process.getActiveResourcesInfo().sort(), process.cwd(), process.env]);
+  const v8Flags = cachedDataVersionTag();
+  const resources = process.getActiveResourcesInfo().sort();
+  return JSON.stringify([process.exitCode, resources, process.cwd(), process.env, v8Flags]);
 }
 
 /** On Linux, includes the child processes that have ended. */

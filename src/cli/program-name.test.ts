@@ -41,6 +41,7 @@ write(
   'a checkout/package.json',
   JSON.stringify({ name: 'coterie', type: 'module', bin: 'bin/coterie.cjs', scripts: { start, coterie } }),
 );
+write('a checkout/scripts/ensure-installed.js', '');
 write('a checkout/bin/coterie.cjs', "#!/usr/bin/env node\nimport('../src/cli/main.ts');");
 write(
   'a checkout/src/cli/main.ts',

@@ -10,6 +10,8 @@ export interface Scenario {
   readonly definition: NodeDefinition;
   /** If true, the node crashes once, at any moment, and restarts. */
   readonly crashes: boolean;
+  /** If true, the node outputs nothing before its crash. */
+  readonly isSilentAtFirst?: boolean;
   /** Duration of a pause after the node starts. Its clock keeps running. */
   readonly pauseMs?: number;
   /** The allowed outcomes. Each is the node's outputs over the whole run, joined by spaces. */
@@ -568,6 +570,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'the storage of a process whose birth was lost is not given to another': {
     definition: family(['+a >hurry'], ['+b']),
     crashes: true,
+    isSilentAtFirst: true,
     outcomes: ['b::', 'a::', 'a::a'],
   },
   'timers, flushes and messages of a process that retires reach nobody': {

@@ -11,6 +11,7 @@ import { openHost, temporaryDirectory } from './test-host.fixture.ts';
 
 /** The node crashes after so many milliseconds, in different runs, or as soon as it has output something. */
 const CRASHES = [0, 1, 2, 4, 8, 16, 32, 'output'] as const;
+const LATE_MS = 200;
 const DISK_MS = 3;
 /** Any work that a scenario has going on when its outcome is complete is over by then. */
 const QUIET_MS = 50;
@@ -21,7 +22,8 @@ const clean = { after: (remove: () => Promise<void>): unknown => cleanings.push(
 nodeSuite(
   'host',
   async (scenario) => {
-    const moments = scenario.crashes ? CRASHES : [null, null];
+    const crashes = CRASHES.map((moment) => (moment === 'output' && scenario.isSilentAtFirst ? LATE_MS : moment));
+    const moments = scenario.crashes ? crashes : [null, null];
     return Promise.all(moments.map((moment) => new Run(scenario, moment).outcome()));
   },
   { isExhaustive: false },
@@ -34,13 +36,13 @@ after(async () => {
 /** Runs a node on a disk in memory, which is taken from it in a crash. */
 class Run {
   readonly #scenario: Scenario;
-  readonly #moment: (typeof CRASHES)[number] | null;
+  readonly #moment: number | 'output' | null;
   readonly #storages = new Map<string, MemoryStorage>();
   readonly #seen: unknown[] = [];
   #disk = new MemoryDisk();
   #life = 0;
 
-  constructor(scenario: Scenario, moment: (typeof CRASHES)[number] | null) {
+  constructor(scenario: Scenario, moment: number | 'output' | null) {
     this.#scenario = scenario;
     this.#moment = moment;
   }
