@@ -48,7 +48,7 @@ else {
   if (values.real && (values.fuzz || values.json))
     throw new RangeError('--real cannot be combined with --fuzz or --json');
   await (values.real ? huntRealNodes : values.fuzz ? fuzzAlone : hunt)(minutes, from);
-  if (process.argv.length === 2 && process.exitCode === undefined) runWideTests();
+  if (process.argv.length === 2) runWideTests();
 }
 
 /** Runs the test files that import `test/seeds.ts`, directly or through other modules. */
@@ -62,7 +62,7 @@ function runWideTests(): void {
   const files = [...importers].filter((file) => file.endsWith('.test.ts'));
   const env = { ...process.env, SEEDS: 'wide', INIT_CWD: process.cwd() };
   const command = ['scripts/test.ts', `--timeout=${WIDE_TIMEOUT_SECONDS}`, ...files];
-  process.exitCode = spawnSync(process.execPath, command, { env, stdio: 'inherit' }).status ?? 1;
+  if (spawnSync(process.execPath, command, { env, stdio: 'inherit' }).status !== 0) process.exitCode = 1;
 }
 
 function importsOf(file: string): string[] {

@@ -141,12 +141,15 @@ async function runTests(plan: Plan): Promise<void> {
     });
   }
 
-  const waiting = groupFiles(files, plan.isolate).values();
+  // Node waits only for a process's first file to declare its tests before it filters them by name.
+  const waiting = groupFiles(files, plan.isolate || names.length > 0).values();
   let ended = 0;
   const work = async (): Promise<void> => {
     for (const group of waiting) {
       const startedAt = performance.now();
       await runGroup(group.files, { nodeFlags: nodeFlagsOf(plan), testTimeoutMs, signal: stop.signal }, summary);
+      // With a name filter, only a part of each file has run.
+      if (names.length === 0) recordCosts(summary.costs);
       ended += group.files.length;
       const mark = summary.hasFailure(group.files) ? '✖' : '✔';
       const progress = `[${String(ended).padStart(String(files.length).length)}/${files.length} files]`;
@@ -160,8 +163,6 @@ async function runTests(plan: Plan): Promise<void> {
     process.exitCode = 2;
     return;
   }
-  // With a name filter, only a part of each file has run.
-  if (names.length === 0) recordCosts(summary.costs);
   summary.print();
   if (omittedLong > 0) console.log(`Long test files left out: ${omittedLong}. Add --long to run them.`);
   if (summary.hasFailure(files)) process.exitCode = 1;

@@ -138,6 +138,16 @@ test('every kind of failure names its file, and the files after it still run', (
   for (const [name] of healthy) assert(`src/folder/${name}.test.ts` in ended, name);
 });
 
+test('a crash names its test, and loses no earlier result', (t) => {
+  const a = `test('wrong', () => assert.fail()); test('fatal', () => process.kill(process.pid, 'SIGKILL'));`;
+  assert.match(runFolder(t, { a }).output, /a\.test\.ts: wrong.*The last test that started: fatal/s);
+});
+
+test('a name filter reaches every file of a folder', (t) => {
+  const files = { a: `test('one x', () => {});`, b: `test('two x', () => assert.fail());` };
+  assert.match(runFolder(t, files, '--name', 'x').output, /ℹ pass 1\nℹ fail 1\n/);
+});
+
 test('a file that hangs fails', (t) => {
   const files = {
     leak: `test('x', () => { setInterval(() => {}, 1000); });`,
@@ -154,7 +164,7 @@ test('each reason for skipping is printed once, and a missing tool fails in CI',
     `${tools} process.env.CI = '${CI}'; describe('x', { skip: skipWithout('absent') }, () => {});`;
   const { status, output } = runFolder(t, { a: needing(''), b: needing('') });
   assert.deepEqual([status, output.match(/.*absent/g)], [0, ['    2  needs absent: apt-get install absent']]);
-  assert.match(runFolder(t, { a: needing('true') }).output, /CI skips no test: needs absent.*ℹ fail 1/s);
+  assert.match(runFolder(t, { a: needing('true') }).output, /CI must run this test, which needs absent.*ℹ fail 1/s);
 });
 
 test('a name filter runs only the matching tests, and must match one', () => {

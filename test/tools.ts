@@ -42,7 +42,7 @@ export function tool(name: string): string {
 
 /** Returns a test's `skip` option. The reason says how to get what is missing. In CI, it is an error instead. */
 export function skipUnless(isAvailable: boolean, reason: string): string | false {
-  if (!isAvailable && process.env['CI'] === 'true') throw new Error(`CI skips no test: ${reason}`);
+  if (!isAvailable && process.env['CI'] === 'true') throw new Error(`CI must run this test, which ${reason}`);
   return !isAvailable && reason;
 }
 

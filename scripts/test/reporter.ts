@@ -18,6 +18,7 @@ export type WorkerMessage =
   | ({ readonly type: 'result' } & Result)
   | { readonly type: 'output'; readonly text: string }
   | { readonly type: 'fileStarted'; readonly file: string }
+  | { readonly type: 'testStarted'; readonly name: string }
   | { readonly type: 'fileEnded'; readonly cost: Cost };
 
 const CLOSING_COUNT = /^(?:tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [\d.]+$/;
@@ -46,7 +47,7 @@ export default async function report(events: AsyncIterable<TestEvent>): Promise<
       const place = name && data.file ? `test at ${relative(ROOT, data.file)}:${data.line}\n` : '';
       const detail = place + inspect(error.cause ?? error).replace(NODE_FRAME, '');
       send({ type: 'result', outcome: 'fail', name: name || 'outside its tests', detail });
-    } else if (data.skip !== undefined) {
+    } else if (data.skip !== undefined || data.todo !== undefined) {
       send({ type: 'result', outcome: 'skipped', name, detail: typeof data.skip === 'string' ? data.skip : name });
     } else if (data.details.type !== 'suite') send({ type: 'result', outcome: 'pass', name, detail: '' });
   }

@@ -33,6 +33,7 @@ export async function runGroup(files: readonly string[], options: WorkerOptions,
   const watchdog = setTimeout(() => worker.kill('SIGKILL'), silenceMsMax);
   let file = files[0] ?? assert.fail('a group has no file');
   let hasEnded = false;
+  let progress = 'The file had not been loaded.';
   for (const stream of [worker.stdout, worker.stderr])
     stream.setEncoding('utf8').on('data', (text: string) => summary.addOutput(file, text));
 
@@ -41,7 +42,12 @@ export async function runGroup(files: readonly string[], options: WorkerOptions,
     const message: WorkerMessage = JSON.parse(line);
     if (message.type === 'result') summary.addResult(file, message);
     else if (message.type === 'output') summary.addOutput(file, message.text);
-    else if (message.type === 'fileStarted') [file, hasEnded] = [message.file, false];
+    else if (message.type === 'fileStarted') {
+      file = message.file;
+      hasEnded = false;
+      progress = 'No test had started.';
+      summary.earlierFiles.set(file, files.slice(0, files.indexOf(file)));
+    } else if (message.type === 'testStarted') progress = `The last test that started: ${message.name}`;
     else {
       summary.costs.set(file, message.cost);
       hasEnded = true;
@@ -56,7 +62,7 @@ export async function runGroup(files: readonly string[], options: WorkerOptions,
     ? `the process was killed after ${silenceMsMax / 1000} s without a result`
     : `the process ended with ${killedBy ?? `exit code ${code}`}`;
   if (!hasEnded || worker.killed || (code !== 0 && !summary.hasFailure([file]))) {
-    const detail = hasEnded ? 'The tests had ended, but left work or an exit code behind.' : 'The file had not ended.';
+    const detail = hasEnded ? 'The tests had ended, but left work or an exit code behind.' : progress;
     summary.addResult(file, { outcome: 'fail', name, detail });
   }
   const remaining = files.slice(files.indexOf(file) + 1);

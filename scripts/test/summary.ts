@@ -7,6 +7,8 @@ const OUTPUT_CHARACTERS_MAX = 20_000;
 
 export class Summary {
   readonly costs: Map<string, Cost> = new Map();
+  /** For each file, those that ran before it in its process. */
+  readonly earlierFiles: Map<string, readonly string[]> = new Map();
   readonly results: (Result & { readonly file: string })[] = [];
   /** The end of what each file has printed. It is shown only if the file fails. */
   readonly #outputs = new Map<string, string>();
@@ -43,7 +45,10 @@ export class Summary {
       const output = this.#outputs.get(file);
       if (output?.trim()) console.log(`\nOutput of ${file}:\n${indent(output)}`);
       const { SEEDS } = process.env;
-      console.log(`\nRun it alone: ${SEEDS === undefined ? '' : `SEEDS=${SEEDS} `}npm test -- ${file}`);
+      const command = `${SEEDS === undefined ? '' : `SEEDS=${SEEDS} `}npm test --`;
+      console.log(`\nRun it alone: ${command} ${file}`);
+      const earlier = this.earlierFiles.get(file) ?? [];
+      if (earlier.length > 0) console.log(`If it passes alone: ${command} ${earlier.join(' ')} ${file}`);
     }
     console.log();
     for (const [name, { length }] of Object.entries({ tests: this.results, pass, fail, skipped }))

@@ -3,11 +3,12 @@
  * hooks cover only its own tests, and is loaded only when the previous file has ended.
  *
  * No file follows one that has failed, changed the environment, or left a timer or socket open. The process then ends as
- * if that file had run alone, so a late error or a hang counts against the right file.
+ * if that file had run alone, so a late error or a hang counts against the right file. An unreferenced timer goes
+ * unnoticed: its error fails a later file, whose output names the test that set the timer.
  */
 import { readFileSync } from 'node:fs';
-import { describe, mock } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
+import { beforeEach, describe, mock } from 'node:test';
+import timers from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { cachedDataVersionTag } from 'node:v8';
 import { send } from './reporter.ts';
@@ -19,9 +20,15 @@ const TICK_MS = 10;
 /** The time for a file's sockets to finish closing. If they take longer, that only costs a new process. */
 const CLOSING_MS_MAX = 200;
 
+// Taken now, because a test may mock them.
+const { setImmediate, setTimeout } = timers;
 const files = process.argv.splice(2);
 // Node's runner ends for good when the event loop is empty, which it is while a test awaits an unreferenced timer.
 const keepAlive = setInterval(() => {}, 60_000);
+beforeEach(async ({ name }) => {
+  await setImmediate(); // else the reporter would not run between synchronous tests
+  send({ type: 'testStarted', name });
+});
 // These streams open their pipes on first use.
 for (const stream of [process.stdout, process.stderr]) stream.write('');
 await setTimeout();

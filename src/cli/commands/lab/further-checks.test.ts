@@ -1,3 +1,4 @@
+// Needs its own process: it loads a mutant of the message broker.
 import assert from 'node:assert/strict';
 import { registerHooks } from 'node:module';
 import { test } from 'node:test';

@@ -1,3 +1,4 @@
+// Needs its own process: refusals are counted for the whole process.
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
