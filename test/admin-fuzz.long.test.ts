@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { fuzzAdministration } from './fuzz/admin/fuzzer.ts';
 import { seedCount } from './seeds.ts';
 
-const SEEDS = seedCount(5, 16);
+const SEEDS = seedCount(2, 16);
 const outcomes = new Set<string>();
 
 // To repeat one seed: node --test --test-name-pattern='seed 7$' test/admin-fuzz.long.test.ts

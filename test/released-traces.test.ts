@@ -3,19 +3,14 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { loadRecording } from '../src/cli/input/recording.ts';
-import { importModule } from '../src/cli/modules/import-module.ts';
 import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { parseScenario } from '../src/compat/lab/parse-scenario.ts';
-import { formatTrace, parseTrace, type Trace } from '../src/exports/kernel.ts';
+import { parseTrace } from '../src/exports/kernel.ts';
 import { VERSION } from '../src/kernel/version.ts';
 import { RecordingRing, readRecordingHead } from '../src/runtimes/host/recording/recording-ring.ts';
 import { startMember } from '../src/store/server/member/start-member.ts';
-import { openTrace } from '../src/studio/open.ts';
-import { startStudio } from './e2e/studio-process.ts';
+import { assertStudioLists, NEEDS_ITS_VERSION, traceWithoutModule } from './released-traces.ts';
 import { unpack } from './releases/archives.ts';
-
-const NEEDS_ITS_VERSION = /recorded by coterie (0\.2 or earlier|0\.[34]\.0).*use the version that recorded them/;
-const loader = { module: importModule, text: (name: string) => readFile(name, 'utf8') };
 
 async function replay(...typed: string[]) {
   const { code, stdout, stderr } = await runRecorded(['replay', ...typed, '--json']);
@@ -27,13 +22,6 @@ async function replay(...typed: string[]) {
   const { result, steps } = lines.at(-1);
   if (result.type !== 'same') assert.match(result.why, NEEDS_ITS_VERSION);
   return { result: result.type, count: steps, listed: lines.filter((line) => 'number' in line).length };
-}
-
-async function assertStudioLists(trace: Trace): Promise<void> {
-  const run = await openTrace(trace, loader);
-  assert.equal(run.timeline.count, trace.steps.length);
-  assert(run.moment().sentence.startsWith(run.titleOf(run.at)));
-  if (run.whyNotExecuted !== null) assert.throws(() => run.runRandomly(1), NEEDS_ITS_VERSION);
 }
 
 for (const commit of ['d0d8ec7', 'bb9b3f3', '39c9ff22', '136f8113'] as const) {
@@ -56,15 +44,11 @@ test('a store trace of 0.1 says which version can execute it', async (t) => {
 });
 
 test('a trace of 0.1 is listed when its module no longer exists', async (t) => {
-  const file = join(await unpack(t, 'd0d8ec7', 'lab'), 'simulated-example.trace');
-  const trace = parseTrace(await readFile(file, 'utf8'));
-  await writeFile(file, formatTrace({ ...trace, header: { ...trace.header, subject: 'removed.ts' } }));
+  const file = await traceWithoutModule(t);
   const { code, stdout } = await runRecorded(['replay', file, '--to', '1']);
   assert.equal(code, 0);
   assert.match(stdout, /1\. +0\.000 ms/);
   assert.match(stdout, /"removed\.ts" does not exist.*--module FILE/);
-  const page = new URL(await startStudio(t, [file]));
-  await assertStudioLists(parseTrace(await (await fetch(new URL('simulated-example.trace', page))).text()));
 });
 
 for (const commit of ['bb9b3f3', '39c9ff22', '136f8113'] as const) {

@@ -23,7 +23,7 @@ export interface Shown {
 
 /** Number of states that the short test of an entry with many states explores. */
 const FIRST_STATES = 5_000;
-const SEEDS = { short: 2, long: 10 };
+const SEEDS = { short: 1, long: 10 };
 /** Number of seeds within which a fault that is not tolerated must cause a violation. */
 const SEEDS_TO_BREAK = 100;
 

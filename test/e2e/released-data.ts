@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
 import { FORMAT, FORMAT_0_2, FORMAT_0_3, FORMAT_0_4 } from '../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../src/store/client/connect.ts';
@@ -166,6 +167,19 @@ export function testMergedAndRecoveredStores({ version, commit, format }: Writer
     await assert.rejects(store.get('shop/apples', { revision: expected.compacted }), { code: 'compacted' });
     for (const key of ['bank/ann', 'orders/7', 'zoo/yak'])
       assert((await store.put(key, '1')).revision > recovery.revision);
+    await verifyFeatures(cluster, format);
+  });
+}
+
+export function testBackup({ version, commit, format }: Writer & { readonly version: string }): void {
+  test(`a backup of ${version} is restored with its keys, leases, users, jobs and crons`, async (t) => {
+    const data = await unpack(t, commit, 'backup');
+    const backup = join(data, 'store.backup');
+    const restored = await runRecorded(['restore', backup, '--data', join(data, 'a'), '--name', 'a']);
+    assert.equal(restored.code, 0, restored.stderr);
+    const cluster = await serve(t, 1, data);
+    await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
+    assert.deepEqual(await describeKeys(store), (await readJson(data, 'expected.json')).keys);
     await verifyFeatures(cluster, format);
   });
 }

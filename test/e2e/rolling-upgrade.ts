@@ -38,11 +38,11 @@ interface Variant {
   readonly isLong: boolean;
 }
 
-export function testRollingUpgrades(old: OldRelease): void {
+export function testRollingUpgrades(old: OldRelease, { isLong = true } = {}): void {
   for (const isSharded of [false, true]) {
     const cluster = `a ${isSharded ? 'sharded ' : ''}cluster of ${old.version}`;
-    test(`${cluster} is upgraded under load, and may go back until the last member`, (t) =>
-      upgrade(t, old, { isSharded, isLong: true }));
+    test(`${cluster} is upgraded under load${isLong ? ', and may go back until the last member' : ''}`, (t) =>
+      upgrade(t, old, { isSharded, isLong }));
   }
   test(`a member of ${old.version} cannot join a cluster that has been upgraded`, (t) => joinAfterUpgrade(t, old));
 }
@@ -102,8 +102,10 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
     await starting(writeAndReadAt(node));
     await starting(operator(`role add role-${round}`));
     await starting(verifyUsers((login) => release.connect(node.client, { ...login, timeoutMs: PATIENCE_MS })));
-    if (isSharded) await operator(`shards split large/${round}`);
-    if (isSharded && format >= FORMAT_0_3 && round % 2 === 0) await operator(`shards merge large/${round - 1}`);
+    // A copy takes long to overtake the loads, so only the first splits and the first merge meet them at full speed.
+    const reshard = (line: string) => (round <= 2 ? operator(line) : starting(operator(line)));
+    if (isSharded) await reshard(`shards split large/${round}`);
+    if (isSharded && format >= FORMAT_0_3 && round % 2 === 0) await reshard(`shards merge large/${round - 1}`);
     await Promise.all([oldLoad.progress(20), newLoad.progress(20)]);
   };
   await restart(a, CURRENT);
@@ -125,8 +127,8 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
       for (const node of nodes) await node.complaint(new RegExp(`^group ${group} has format ${FORMAT}$`));
   }
 
+  await Promise.all([oldLoad.stop(), newLoad.stop()]);
   for (const load of [oldLoad, newLoad]) {
-    await load.stop();
     assert.equal(load.unknown, 0, 'native clients retry every write until it is answered');
     for (const endpoint of endpoints) await load.verify([endpoint], AS_ROOT);
   }

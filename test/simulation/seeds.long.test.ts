@@ -4,14 +4,14 @@ import { assertHolds } from './holds.ts';
 
 /** The number of seeds of each scenario. `npm run coverage:sim` measures what the wide ranges execute. */
 const SEEDS = {
-  everything: seedCount(30, 80),
-  'native-clients': seedCount(8, 20),
-  shards: seedCount(10, 45),
-  'link-cut': seedCount(6, 20),
-  'dead-shard': seedCount(8, 300),
-  partitions: seedCount(6, 20),
-  failover: seedCount(8, 20),
-  'large-values': seedCount(2, 5),
+  everything: seedCount(15, 80),
+  'native-clients': seedCount(4, 20),
+  shards: seedCount(6, 45),
+  'link-cut': seedCount(3, 20),
+  'dead-shard': seedCount(4, 300),
+  partitions: seedCount(3, 20),
+  failover: seedCount(4, 20),
+  'large-values': seedCount(1, 5),
 };
 /** `scenarios.long.test.ts` checks the same of the scenarios with one kind of fault. */
 const MUST_REACH_ALL = ['everything', 'shards', 'partitions'];

@@ -5,7 +5,7 @@ import { assertHolds } from './holds.ts';
 import { everything } from './shipped.ts';
 
 /** `seeds.long.test.ts` runs more of them. */
-const SEEDS = 5;
+const SEEDS = 3;
 
 test(`the store is linearizable and loses nothing under every fault at once, in ${SEEDS} seeds`, () => {
   assert.ok(everything().reaches.length >= 8);

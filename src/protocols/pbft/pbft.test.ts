@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { seedCount } from '../../../test/seeds.ts';
 import { protocolNamed } from '../../cli/modules/protocol-named.ts';
 import { protocolTrial, runSeeds, settingOf } from '../../lab/scenarios/index.ts';
 import { finish } from '../../lab/scenarios/trial.ts';
@@ -27,7 +28,7 @@ test('a client that trusts one reply accepts a wrong result', async () => {
 test('seven replicas tolerate two faulty primaries in a row', async () => {
   const protocol = await protocolNamed('pbft/seven');
   const trial = protocolTrial(protocol, settingOf(protocol.scenario, protocol.name));
-  assert.equal(finish(runSeeds(trial, { first: 1, count: 3 })).end.type, 'holds');
+  assert.equal(finish(runSeeds(trial, { first: 1, count: seedCount(1, 3) })).end.type, 'holds');
 });
 
 test('the checker catches a replica that counts unsigned votes', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { stripTypeScriptTypes } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { it } from 'node:test';
@@ -21,7 +22,7 @@ const PAGES = ['store.md', 'coordination.md', 'jobs.md', 'crons.md'].map((name) 
 async function examples(): Promise<Example[]> {
   const found: Example[] = [];
   const sources = (await readdir(import.meta.dirname, { recursive: true })).filter((name) =>
-    /^(?:(?:kv|embedded)\/)?[a-z-]+\.ts$/.test(name),
+    /^(?:(?:kv|embedded)\/(?:[a-z-]+\/)*)?[a-z-]+\.ts$/.test(name),
   );
   for (const file of [...sources.map((name) => join(import.meta.dirname, name)), ...PAGES]) {
     const source = await readFile(file, 'utf8');
@@ -55,8 +56,9 @@ it('the examples in doc comments run', async ({ signal }) => {
 async function runsWithoutComplaint(example: Example, server: EtcdServer, signal: AbortSignal): Promise<void> {
   const cwd = await mkdtemp(join(tmpdir(), 'coterie-example-'));
   try {
-    await writeFile(join(cwd, 'example.mts'), runnable(example, server));
-    const { stderr } = await promisify(execFile)(process.execPath, ['example.mts'], { cwd, signal });
+    // Stripped here, because loading the type stripper would take each process longer than its example.
+    await writeFile(join(cwd, 'example.mjs'), stripTypeScriptTypes(runnable(example, server)));
+    const { stderr } = await promisify(execFile)(process.execPath, ['example.mjs'], { cwd, signal });
     assert.equal(stderr, '', example.name);
   } finally {
     await rm(cwd, { recursive: true });

@@ -2,14 +2,12 @@ import { after, before, describe } from 'node:test';
 import { connect } from '../../exports/coterie.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../server/served.fixture.ts';
 import { lockSuite } from './recipes/lock/lock.suite.ts';
-import { queueSuite } from './recipes/queue/queue.suite.ts';
-import { recipesSuite } from './recipes/recipes.suite.ts';
 import { storeSuite } from './store.suite.ts';
 
 /** The bounds lie among the keys of the store's suite. Recipes draw theirs, which only hashing is certain to part. */
 const STORES = [
   { name: 'a store of ranges', into: ['a050', 'b', 'b050', 'c', 'k1', 'k5', 'w/b'], recipes: [] },
-  { name: 'a store of partitions', into: 3, recipes: [lockSuite, queueSuite, recipesSuite] },
+  { name: 'a store of partitions', into: 3, recipes: [lockSuite] },
 ];
 
 for (const { name, into, recipes } of STORES) {

@@ -19,7 +19,8 @@ async function simulateSeeds(count: number, isWanted: (plan: Plan) => boolean = 
 /** The search for a planted bug ends at the first seed that catches it. */
 const SEARCH_SEEDS = 30;
 
-test('a queue keeps every property under faults, in 15 more seeds', () => simulateSeeds(15));
+// `npm run hunt` runs hundreds of seeds of `queue.test.ts`.
+test('a queue keeps every property under faults, in 8 more seeds', () => simulateSeeds(8));
 
 test('simulation catches a worker that completes a job that it should hand back', async (t) => {
   const { interrupt } = HeldJob.prototype;

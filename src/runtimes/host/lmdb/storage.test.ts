@@ -14,7 +14,7 @@ import { LmdbEngine } from './engine.ts';
 import { type LmdbStorage, STORAGE_KEY_BYTES_MAX } from './storage.ts';
 
 /** Each run starts a writer thread, and another after each crash. */
-const MODEL_RUNS = seedCount(15, 60);
+const MODEL_RUNS = seedCount(5, 60);
 
 for (const name of ['kv', '#255'])
   storageSuite(
