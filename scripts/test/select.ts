@@ -11,6 +11,7 @@ const ORDER = [
   /^test\/(course|release)\/.*long|e2e\/(install|released-data|upgrade)/,
   /e2e\/(coordination|tour)\.|admin-fuzz|simulation\/seeds\.|^test\/(api|etcd-users|real-nodes)\//,
   /^src\/protocols\/(mistakes|sharded-store\/.*)\.long|client\/examples\.long|programs\/shop\.long/,
+  /^src\/(store\/(client|server)|protocols|cli)\/(?!.*\.long\.)|^test\/simulation\/(?!.*\.long\.)/,
   END_TO_END,
   /^test\//,
   /^src\/store\//,
