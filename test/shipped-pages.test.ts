@@ -19,5 +19,8 @@ test('what the pages of the package link to is in the package, and no test or pa
   }
   assert.deepEqual(dead, []);
   const unwanted = /\.(?:test|fixture|suite)\.ts$|^(?:ARCHITECTURE|CONTRIBUTING|docs\/internals|examples\/libraries)/;
-  assert.deepEqual(shipped.filter((path) => unwanted.test(path)), []);
+  assert.deepEqual(
+    shipped.filter((path) => unwanted.test(path)),
+    [],
+  );
 });

@@ -104,7 +104,9 @@ export function testReference(lab, name) {
 export function testSecondReference(labName, name) {
   if (IS_WIDE) return testReference(labName, name);
   const language = languageOf(labName, name);
-  test(`the ${name} solution of ${labName} passes one seed of each simulation`, { skip: skipFor(language) }, async (t) => {
+  test(`the ${name} solution of ${labName} passes one seed of each simulation`, {
+    skip: skipFor(language),
+  }, async (t) => {
     const [lab, cwd] = [await loadLab(labName), await solution(t, labName, name)];
     using program = startProgram(solutionCommand(cwd, language), { cwd, stepTimeoutMs: STEP_TIMEOUT_MS });
     for (const labTest of lab.tests.filter((each) => !each.name.startsWith('search')))
