@@ -6,7 +6,7 @@
  * body only if the body is making the call, or is waiting for the code that makes it.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { warnOnce } from '../warnings.ts';
+import { warnOnce, wouldWarn } from '../warnings.ts';
 
 const ADVICE = {
   'store.put()': 'write tx.put(key, value)',
@@ -35,7 +35,6 @@ interface Body {
 /** The bodies from which the current code descends. Node tracks no context until the first `run`. */
 const bodies = new AsyncLocalStorage<readonly Body[]>();
 const NO_BODIES: readonly Body[] = [];
-const warned = new Set<WriteCall>();
 
 /** A computed name survives minification. */
 const FRAME_NAME = 'coterieTransactionBody';
@@ -75,7 +74,8 @@ export function asWrite<R>(store: object, call: WriteCall | null, write: () => R
 
 /** Like `asWrite`, for a call that consists of no other public calls. */
 export function warnIfInBody(store: object, call: WriteCall): void {
-  if (!warned.has(call) && isCalledByBody(store)) warnOfOutsideWrite(call);
+  if (nestingDepth(store) === 0) return;
+  if (wouldWarn('outsideTransaction', call) && isCalledByBody(store)) warnOfOutsideWrite(call);
 }
 
 export function isCalledByBody(store: object): boolean {
@@ -88,7 +88,6 @@ export function isCalledByBody(store: object): boolean {
 }
 
 export function warnOfOutsideWrite(call: WriteCall): void {
-  warned.add(call);
   const effect = 'it takes effect even if the transaction fails, and again each time that the function is retried';
   const message = `${call} was called inside the function of transact(), but is not part of its transaction`;
   warnOnce('outsideTransaction', call, `${message}: ${effect}. Instead, ${ADVICE[call]}`);
