@@ -1,5 +1,6 @@
 /** `npm test`: runs groups of test files in a pool of processes, so that some compute while others wait. */
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from 'node:test';
@@ -44,8 +45,9 @@ interface Plan extends Selection {
 }
 
 const plan = planOrExit();
-if (process.argv.length === 2) runStaticChecks();
+const staticChecks = process.argv.length === 2 ? runStaticChecks() : null;
 prepareEnvironment(plan.files);
+await staticChecks;
 if (plan.watch) watchTests(plan);
 else await runTests(plan);
 
@@ -99,12 +101,12 @@ function timeoutMsOf(typed: string | undefined, files: readonly string[]): numbe
   return 1000 * Number(typed);
 }
 
-function runStaticChecks(): void {
+/** Starts all checks at once, and exits if one has failed. */
+async function runStaticChecks(): Promise<void> {
   console.log('Checking types, lint and unused code');
-  for (const script of STATIC_CHECKS) {
-    const { status } = spawnSync(`npm run -s ${script}`, { shell: true, stdio: 'inherit' });
-    if (status !== 0) process.exit(status ?? 1);
-  }
+  const checks = STATIC_CHECKS.map((script) => spawn(`npm run -s ${script}`, { shell: true, stdio: 'inherit' }));
+  for (const [code] of await Promise.all(checks.map((check) => once(check, 'exit'))))
+    if (code !== 0) process.exit(code ?? 1);
 }
 
 function prepareEnvironment(files: readonly string[]): void {

@@ -13,7 +13,7 @@ const ORDER = [
   /^src\/protocols\/(mistakes|sharded-store\/.*)\.long|client\/examples\.long|programs\/shop\.long/,
   /^src\/(store\/(client|server)|protocols|cli)\/(?!.*\.long\.)|^test\/simulation\/(?!.*\.long\.)/,
   END_TO_END,
-  /^test\//,
+  /^test\/|^src\/(store\/sharding|replication|runtimes\/host)\//,
   /^src\/store\//,
   /./,
 ];

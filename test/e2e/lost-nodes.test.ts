@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import { connect, open } from '../../src/exports/coterie.ts';
 import { temporaryDirectory } from '../../src/runtimes/host/test-host.fixture.ts';
 import { TestCluster } from './cluster.ts';
-import { coterie } from './command.ts';
 import { freePorts } from './ports.ts';
 import { PATIENCE_MS } from './until.ts';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 
 const REMOVED = /removed .*while it was unreachable.* member salvage /;
 
 async function succeed(...words: string[]): Promise<void> {
-  const { code, stderr } = await coterie(words);
+  const { code, stderr } = await runRecorded(words);
   assert.equal(code, 0, stderr);
 }
 
@@ -30,7 +30,7 @@ test('the nodes that a recovery has removed never serve again, and their last wr
     await cluster.killAll();
   }
   await survivor.start();
-  const unnamed = await coterie(['recover', '--confirm', '--endpoints', survivor.client]);
+  const unnamed = await runRecorded(['recover', '--confirm', '--endpoints', survivor.client]);
   assert.match(unnamed.stderr, /nothing was changed.* recover --lost b,c --confirm --endpoints /);
   await succeed('recover', '--lost', 'b,c', '--confirm', '--endpoints', survivor.client);
   await Promise.all(lost.map((node) => assert.rejects(node.start(), REMOVED)));

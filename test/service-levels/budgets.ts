@@ -8,7 +8,7 @@ import type { OPERATIONS } from './operations.ts';
 export const UNNOTICED = 50;
 /** reference/performance.md, "Failover": a leader is replaced within 375 ms, and its lease lasts at most a second. */
 const FAILOVER = 1_375;
-/** operations/timing.md: placement "transfers leadership at once". A router looks for the successor at its next heartbeat. */
+/** operations/timing.md: placement transfers leadership. A router looks for the successor at its next heartbeat. */
 const HANDOVER = 2 * UNNOTICED;
 /** operations/sharding.md, "Transactions": if a coordinator dies, its keys stay locked for "one or two seconds". */
 const RECOVERY = 2_000;
