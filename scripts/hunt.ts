@@ -13,7 +13,7 @@ import { shipped } from '../test/simulation/shipped.ts';
 const USAGE = `Usage: npm run hunt -- [flags]
 
 Runs new seeds of the store's fault-injection scenarios and protocol fuzzers until the time is up or a seed fails.
-Without flags, it then runs the wide tests too.
+Without flags, it runs the wide tests first.
 
   --minutes N   How long to run new seeds. Default: 10
   --from SEED   The first seed. Default: a random one
@@ -47,8 +47,8 @@ else {
   const from = values.from === undefined ? randomInt(2 ** 31) : wholeNumber('from', values.from);
   if (values.real && (values.fuzz || values.json))
     throw new RangeError('--real cannot be combined with --fuzz or --json');
-  await (values.real ? huntRealNodes : values.fuzz ? fuzzAlone : hunt)(minutes, from);
   if (process.argv.length === 2) runWideTests();
+  await (values.real ? huntRealNodes : values.fuzz ? fuzzAlone : hunt)(minutes, from);
 }
 
 /** Runs the test files that import `test/seeds.ts`, directly or through other modules. */

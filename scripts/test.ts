@@ -27,7 +27,7 @@ A PATH is a test file, a folder, or a source file with tests of the same name.
       --only SUITE    Run only one suite: ${SUITES.join(', ')}
   -t, --name PATTERN  Run only the tests whose name matches this regular expression. May be repeated
   -v, --verbose       Print each test and its output. The default for one file, and with --name
-      --isolate       Run each file in a process of its own, instead of a folder's files in one
+      --isolate       Run each file in a process of its own, as --name also does
   -u, --update        Rewrite the golden files and generated pages that the tests compare with
       --timeout N     Fail a test after N seconds. Default: ${TIMEOUT_SECONDS.short}, or ${TIMEOUT_SECONDS.long} if long files run
   -w, --watch         Run a test file again when it or a module that it imports changes

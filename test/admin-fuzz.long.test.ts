@@ -6,7 +6,7 @@ import { seedCount } from './seeds.ts';
 const SEEDS = seedCount(2, 16);
 const outcomes = new Set<string>();
 
-// To repeat one seed: node --test --test-name-pattern='seed 7$' test/admin-fuzz.long.test.ts
+// To repeat one seed: SEEDS=wide npm test -- --name 'seed 7$' test/admin-fuzz.long.test.ts
 for (let seed = 1; seed <= SEEDS; seed += 1) {
   test(`every member survives odd administrative requests and restarts: seed ${seed}`, async () => {
     for (const outcome of await fuzzAdministration(seed, 80)) outcomes.add(outcome);

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../src/exports/coterie.ts';
 import { temporaryDirectory } from '../../src/runtimes/host/test-host.fixture.ts';
 import { TestCluster } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { PATIENCE_MS } from './until.ts';
-import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 
 const REMOVED = /removed .*while it was unreachable.* member salvage /;
 

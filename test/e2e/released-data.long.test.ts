@@ -13,7 +13,6 @@ import { freePorts } from './ports.ts';
 import {
   RELEASE_0_2,
   RELEASE_0_3,
-  RELEASE_0_4,
   readJson,
   testBackup,
   testFixture,
@@ -27,7 +26,6 @@ for (const writer of WRITERS) testFixture(writer, 'three-members', 3);
 testShardedStore(RELEASE_0_2);
 testShardedStore(RELEASE_0_3);
 testMergedAndRecoveredStores(RELEASE_0_3);
-testMergedAndRecoveredStores(RELEASE_0_4);
 testBackup(RELEASE_0_2);
 testBackup(RELEASE_0_3);
 

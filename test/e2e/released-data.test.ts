@@ -1,5 +1,13 @@
-import { RELEASE_0_4, testBackup, testFixture, testShardedStore, WRITERS } from './released-data.ts';
+import {
+  RELEASE_0_4,
+  testBackup,
+  testFixture,
+  testMergedAndRecoveredStores,
+  testShardedStore,
+  WRITERS,
+} from './released-data.ts';
 
 for (const writer of WRITERS) testFixture(writer, 'one-member', 1);
 testShardedStore(RELEASE_0_4);
+testMergedAndRecoveredStores(RELEASE_0_4);
 testBackup(RELEASE_0_4);

@@ -1,4 +1,4 @@
-/** The rolling upgrade that each `upgrade-from-VERSION.long.test.ts` runs, and its short form for `upgrade.test.ts`. */
+/** The rolling upgrade from a release, in a long and a short form. */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -14,6 +14,7 @@ import { ROOT, verifyJobs, verifyLease, verifyUsers, writeContents, writeUsers }
 import { verifyContents04, writeContents04 } from '../releases/contents-0.4.ts';
 import { verifyLaterContents, writeLaterContents } from '../releases/later-contents.ts';
 import { operatorOf } from '../releases/operator.ts';
+import { IS_WIDE } from '../seeds.ts';
 import { MAIN, TestCluster, TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Load } from './load.ts';
@@ -102,8 +103,8 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
     await starting(writeAndReadAt(node));
     await starting(operator(`role add role-${round}`));
     await starting(verifyUsers((login) => release.connect(node.client, { ...login, timeoutMs: PATIENCE_MS })));
-    // A copy takes long to overtake the loads, so only the first splits and the first merge meet them at full speed.
-    const reshard = (line: string) => (round <= 2 ? operator(line) : starting(operator(line)));
+    // A copy takes long to overtake the loads, so outside the hunt only the first two rounds meet them at full speed.
+    const reshard = (line: string) => (IS_WIDE || round <= 2 ? operator(line) : starting(operator(line)));
     if (isSharded) await reshard(`shards split large/${round}`);
     if (isSharded && format >= FORMAT_0_3 && round % 2 === 0) await reshard(`shards merge large/${round - 1}`);
     await Promise.all([oldLoad.progress(20), newLoad.progress(20)]);

@@ -1,14 +1,27 @@
 import { after, before, describe } from 'node:test';
-import { connect } from '../../exports/coterie.ts';
+import { connect, type Store } from '../../exports/coterie.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../server/served.fixture.ts';
 import { lockSuite } from './recipes/lock/lock.suite.ts';
+import { transactionCases } from './recipes/queue/producer/transactions.suite.ts';
 import { storeSuite } from './store.suite.ts';
 
 /** The bounds lie among the keys of the store's suite. Recipes draw theirs, which only hashing is certain to part. */
 const STORES = [
   { name: 'a store of ranges', into: ['a050', 'b', 'b050', 'c', 'k1', 'k5', 'w/b'], recipes: [] },
-  { name: 'a store of partitions', into: 3, recipes: [lockSuite] },
+  { name: 'a store of partitions', into: 3, recipes: [lockSuite, jobTransactions] },
 ];
+
+/** The part of the queue's suite that checks atomicity. `sharded.long.test.ts` runs all of it, and the other recipes. */
+function jobTransactions(name, setUp): void {
+  describe(`${name}: jobs in transactions`, () => {
+    let store: Store;
+    before(async () => {
+      store = (await setUp()).connect();
+    });
+    after(() => store.close());
+    transactionCases(() => store);
+  });
+}
 
 for (const { name, into, recipes } of STORES) {
   describe(name, () => {
