@@ -9,7 +9,7 @@ import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
   LeaseRevokeRequest,
-  type LeasesRequest,
+  LeasesRequest,
   LeaseTimeToLiveRequest,
 } from '../../api/lease_pb.ts';
 import { isRefused } from '../../api/refusal.ts';
@@ -96,6 +96,7 @@ export class BackedKeyValueStore implements KeyValueStore {
       grant: async (ttlSeconds) => (await this.#send(LeaseGrantRequest.of({ ttlSeconds }), {})).id,
       renew: async (id) => (await this.#send(LeaseKeepAliveRequest.of({ id }), {})).ttlSeconds > 0,
       secondsLeft: (id) => this.secondsLeft(id),
+      countLeases: async () => (await this.#send(LeasesRequest.of({}), {})).leases.length,
     });
   }
 

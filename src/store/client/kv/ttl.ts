@@ -10,6 +10,9 @@
  *
  * So the key of an acknowledged write lives for at least `ttlMs` from the moment at which the write took effect. Each
  * client has its own leases, because attaching a key to a lease requires write access to all of its other keys.
+ *
+ * The store deletes the keys of a lease in one revision, and other writes wait for that. So a lease takes a limited number
+ * of keys, and the deadlines of leases are spread at random.
  */
 
 import { assert } from '../../../kernel/assert.ts';
@@ -40,12 +43,19 @@ const ROUNDING_MS = 1_000;
 const STEP_SHARE = 1 / 16;
 const STEP_MS_MIN = 500;
 const MAGNITUDE_MS_MIN = 1_024;
+/** A lease is full after this many puts, while the store has few leases. */
+const PUTS_PER_LEASE = 1_000;
+/** That number doubles for each this many leases in the store, which allows 100,000. */
+const LEASES_PER_DOUBLING = 2_500;
+/** It grows only up to this many for each second of the TTL. Then N puts a second keep N / 2 full leases alive. */
+const PUTS_PER_TTL_SECOND = 2;
 /** How often a write is sent before giving up, if its lease turns out to be unusable each time. */
 const ATTEMPTS_MAX = 4;
 
-/** A put whose lease is chosen when it is sent. `ttlMs` is not part of the wire format. */
+/** A put whose lease is chosen when it is sent. These fields are not part of the wire format. */
 export interface ExpiringPut extends PutRequest {
   readonly ttlMs: number;
+  readonly trustsClocks?: true;
 }
 
 /** The store requests that TTLs need. */
@@ -55,6 +65,8 @@ export interface TtlCalls {
   renew(id: bigint): Promise<boolean>;
   /** Resolves with the whole seconds that a lease has left, or a negative number if it no longer exists. */
   secondsLeft(id: bigint): Promise<number>;
+  /** Resolves with the number of leases in the store, of all clients. */
+  countLeases(): Promise<number>;
 }
 
 interface SharedLease {
@@ -64,9 +76,14 @@ interface SharedLease {
   /** Both clocks are read, because the monotonic one may stop during sleep and the wall clock may be set back. */
   readonly requestedAt: { readonly monotonicMs: number; readonly wallMs: number };
   hasKeys: boolean;
+  /** Number of puts that were given this lease: an upper bound on its keys. */
+  puts: number;
   /** The latest query for the remaining time, and whether it has yet to be sent. */
   query: { readonly secondsLeft: Promise<number | null>; isQueued: boolean } | null;
 }
+
+/** The puts of a request, by their `ttlMs`. */
+type PutsByTtl = Map<number, ExpiringPut[]>;
 
 /** The lease chosen for each distinct `ttlMs` in a request. */
 type Assignment = ReadonlyMap<number, { readonly lease: SharedLease; readonly id: bigint }>;
@@ -83,6 +100,15 @@ export function ttlOrForever(ttlMs: number): number | undefined {
   return ttlMs > TTL_MS_MAX ? undefined : ttlMs;
 }
 
+/**
+ * Lets a put with `ttlMs` skip step 2 if both of the client's clocks show that its lease has ample time left. If both stand
+ * still, the key can expire early by that long. So this is only for the outcomes of jobs, whose absence proves nothing.
+ */
+export function trustingClocks(put: PutRequest): ExpiringPut {
+  assert(isExpiring(put), 'only a put with ttlMs has a shared lease');
+  return { ...put, trustsClocks: true };
+}
+
 /** Whether a request contains a put with `ttlMs`, at any depth. */
 export function hasTtl(request: Operation): boolean {
   if (request.type === 'txn') return request.success.some(hasTtl) || request.failure.some(hasTtl);
@@ -94,6 +120,11 @@ export class SharedLeases {
   readonly #clock: Clock;
   readonly #calls: TtlCalls;
   readonly #leases = new Map<string, SharedLease>();
+  /** Shifts this client's deadlines by a share of a step, so that clients that start together have different ones. */
+  #phase: number | null = null;
+  /** Number of leases in the store when they were last counted, or Infinity if the store refuses to tell. */
+  #leasesInStore = 0;
+  #isCounting = false;
 
   constructor(clock: Clock, calls: TtlCalls) {
     this.#clock = clock;
@@ -106,7 +137,7 @@ export class SharedLeases {
     signal: AbortSignal | undefined,
     send: (request: Operation) => Promise<Response>,
   ): Promise<Response> {
-    const ttls = addTtls(new Set(), request);
+    const ttls = addTtls(new Map(), request);
     for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
       signal?.throwIfAborted();
       let assignment: Assignment;
@@ -127,33 +158,67 @@ export class SharedLeases {
         }
         throw error;
       }
-      await untilAborted(this.#renewIfShort(assignment, addTtls(new Set(), request, response)), signal);
+      await untilAborted(this.#renewIfShort(assignment, addTtls(new Map(), request, response)), signal);
       return response;
     }
     throw new UnavailableError(`not executed, the lease for ttlMs ended before the write ${ATTEMPTS_MAX} times: retry`);
   }
 
-  async #assign(ttls: ReadonlySet<number>): Promise<Assignment> {
-    const choose = async (ttlMs: number) => {
-      let lease = this.#leaseFor(ttlMs);
+  async #assign(ttls: PutsByTtl): Promise<Assignment> {
+    const choose = async ([ttlMs, puts]: [number, readonly ExpiringPut[]]) => {
+      let lease = this.#reserve(ttlMs, puts.length);
       await lease.id;
-      if (!this.#covers(lease, ttlMs)) lease = this.#leaseFor(ttlMs); // the grant was slow
+      if (!this.#covers(lease, ttlMs)) lease = this.#reserve(ttlMs, puts.length); // the grant was slow
       return [ttlMs, { lease, id: await lease.id }] as const;
     };
     return new Map(await Promise.all([...ttls].map(choose)));
   }
 
+  #reserve(ttlMs: number, puts: number): SharedLease {
+    const lease = this.#leaseFor(ttlMs);
+    const becomesHalfFull = lease.puts < PUTS_PER_LEASE / 2 && lease.puts + puts >= PUTS_PER_LEASE / 2;
+    if (becomesHalfFull && capacity(lease, Number.POSITIVE_INFINITY) > PUTS_PER_LEASE) void this.#countLeases();
+    lease.puts += puts;
+    return lease;
+  }
+
+  async #countLeases(): Promise<void> {
+    if (this.#isCounting) return;
+    this.#isCounting = true;
+    try {
+      this.#leasesInStore = await this.#calls.countLeases();
+    } catch (error) {
+      if (!(error instanceof UnavailableError)) this.#leasesInStore = Number.POSITIVE_INFINITY;
+    }
+    this.#isCounting = false;
+  }
+
+  /** Returns a lease that is not full, and that ends at most one step later than the TTL needs. */
   #leaseFor(ttlMs: number): SharedLease {
-    const nowMs = this.#clock.now();
     // Only TTLs within a factor of two share a lease, so that a renewal cannot prolong a short TTL by a long one.
     const magnitudeMs = 2 ** Math.floor(Math.log2(Math.max(ttlMs, MAGNITUDE_MS_MIN)));
     const stepMs = Math.max(STEP_MS_MIN, magnitudeMs * STEP_SHARE);
     const neededMs = ttlMs * DRIFT_FACTOR + ROUNDING_MS + Math.max(SLACK_MS_MIN, ttlMs * SLACK_SHARE);
-    const endMs = Math.ceil((nowMs + neededMs) / stepMs) * stepMs;
-    const name = `${magnitudeMs}/${endMs}`;
-    const known = this.#leases.get(name);
-    if (known !== undefined && this.#covers(known, ttlMs)) return known;
+    this.#phase ??= this.#clock.random();
+    const [earliestMs, shiftMs] = [this.#clock.now() + neededMs, Math.floor(this.#phase * stepMs)];
+    const roundedUp = (unitMs: number): number => Math.ceil((earliestMs - shiftMs) / unitMs) * unitMs + shiftMs;
+    const hasRoom = (lease: SharedLease): boolean => lease.puts < capacity(lease, this.#leasesInStore);
 
+    const name = `${magnitudeMs}/${roundedUp(stepMs)}`;
+    const first = this.#leases.get(name);
+    if (first === undefined || !this.#covers(first, ttlMs)) return this.#grant(name, roundedUp(stepMs));
+    if (hasRoom(first)) return first;
+
+    // Further leases use one half of the step for rounding, and the other half to spread their deadlines.
+    const halfMs = stepMs / 2;
+    const furtherName = `${name}/${roundedUp(halfMs)}`;
+    const further = this.#leases.get(furtherName);
+    if (further !== undefined && this.#covers(further, ttlMs) && hasRoom(further)) return further;
+    return this.#grant(furtherName, roundedUp(halfMs) + this.#clock.random() * halfMs);
+  }
+
+  #grant(name: string, endMs: number): SharedLease {
+    const nowMs = this.#clock.now();
     for (const old of this.#leases.values()) if (!this.#covers(old, 0)) this.#drop(old);
     const ttlSeconds = Math.ceil((endMs - nowMs) / 1_000);
     const requestedAt = { monotonicMs: nowMs, wallMs: this.#clock.date().getTime() };
@@ -161,7 +226,8 @@ export class SharedLeases {
       this.#drop(lease);
       throw grantFailure(error);
     });
-    const lease: SharedLease = { name, id, ttlMs: ttlSeconds * 1_000, requestedAt, hasKeys: false, query: null };
+    const ttlMs = ttlSeconds * 1_000;
+    const lease: SharedLease = { name, id, ttlMs, requestedAt, hasKeys: false, puts: 0, query: null };
     this.#leases.set(name, lease);
     return lease;
   }
@@ -173,10 +239,12 @@ export class SharedLeases {
     return (Math.max(monotonicAgeMs, wallAgeMs) + ttlMs) * DRIFT_FACTOR <= leaseMs;
   }
 
-  async #renewIfShort(assignment: Assignment, written: ReadonlySet<number>): Promise<void> {
+  async #renewIfShort(assignment: Assignment, written: PutsByTtl): Promise<void> {
     for (const [ttlMs, { lease, id }] of assignment) {
-      if (!written.has(ttlMs)) continue;
+      const puts = written.get(ttlMs);
+      if (puts === undefined) continue;
       lease.hasKeys = true;
+      if (puts.every((put) => put.trustsClocks) && this.#covers(lease, ttlMs + ROUNDING_MS)) continue;
       const wasInTime = this.#covers(lease, ttlMs);
       const seconds = await this.#secondsLeft(lease, id);
       if (seconds === null ? wasInTime : seconds * 1_000 >= ttlMs * STORE_DRIFT_FACTOR) continue;
@@ -218,6 +286,15 @@ export class SharedLeases {
   }
 }
 
+/**
+ * Returns the number of puts after which a lease is full. It cannot be a constant: a lease outlives keys that are
+ * overwritten or deleted, so a few sessions with a long TTL would use up the store's leases.
+ */
+function capacity({ ttlMs }: SharedLease, leasesInStore: number): number {
+  const grown = PUTS_PER_LEASE * 2 ** Math.floor(leasesInStore / LEASES_PER_DOUBLING);
+  return Math.max(PUTS_PER_LEASE, Math.min(grown, (PUTS_PER_TTL_SECOND * ttlMs) / 1_000));
+}
+
 /** Whatever became of the grant, the write that needed it was not sent. */
 function grantFailure(error: unknown): unknown {
   if (!(error instanceof UnknownOutcomeError || error instanceof AnswerGoneError)) return error;
@@ -228,9 +305,14 @@ function isExpiring(request: Operation): request is ExpiringPut {
   return 'ttlMs' in request;
 }
 
-/** Adds the TTLs of a request's puts. With a response, it adds only those in the branches that ran. */
-function addTtls(ttls: Set<number>, request: Operation, response?: OperationResponse): Set<number> {
-  if (request.type !== 'txn') return isExpiring(request) ? ttls.add(request.ttlMs) : ttls;
+/** Adds a request's puts that have a TTL. With a response, it adds only those in the branches that ran. */
+function addTtls(ttls: PutsByTtl, request: Operation, response?: OperationResponse): PutsByTtl {
+  if (isExpiring(request)) {
+    const puts = ttls.get(request.ttlMs) ?? [];
+    puts.push(request);
+    return ttls.set(request.ttlMs, puts);
+  }
+  if (request.type !== 'txn') return ttls;
   if (response?.type !== 'txn') {
     for (const operation of [...request.success, ...request.failure]) addTtls(ttls, operation);
     return ttls;
@@ -246,7 +328,7 @@ function withLeases(request: Operation, assignment: Assignment): Operation {
     return { ...request, success: request.success.map(convert), failure: request.failure.map(convert) };
   }
   if (!isExpiring(request)) return request;
-  const { ttlMs, ...put } = request;
+  const { ttlMs, trustsClocks: _, ...put } = request;
   const assigned = assignment.get(ttlMs);
   assert(assigned !== undefined, `a lease must have been chosen for the TTL of ${ttlMs} ms`);
   return { ...put, lease: assigned.id };

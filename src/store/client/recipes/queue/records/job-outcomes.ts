@@ -2,6 +2,7 @@
 import type { Operation } from '../../../../api/kv_pb.ts';
 import { toJson } from '../../../kv/json-value.ts';
 import { op } from '../../../kv/operations.ts';
+import { trustingClocks } from '../../../kv/ttl.ts';
 import { describeFailure } from '../worker/job-failure.ts';
 import type { JobKeys, StateKey } from './job-keys.ts';
 import { type JobOutcome, outcomeFormat } from './job-record.ts';
@@ -52,7 +53,7 @@ export class JobOutcomes {
     const worker = job.state === 'active' ? job.ownerOrTime : job.progress.worker;
     const outcome = { state, attempts, result, error, reported, group, addedMicros, startedAtMs, finishedAtMs, worker };
     const ttlMs = this.#keepMs(job) || DEFAULT_KEEP_MS;
-    return op.put(this.#keys.outcome(job.id), outcomeFormat.write(outcome), { ttlMs });
+    return trustingClocks(op.put(this.#keys.outcome(job.id), outcomeFormat.write(outcome), { ttlMs }));
   }
 
   /** Producers of 0.3 rely on the default for a job that has no time of its own. */

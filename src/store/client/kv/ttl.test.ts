@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulate } from '../../../exports/testing.ts';
+import { LEASES_MAX } from '../../machine/lease/leases.ts';
+import { RefusedError } from './errors.ts';
+import { op } from './operations.ts';
+import { SharedLeases, trustingClocks } from './ttl.ts';
+
+const HOUR_MS = 3_600_000;
+const calm = (program) => simulate({ seed: 1, members: 1, faults: [], shrink: false }, program);
+const puts = (length, ttlMs) => Array.from({ length }, (_, n) => op.put(`k/${n}`, '', { ttlMs }));
+
+/** A store that has only leases, and a clock that the test sets. */
+function leaseTable(countOthers = () => 0) {
+  let draws = 0;
+  const table = { nowMs: 0, sleptMs: 0, leases: [], queries: 0, connect };
+  const clock = {
+    now: () => table.nowMs - table.sleptMs,
+    date: () => new Date(table.nowMs),
+    random: () => (++draws * Math.SQRT2) % 1,
+  };
+  function connect() {
+    const shared = new SharedLeases(clock, {
+      grant: async (seconds) => BigInt(table.leases.push({ endMs: table.nowMs + seconds * 1_000, keys: 0 }) - 1),
+      renew: async () => true,
+      countLeases: async () => table.leases.length + countOthers(),
+      async secondsLeft(id) {
+        table.queries += 1;
+        return Math.floor((table.leases[id].endMs - table.nowMs) / 1_000);
+      },
+    });
+    return (success, meanwhile = () => {}) =>
+      shared.write(op.txn({ success }), undefined, async (sent) => {
+        for (const [index, { ttlMs }] of success.entries()) {
+          const lease = table.leases[Number(sent.success[index].lease)];
+          const leftMs = lease.endMs - table.nowMs;
+          if (leftMs < ttlMs || leftMs > 1.1 * ttlMs + 3_000) assert.fail(`${leftMs} ms for a TTL of ${ttlMs}`);
+          lease.keys += 1;
+        }
+        meanwhile();
+        return { type: 'txn', succeeded: true, responses: [] };
+      });
+  }
+  return table;
+}
+
+for (const clients of [1, 60]) {
+  test(`keys that ${clients} clients write at once expire a few thousand at a time`, async () => {
+    for (const ttlMs of [HOUR_MS, 720 * HOUR_MS]) {
+      const { connect, leases } = leaseTable();
+      const [writers, batch] = [Array.from({ length: clients }, connect), puts(100, ttlMs)];
+      await Promise.all(Array.from({ length: 600 }, (_, n) => writers[n % clients](batch)));
+      assert.deepEqual(new Set(leases.map(({ keys }) => keys)), new Set([1_000]));
+      for (const together of Map.groupBy(leases, ({ endMs }) => endMs).values()) assert.ok(together.length <= 3);
+    }
+  });
+}
+
+test('a busy client keeps the bounds of TTLs that differ, and fills its leases', async () => {
+  for (const ttlMs of [1, 8_192, 2 ** 21]) {
+    const table = leaseTable();
+    const write = table.connect();
+    const batch = [1, 1.01, 1.03, 1.05].flatMap((factor) => puts(25, ttlMs * factor));
+    for (let n = 0; n < 300; n += 1, table.nowMs += Math.max(5, ttlMs / 1_500)) await write(batch);
+    assert.ok(table.leases.length < 45, `${table.leases.length} leases`);
+  }
+});
+
+for (const [what, countOthers] of [
+  ['has a quarter of its leases', () => LEASES_MAX / 4],
+  ['refuses to list its leases', () => assert.fail(new RefusedError('permissionDenied', 'denied'))],
+]) {
+  test(`if the store ${what}, only short TTLs get further ones`, async () => {
+    const counts = [];
+    for (const ttlMs of [720 * HOUR_MS, HOUR_MS, 60_000]) {
+      const { connect, leases } = leaseTable(countOthers);
+      const [write, batch] = [connect(), puts(100, ttlMs)];
+      for (let n = 0; n < 200; n += 1) await write(batch);
+      counts.push(leases.length);
+    }
+    assert.deepEqual(counts, [1, 3, 20]);
+  });
+}
+
+test('a put that trusts the clocks asks the store if the write was slow, also by one clock only', async () => {
+  const table = leaseTable();
+  const [write, batch] = [table.connect(), puts(1, HOUR_MS).map(trustingClocks)];
+  await write(batch);
+  assert.equal(table.queries, 0);
+  await write(batch, () => Object.assign(table, { nowMs: HOUR_MS / 2, sleptMs: HOUR_MS / 2 }));
+  assert.equal(table.queries, 1);
+});
+
+test("a job's outcome needs no query of its lease, but a remembered id and a user's key do", (t) =>
+  calm(async ({ store }) => {
+    const { mock } = t.mock.method(store, 'secondsLeft');
+    const queue = store.queue('q');
+    await using _worker = queue.work((job) => job.value && job.done(...puts(1, HOUR_MS)));
+    const counts = [];
+    for (const job of [[false], [false, { id: 'a' }], [true]]) {
+      await queue.add(...job);
+      await store.clock.wait(1_000);
+      counts.push(mock.callCount());
+    }
+    assert.deepEqual(counts, [0, 1, 2]);
+  }));
+
+test('the outcomes of many jobs have several leases', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q');
+    const ids = await queue.addMany(Array.from({ length: 1_300 }, (_, value) => ({ value })));
+    await using _worker = queue.work(() => {}, { concurrency: 100 });
+    await queue.result(ids.at(-1));
+    const outcomes = await Array.fromAsync(store.range({ prefix: 'queue/q/completed/' }));
+    for (const { length } of Map.groupBy(outcomes, ({ lease }) => lease).values()) assert.ok(length < 1_100);
+  }));
