@@ -9,14 +9,28 @@ export function keyPrefix(kind: 'cron' | 'limiter' | 'queue' | 'topic', name: st
 }
 
 const latest = new WeakMap<Clock, number>();
+const latestWall = new WeakMap<Clock, number>();
+
+/** `wallMicros` keeps its order through a correction of the clock up to this size. */
+const SMALL_CORRECTION_MICROS = 1_000_000;
 
 /**
  * Returns wall-clock time in microseconds. Successive calls with the same `clock` return strictly increasing values, so
- * that keys that contain the time sort in the order in which this process created them.
+ * that keys that contain the time sort in the order in which this process created them. After the clock is set back,
+ * the values stay ahead of it. So use them only for order, and `wallMicros` for a time that is awaited or shown.
  */
 export function distinctMicros(clock: Clock): number {
   const micros = Math.max(clock.date().getTime() * 1_000, (latest.get(clock) ?? 0) + 1);
   latest.set(clock, micros);
+  return micros;
+}
+
+/** Like `distinctMicros`, but follows a clock that is set back. */
+export function wallMicros(clock: Clock): number {
+  const nowMicros = clock.date().getTime() * 1_000;
+  const next = Math.max(nowMicros, (latestWall.get(clock) ?? 0) + 1);
+  const micros = next - nowMicros > SMALL_CORRECTION_MICROS ? nowMicros : next;
+  latestWall.set(clock, micros);
   return micros;
 }
 

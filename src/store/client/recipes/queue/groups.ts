@@ -12,7 +12,7 @@ import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead, type OperationResult } from '../../kv/results.ts';
-import { distinctMicros, sortableTimestamp } from '../names.ts';
+import { distinctMicros, sortableTimestamp, wallMicros } from '../names.ts';
 import { commitEach, firstKeys } from './batches.ts';
 import { LIMITS } from './limits.ts';
 import { isUnchanged, type JobKeys, type StateKey } from './records/job-keys.ts';
@@ -161,10 +161,10 @@ export class Groups {
 
   /** The job goes to the end of the queue, so that groups take turns. */
   #admitJob(group: string, { key, id, progress }: StateKey): Operation[] {
-    const nowMicros = distinctMicros(this.#store.clock);
+    const { clock } = this.#store;
     const { dueMicros = 0 } = progress;
-    const state = dueMicros > nowMicros ? 'delayed' : 'waiting';
-    const time = sortableTimestamp(Math.max(dueMicros, nowMicros));
+    const state = dueMicros > wallMicros(clock) ? 'delayed' : 'waiting';
+    const time = sortableTimestamp(state === 'delayed' ? dueMicros : distinctMicros(clock));
     return [
       op.delete(key),
       op.put(this.#keys.slots(group) + id, ''),

@@ -233,7 +233,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       assert.throws(() => store.queue('q').work(async () => {}, { concurrency: 0 }), { code: 'invalidArgument' });
       await assert.rejects(store.queue('q').add(undefined), { code: 'invalidArgument' });
       await assert.rejects(store.queue('q').add(1, { id: '' }), { code: 'invalidArgument' });
-      await assert.rejects(store.queue('q').add(1, { delayMs: -1 }), { code: 'invalidArgument' });
+      await assert.rejects(store.queue('q').add(1, { delayMs: Number.NaN }), { code: 'invalidArgument' });
     });
   });
 }

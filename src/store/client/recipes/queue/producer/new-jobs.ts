@@ -13,7 +13,7 @@ import {
   warnOfUnknownOptions,
 } from '../../../kv/options/unknown-options.ts';
 import { warnOnce } from '../../../kv/warnings.ts';
-import { distinctMicros, sortableTimestamp } from '../../names.ts';
+import { distinctMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { appendToGroup } from '../groups.ts';
 import { toBody } from '../records/job-body.ts';
 import { generateId, toId } from '../records/job-ids.ts';
@@ -26,7 +26,7 @@ export interface AddOptions {
    * converted to a string. Default: a new unique id.
    */
   readonly id?: string;
-  /** Delay in milliseconds before the job can start. Default: 0. */
+  /** Delay in milliseconds before the job can start. It is rounded up, and a negative one counts as 0. Default: 0. */
   readonly delayMs?: number;
   /** Jobs with a higher number start first. An integer from -9,999,999 to 9,999,999. Default: 0. */
   readonly priority?: number;
@@ -109,7 +109,8 @@ export class NewJobs {
   }
 
   #build(json: string, options: AddOptions, deadLetterOf?: FailedJob): Addition {
-    const { id: chosenId = null, delayMs = 0, priority = 0, timeoutMs } = options;
+    const { id: chosenId = null, priority = 0, timeoutMs } = options;
+    const delayMs = toDelayMs(options.delayMs);
     if (chosenId === '') throw new InvalidArgumentError("a job's id must not be empty: omit id to generate one");
     if (!Number.isInteger(priority) || Math.abs(priority) > PRIORITY_MAX) {
       const expected = `an integer from -${PRIORITY_MAX} to ${PRIORITY_MAX}, and higher numbers start first`;
@@ -121,9 +122,9 @@ export class NewJobs {
       throw new InvalidArgumentError(`a job with a group must have no priority, ${reason}: got ${priority}`);
     }
     const keys = this.#keys;
-    const addedMicros = distinctMicros(this.#clock);
-    const micros = addedMicros + validDelay(delayMs) * 1_000;
-    const id = chosenId === null ? generateId(this.#clock, addedMicros) : toId(chosenId);
+    const [addedMicros, positionMicros] = [wallMicros(this.#clock), distinctMicros(this.#clock)];
+    const micros = delayMs === 0 ? positionMicros : addedMicros + delayMs * 1_000;
+    const id = chosenId === null ? generateId(this.#clock, positionMicros) : toId(chosenId);
     const body = op.put(keys.body(id), toBody(id, json, { micros, priority }));
     const progress: JobProgress = {
       attempts: 0,
@@ -149,7 +150,13 @@ export class NewJobs {
   }
 }
 
-export function validDelay(delayMs: number, what: string = 'delayMs'): number {
+/** Accepts the difference of two times, such as `due - Date.now()`, which may be negative or have a fraction. */
+export function toDelayMs(delayMs: number = 0): number {
+  if (Number.isFinite(delayMs)) return validDelay(Math.max(0, Math.ceil(delayMs)), 'delayMs');
+  throw new InvalidArgumentError(`delayMs must be a finite number of milliseconds: got ${describe(delayMs)}`);
+}
+
+export function validDelay(delayMs: number, what: string): number {
   if (wholeNumber(delayMs, what) <= DELAY_MS_MAX) return delayMs;
   throw new InvalidArgumentError(`${what} must be at most ${DELAY_MS_MAX} (100 years): got ${delayMs}`);
 }

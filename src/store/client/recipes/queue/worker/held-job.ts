@@ -14,10 +14,10 @@ import { transact } from '../../../kv/transact/transact.ts';
 import type { Transaction } from '../../../kv/transact/transaction.ts';
 import { untilAborted } from '../../../kv/until-aborted.ts';
 import type { Held } from '../../lock/lock.ts';
-import { distinctMicros, sortableTimestamp } from '../../names.ts';
+import { distinctMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { isTooLarge } from '../batches.ts';
 import { leaveGroup } from '../groups.ts';
-import { validDelay } from '../producer/new-jobs.ts';
+import { toDelayMs } from '../producer/new-jobs.ts';
 import { type JobKeys, type StateKey, waitingPosition } from '../records/job-keys.ts';
 import { UnstorableResult } from '../records/job-outcomes.ts';
 import { chargedAttempts, type FailedJob, hasCrashedForGood } from '../records/job-record.ts';
@@ -265,9 +265,9 @@ export class HeldJob<T> implements Job<T> {
     if (delayMs === undefined)
       throw new InvalidArgumentError('retryAfter() needs a delay in milliseconds: got undefined');
     const { store, keys } = this.#context;
-    const delayMicros = 1_000 * validDelay(Number.isFinite(delayMs) ? Math.ceil(delayMs) : delayMs);
+    const delayMicros = 1_000 * toDelayMs(delayMs);
     await this.#release(({ progress }) => {
-      const due = sortableTimestamp(distinctMicros(store.clock) + delayMicros);
+      const due = sortableTimestamp(wallMicros(store.clock) + delayMicros);
       return keys.putIndexed('delayed', due, this.id, { ...progress, attempts: this.attempt - 1 });
     });
   }

@@ -2,7 +2,7 @@
 import type { Operation } from '../../../../api/kv_pb.ts';
 import type { Clock } from '../../../kv/clock.ts';
 import { op } from '../../../kv/operations.ts';
-import { distinctMicros, keyPrefix, sortableTimestamp } from '../../names.ts';
+import { keyPrefix, sortableTimestamp, wallMicros } from '../../names.ts';
 import { leaveGroup } from '../groups.ts';
 import { NewJobs } from '../producer/new-jobs.ts';
 import type { QueueSettings } from '../queue-options.ts';
@@ -33,7 +33,7 @@ export class QueuePolicy implements CompletionPolicy {
 
   failed(job: StateKey, body: string, failure: JobFailure, isFinal: boolean, isMinimal: boolean): Operation[] {
     const keys = this.#keys;
-    const micros = distinctMicros(this.#clock);
+    const micros = wallMicros(this.#clock);
     const progress = { ...job.progress, ...failure };
     if (!isFinal) {
       const { backoffMs, backoffMaxMs, backoffJitter } = this.#settings;

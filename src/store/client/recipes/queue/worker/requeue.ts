@@ -6,7 +6,7 @@ import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { compare, op } from '../../../kv/operations.ts';
 import { keysRead } from '../../../kv/results.ts';
-import { distinctMicros, sortableTimestamp } from '../../names.ts';
+import { sortableTimestamp, wallMicros } from '../../names.ts';
 import { commitEach, firstKeys } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
 import { frontPosition, type JobKeys, move, type StateKey, timeMs } from '../records/job-keys.ts';
@@ -19,7 +19,7 @@ const UNCHARGED_STALLS_MAX = 10;
 
 /** Returns the writes that put a job that was claimed ahead of the jobs that were not. */
 export function putBack(store: KeyValueStore, keys: JobKeys, id: string, progress: JobProgress): Operation[] {
-  const time = sortableTimestamp(progress.addedMicros ?? distinctMicros(store.clock));
+  const time = sortableTimestamp(progress.addedMicros ?? wallMicros(store.clock));
   return keys.putIndexed('waiting', frontPosition(time, progress.priority), id, progress);
 }
 

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulate } from '../../../../../exports/testing.ts';
+
+const calm = (program) => simulate({ seed: 1, members: 1, faults: [], shrink: false }, program);
+
+async function anHourAhead(t, { clock }, action) {
+  const date = clock.date.bind(clock);
+  const { mock } = t.mock.method(clock, 'date', () => new Date(date().getTime() + 3_600_000));
+  await action();
+  mock.restore();
+}
+
+for (const group of [undefined, 'g']) {
+  const kind = group === undefined ? 'without a group' : 'in a group';
+
+  test(`after the clock was ahead, a delay, a backoff and retryAfter take their own time, ${kind}`, (t) =>
+    calm(async ({ store }) => {
+      const { clock } = store;
+      await anHourAhead(t, store, () => store.queue('other').add(0));
+      const queue = store.queue('q', { backoffMs: 2_000 });
+      const times = [clock.now()];
+      const id = await queue.add(1, { delayMs: 2_000, group });
+      assert.ok((await queue.get(id)).addedAt <= clock.date());
+      const handler = async (job) => {
+        times.push(clock.now());
+        if (times.length === 2) throw new Error('no');
+        if (times.length === 3) await job.retryAfter(2_000);
+      };
+      await using _worker = queue.work(handler, { onError: () => {} });
+      await clock.wait(10_000);
+      const seconds = times.slice(1).map((ms, index) => Math.round((ms - times[index]) / 1_000));
+      assert.deepEqual(seconds, [2, 2, 2]);
+    }));
+
+  test(`a producer's jobs keep their order when its clock is set back, ${kind}`, (t) =>
+    calm(async ({ store }) => {
+      const queue = store.queue('q');
+      const add = (ids, delayMs) => queue.addMany([...ids].map((id) => ({ value: 0, id, group, delayMs })));
+      await add('ih');
+      await anHourAhead(t, store, () => add('gf'));
+      await add('ed');
+      await add('cba', 5_000);
+      const seen = [];
+      await using _worker = queue.work((job) => void seen.push(job.id));
+      await store.clock.wait(10_000);
+      assert.equal(seen.join(''), 'ihgfedcba');
+    }));
+}
+
+test('a delay may be negative or have a fraction, but must be a finite number', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q');
+    await queue.add('a');
+    await queue.add('b', { delayMs: -60_000.5 });
+    await queue.addMany([{ value: 'c', delayMs: 2_000.0001 }]);
+    assert.partialDeepStrictEqual(await queue.counts(), { waiting: 2, delayed: 1 });
+    for (const delayMs of [Number.NaN, Number.NEGATIVE_INFINITY, '5', null, 1e15])
+      await assert.rejects(queue.add('x', { delayMs }), { code: 'invalidArgument' });
+    const seen = [];
+    await using _worker = queue.work((job) => seen.push(job.value + job.attempt) === 3 && job.retryAfter(-5.5));
+    await store.clock.wait(5_000);
+    assert.deepEqual(seen, ['a1', 'b1', 'c1', 'c1']);
+  }));
