@@ -96,7 +96,7 @@ export class BackedKeyValueStore implements KeyValueStore {
       grant: async (ttlSeconds) => (await this.#send(LeaseGrantRequest.of({ ttlSeconds }), {})).id,
       renew: async (id) => (await this.#send(LeaseKeepAliveRequest.of({ id }), {})).ttlSeconds > 0,
       secondsLeft: (id) => this.secondsLeft(id),
-      countLeases: async () => (await this.#send(LeasesRequest.of({}), {})).leases.length,
+      countLeases: () => this.#countLeases(),
     });
   }
 
@@ -236,7 +236,7 @@ export class BackedKeyValueStore implements KeyValueStore {
     return new ClientLease(granted.id, granted.ttlSeconds, requestedAtMs, this.clock, calls, keepAlive);
   }
 
-  /** Reads the user's permissions, for the console. Resolves with null if no restriction is known. */
+  /** Reads the user's permissions. Resolves with null if no restriction is known. */
   async queryPermissions(signal: AbortSignal): Promise<readonly Permission[] | null> {
     return (await this.#backend.permissions?.(signal)) ?? null;
   }
@@ -251,6 +251,12 @@ export class BackedKeyValueStore implements KeyValueStore {
   /** Resolves with the whole seconds that a lease has left. The request is not traced. */
   protected async secondsLeft(id: bigint): Promise<number> {
     return (await this.#send(LeaseTimeToLiveRequest.of({ id }), {})).ttlSeconds;
+  }
+
+  /** A user with restricted permissions does not ask, because the store would check them against every leased key. */
+  async #countLeases(): Promise<number> {
+    if ((await this.queryPermissions(new AbortController().signal)) !== null) return Number.POSITIVE_INFINITY;
+    return (await this.#send(LeasesRequest.of({}), {})).leases.length;
   }
 
   async compact(revision: number, options: CallOptions = {}): Promise<void> {
