@@ -11,7 +11,7 @@ import { parseJobValue } from '../../input/job-value.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { reportOutages } from '../../output/outages.ts';
 import type { Terminal } from '../../terminal.ts';
-import { SECOND_MS } from '../../values/duration.ts';
+import { parseDuration, SECOND_MS } from '../../values/duration.ts';
 
 const JOB_FIELDS: readonly string[] = ['value', 'id', 'delayMs', 'priority', 'timeoutMs', 'group'];
 
@@ -142,10 +142,17 @@ function parseAddOptions(given: Arguments): AddOptions {
     );
   }
   return {
-    delayMs: given.duration('delay', { bareMs: SECOND_MS, minMs: 0, maxMs: 3_000_000_000 * SECOND_MS }) ?? 0,
+    delayMs: parseDelay(given.text('delay') ?? '0'),
     ...(id !== undefined && { id }),
     ...(group !== undefined && { group }),
     ...(priority !== undefined && { priority: Number(priority) }),
     ...(timeoutMs !== undefined && { timeoutMs }),
   };
+}
+
+/** A script may compute the delay from a time that has just passed, so a negative one counts as 0. */
+function parseDelay(text: string): number {
+  const unsigned = text.replace(/^-(?=[\d.])/, '');
+  const delayMs = parseDuration(unsigned, '--delay', { bareMs: SECOND_MS, minMs: 0, maxMs: 3_000_000_000 * SECOND_MS });
+  return unsigned === text ? delayMs : 0;
 }

@@ -37,6 +37,14 @@ async function setUp(t: TestContext) {
   return { served, store, run, printed, refused, work };
 }
 
+test('a delay may be negative or have a fraction', async (t) => {
+  const { store, printed, refused } = await setUp(t);
+  for (const delay of ['-90', '-1.5h', '90.0005']) await printed(`queue add mail 1 --delay ${delay}`);
+  await printed('queue add mail - --with-options', '{"value":1,"delayMs":-0.5}');
+  await refused('queue add mail 1 --delay -5x', 2, /unknown unit/);
+  assert.partialDeepStrictEqual(await store.queue('mail').counts(), { waiting: 3, delayed: 1 });
+});
+
 test('jobs are added from stdin, shown, cancelled and paused', async (t) => {
   const { printed, refused } = await setUp(t);
   assert.equal(await printed('queue list'), 'no queues\n');
