@@ -7,6 +7,27 @@ const QUIET = { onError: () => {} };
 
 /** The part of the queue suite for groups, dead letters, retries and ids. */
 export function groupAndRetryCases(current: () => Store): void {
+  it('dead letters keep the groups and the order of their jobs, also when a full batch fails together', async () => {
+    const store = current();
+    const queue = store.queue<number>('doomed', { attempts: 1, deadLetter: 'undo', groupConcurrency: 2 });
+    const ids = await queue.addMany(Array.from({ length: 100 }, (_, value) => ({ value, group: `g/${value % 50}` })));
+    const [failed, undone, errors] = [[], [], []];
+    const [allStarted, allUndone] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const fail = async ({ group, value }) => {
+      if (failed.push({ group, value }) === ids.length) allStarted.resolve();
+      await allStarted.promise;
+      throw new Error('no');
+    };
+    await using _failing = queue.work(fail, { concurrency: 100, onError: (error, job) => job ?? errors.push(error) });
+    const undo = ({ group, value }) => void (undone.push({ group, value }) === ids.length && allUndone.resolve());
+    await using _undoing = store.queue('undo').work(undo, { concurrency: 100 });
+    await allUndone.promise;
+    const byGroup = (jobs) => Map.groupBy(jobs, ({ group }) => group);
+    assert.deepEqual([byGroup(undone), errors], [byGroup(failed), []]);
+    const revisions = await Array.fromAsync(store.range({ prefix: 'queue/doomed/x/failed/' }), (kv) => kv.modRevision);
+    assert.ok(new Set(revisions).size < 10, 'the store has refused the batch');
+  });
+
   it('the jobs of a group run one at a time in order, through retries, and past failed and cancelled jobs', async () => {
     const store = current();
     const queue = store.queue<string>('groups', { backoffMs: 20 });

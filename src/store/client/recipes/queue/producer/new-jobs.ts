@@ -92,8 +92,9 @@ export class NewJobs {
     return Array.from(jobs, (job, index) => this.#buildAt(job, index));
   }
 
-  deadLetter(json: string, of: FailedJob): Txn {
-    return this.#build(json, {}, of).txn();
+  /** The id is new, so the writes need no compare. Nesting them in one would count towards the limit on operations. */
+  deadLetter(json: string, group: string | undefined, of: FailedJob): readonly Operation[] {
+    return op.txn(this.#build(json, group === undefined ? {} : { group }, of).txn()).success;
   }
 
   #buildAt(job: NewJob<unknown>, index: number): Addition {

@@ -1,7 +1,6 @@
 /** What a queue writes when an attempt ends. */
 import type { Operation } from '../../../../api/kv_pb.ts';
 import type { Clock } from '../../../kv/clock.ts';
-import { op } from '../../../kv/operations.ts';
 import { keyPrefix, sortableTimestamp, wallMicros } from '../../names.ts';
 import { leaveGroup } from '../groups.ts';
 import { NewJobs } from '../producer/new-jobs.ts';
@@ -51,6 +50,9 @@ export class QueuePolicy implements CompletionPolicy {
     if (deadLetter === undefined || isMinimal) return writes;
     const { name: queue, keepResultsMs } = this.#settings;
     const letters = new NewJobs(this.#clock, new JobKeys(keyPrefix('queue', deadLetter)), { keepResultsMs });
-    return [...writes, op.txn(letters.deadLetter(jsonIn(body), { queue, id: job.id, error: failure.error }))];
+    return [
+      ...writes,
+      ...letters.deadLetter(jsonIn(body), progress.group, { queue, id: job.id, error: failure.error }),
+    ];
   }
 }
