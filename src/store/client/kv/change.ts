@@ -17,6 +17,9 @@ export interface WatchOptions extends CallOptions {
   readonly previous?: boolean;
 }
 
+/** An option of our own watches, which has the store leave out all puts. */
+export const DELETES_ONLY: unique symbol = Symbol('deletesOnly');
+
 export const WATCH_OPTIONS: OptionNames<WatchOptions> = { initial: true, revision: true, previous: true, signal: true };
 
 /** A watch event. `kv` is the new key and value after a put, and null after a delete. */

@@ -4,7 +4,7 @@ import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Event, WatchCreate, type WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend } from '../backends/backend.ts';
 import { bytesToJson, toText } from './bytes.ts';
-import type { Change, WatchOptions } from './change.ts';
+import { type Change, DELETES_ONLY, type WatchOptions } from './change.ts';
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
@@ -22,6 +22,7 @@ interface WatchSpec extends WatchOptions {
   readonly range: KeyRange;
   /** First revision to deliver, or 0 to start at the current revision. */
   readonly revision: number;
+  readonly [DELETES_ONLY]?: boolean;
 }
 
 /** The history that a watch needs is compacted. */
@@ -62,10 +63,11 @@ export function watchChanges(
 async function* streamChanges(
   store: KeyValueStore,
   backend: Backend,
-  { range, revision, initial = false, previous = false }: WatchSpec,
+  { range, revision, initial = false, previous = false, [DELETES_ONLY]: deletesOnly }: WatchSpec,
   signal: AbortSignal,
 ): AsyncGenerator<Change, void> {
   const known: LastChanges = new Map();
+  const shape = { ...range, previous, filters: deletesOnly ? (['noPut'] as const) : [] };
   let next = revision;
   /** Number of changes of revision `next` that have been delivered. A large revision comes in several fragments. */
   let delivered = 0;
@@ -77,7 +79,7 @@ async function* streamChanges(
       if (next === 0) next = (await currentRevision(backend, range, signal)) + 1;
       if (needsSnapshot) yield* readSnapshot(store, range, next - 1, known);
       needsSnapshot = false;
-      const request = WatchCreate.of({ ...range, startRevision: next, previous, progressNotify: true, fragment: true });
+      const request = WatchCreate.of({ ...shape, startRevision: next, progressNotify: true, fragment: true });
       let repeats = delivered;
       for await (const response of joinFragments(backend.watch(request, signal), joinBytesMax)) {
         backoffMs = BACKOFF_MS_MIN;

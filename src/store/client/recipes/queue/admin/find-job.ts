@@ -33,31 +33,40 @@ export async function findJob(
   scanned: readonly JobState[] = ['failed', 'delayed', 'waiting'],
 ): Promise<FoundJob> {
   for (;;) {
-    const success = [keys.body(id), keys.outcome(id), keys.index(id)].map((key) => op.get(key));
-    const { revision, results } = await store.commit({ success }, { signal });
-    const [[body] = [], [outcome] = [], [index] = []] = results.map(keysRead);
-    if (body === undefined || isBlank(body)) return removedJob(body, outcome, revision);
     try {
-      const at = { revision, signal };
-      const kv =
-        (await firstExisting(store, likelyKeys(keys, id, body, index), at)) ??
-        (await search(store, keys, id, ['active', ...scanned], at));
-      if (kv === null) return { type: 'elsewhere', revision };
-      const stateKey = keys.readLeniently(kv);
-      const claimed = stateKey.state === 'active' && { revision: kv.createRevision };
-      return { type: 'queued', body, stateKey: { ...stateKey, ...claimed }, revision };
+      return await findJobAt(store, keys, id, { revision: 0, signal }, scanned);
     } catch (error) {
       if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
     }
   }
 }
 
-function removedJob(body: KeyValue | undefined, outcome: KeyValue | undefined, revision: number): FoundJob {
-  // An outcome that is older than the deduplication record belongs to an earlier job with the same id.
-  if (outcome !== undefined && outcome.modRevision >= (body?.modRevision ?? 0)) {
-    return { type: 'removed', outcome: outcomeFormat.read(outcome), revision };
+/** Like `findJob`, at a revision that has changed the job, or at the latest for 0. */
+export async function findJobAt(
+  store: KeyValueStore,
+  keys: JobKeys,
+  id: string,
+  { revision: changedAt, signal }: Snapshot,
+  scanned: readonly JobState[],
+): Promise<FoundJob> {
+  const success = [keys.body(id), keys.outcome(id), keys.index(id)].map((key) => op.get(key, { revision: changedAt }));
+  const read = await store.commit({ success }, { signal });
+  const revision = changedAt || read.revision;
+  const [[body] = [], [outcome] = [], [index] = []] = read.results.map(keysRead);
+  if (body === undefined || isBlank(body)) {
+    // An outcome that is older than the job's removal belongs to an earlier job with the same id.
+    if (outcome !== undefined && outcome.modRevision >= (body?.modRevision ?? changedAt))
+      return { type: 'removed', outcome: outcomeFormat.read(outcome), revision };
+    return body?.valueText === '' ? { type: 'removed', outcome: null, revision } : { type: 'missing', revision };
   }
-  return body?.valueText === '' ? { type: 'removed', outcome: null, revision } : { type: 'missing', revision };
+  const at = { revision, signal };
+  const kv =
+    (await firstExisting(store, likelyKeys(keys, id, body, index), at)) ??
+    (await search(store, keys, id, ['active', ...scanned], at));
+  if (kv === null) return { type: 'elsewhere', revision };
+  const stateKey = keys.readLeniently(kv);
+  const claimed = stateKey.state === 'active' && { revision: kv.createRevision };
+  return { type: 'queued', body, stateKey: { ...stateKey, ...claimed }, revision };
 }
 
 function likelyKeys(keys: JobKeys, id: string, body: KeyValue, index: KeyValue | undefined): string[] {

@@ -1,24 +1,26 @@
 /**
  * Waits for the results of a queue's jobs.
  *
- * A call reads the job once, and then follows one watch on the whole queue, which all calls share. The watch starts before
- * that read, and ends with the last call. If it falls behind compaction, it starts again and each call reads again.
+ * In every release, a job ends in a transaction that deletes its body or its key under `active/`. So a call reads its job
+ * once, and again at the revision of each such deletion. Calls share a watch on the queue's deletions, which carry no
+ * values. Those with `onProgress` share another, and watch the active jobs too.
+ *
+ * A watch starts before the first read, and ends with the last call. After a compaction, a call starts over.
  */
 
 import { rejectForCaller } from '../../../kv/caller-stack.ts';
-import type { Change } from '../../../kv/change.ts';
+import { type Change, DELETES_ONLY } from '../../../kv/change.ts';
 import { JobError, RefusedError } from '../../../kv/errors.ts';
-import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { op } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
+import type { Selection } from '../../../kv/selection.ts';
 import { inBackground } from '../../../kv/traces.ts';
 import { untilAborted } from '../../../kv/until-aborted.ts';
 import { retryTransient } from '../../retry.ts';
-import { findJob } from '../admin/find-job.ts';
-import { isBlank } from '../records/job-body.ts';
-import type { JobKeys, StateKey } from '../records/job-keys.ts';
-import { type JobOutcome, outcomeFormat } from '../records/job-record.ts';
+import { findJobAt } from '../admin/find-job.ts';
+import type { JobKeys } from '../records/job-keys.ts';
+import type { JobOutcome } from '../records/job-record.ts';
 import { callListener } from '../worker/job-events.ts';
 
 export interface ResultOptions extends CallOptions {
@@ -26,14 +28,11 @@ export interface ResultOptions extends CallOptions {
   readonly onProgress?: (progress: unknown) => unknown;
 }
 
-type JobEvent =
-  | { readonly type: 'state'; readonly revision: number; readonly stateKey: StateKey }
-  | { readonly type: 'outcome'; readonly revision: number; readonly kv: KeyValue }
-  | { readonly type: 'removed'; readonly revision: number; readonly isCompleted: boolean };
-
-/** The events of one job that one call has not handled yet. */
+/** The changes of one job that one call has not handled yet, each list in order of revision. */
 interface Subscription {
-  readonly events: JobEvent[];
+  readonly deletions: Change[];
+  /** The changes of the job's keys under `active/`. They come from other watches, so they may lag or lead. */
+  readonly claims: Change[];
   wake(): void;
 }
 
@@ -49,7 +48,8 @@ type ProgressListener = (progress: unknown) => void;
 export class JobResults {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
-  #watch: SharedWatch | null = null;
+  /** By whether their calls follow the progress. */
+  readonly #watches: Map<boolean, SharedWatch> = new Map();
 
   constructor(store: KeyValueStore, keys: JobKeys) {
     this.#store = store;
@@ -66,7 +66,7 @@ export class JobResults {
     for (;;) {
       signal?.throwIfAborted();
       try {
-        const outcome = await this.#subscribed(id, signal, report);
+        const outcome = await this.#subscribed(id, signal, onProgress === undefined ? null : report);
         report(outcome?.reported);
         return resultOf(id, outcome);
       } catch (error) {
@@ -75,10 +75,13 @@ export class JobResults {
     }
   }
 
-  async #subscribed(id: string, signal: AbortSignal | undefined, report: ProgressListener): Promise<JobOutcome | null> {
-    if (this.#watch === null || this.#watch.ended.signal.aborted) this.#watch = this.#startWatch();
-    const { subscriptions, ended, started } = this.#watch;
-    const subscription: Subscription = { events: [], wake: () => {} };
+  async #subscribed(
+    id: string,
+    signal: AbortSignal | undefined,
+    report: ProgressListener | null,
+  ): Promise<JobOutcome | null> {
+    const { subscriptions, ended, started } = this.#sharedWatch(report !== null);
+    const subscription: Subscription = { deletions: [], claims: [], wake: () => {} };
     const ofJob = subscriptions.get(id) ?? new Set();
     subscriptions.set(id, ofJob.add(subscription));
     const stop = AbortSignal.any(signal === undefined ? [ended.signal] : [ended.signal, signal]);
@@ -96,79 +99,73 @@ export class JobResults {
   async #follow(
     id: string,
     subscription: Subscription,
-    report: ProgressListener,
+    report: ProgressListener | null,
     signal: AbortSignal,
   ): Promise<JobOutcome | null> {
-    const { clock } = this.#store;
-    const first = await retryTransient(clock, signal, () =>
-      findJob(this.#store, this.#keys, id, { signal }, ['failed']),
-    );
-    if (first.type === 'removed') return first.outcome;
-    if (first.type === 'missing') throw notFound(id);
-    if (first.type === 'queued') observe(first.stateKey, report);
-    for (;;) {
-      const event = subscription.events.shift();
-      if (event === undefined) {
-        await untilAborted(new Promise<void>((resolve) => Object.assign(subscription, { wake: resolve })), signal);
-      } else if (event.revision <= first.revision) {
-        // The read has seen this change.
-      } else if (event.type === 'state') {
-        observe(event.stateKey, report);
-      } else if (event.type === 'outcome') {
-        return outcomeFormat.read(event.kv);
-      } else {
-        // An outcome is written together with the removal, but its event may come second.
-        const at = { revision: event.revision, signal };
-        const outcome = await retryTransient(clock, signal, () => this.#store.get(this.#keys.outcome(id), at));
-        if (outcome?.modRevision === event.revision) return outcomeFormat.read(outcome);
-        if (event.isCompleted) return null;
-        throw notFound(id);
+    const [store, keys] = [this.#store, this.#keys];
+    const { deletions, claims } = subscription;
+    const read = (revision: number) =>
+      retryTransient(store.clock, signal, () => findJobAt(store, keys, id, { revision, signal }, ['failed']));
+    /** Reports the progress of one attempt until `find` returns a change. */
+    const until = async (after: number, find: () => Change | undefined): Promise<Change> => {
+      for (;;) {
+        for (const list of [deletions, claims]) while (list[0] !== undefined && list[0].revision <= after) list.shift();
+        const found = find();
+        if (found !== undefined) return found;
+        const kv = claims[0]?.type === 'put' ? claims.shift()?.kv : null;
+        if (kv) report?.(keys.readLeniently(kv).progress.reported);
+        else await untilAborted(new Promise<void>((resolve) => Object.assign(subscription, { wake: resolve })), signal);
       }
+    };
+    for (let job = await read(0); ; ) {
+      if (job.type === 'removed') return job.outcome;
+      if (job.type === 'missing') throw notFound(id);
+      if (job.type === 'queued') {
+        report?.(job.stateKey.progress.reported);
+        if (job.stateKey.state === 'failed') throw failed(id, job.stateKey.progress);
+      }
+      const after = job.revision;
+      const { revision } = await until(after, () => deletions[0]);
+      job = await read(revision);
+      const endsAttempt = (each: Change) => each.revision === revision && keys.identify(each.keyText).kind === 'active';
+      if (report !== null && deletions.some(endsAttempt))
+        await until(after, () => (claims[0]?.type === 'delete' ? claims[0] : undefined));
     }
   }
 
-  #startWatch(): SharedWatch {
+  #sharedWatch(hasProgress: boolean): SharedWatch {
+    const running = this.#watches.get(hasProgress);
+    if (running !== undefined && !running.ended.signal.aborted) return running;
     const watch: SharedWatch = {
       subscriptions: new Map(),
       ended: new AbortController(),
       started: Promise.withResolvers(),
     };
-    inBackground(() => this.#dispatch(watch)).catch((error: unknown) => watch.ended.abort(error));
+    this.#watches.set(hasProgress, watch);
+    inBackground(() => this.#dispatch(watch, hasProgress)).catch((error: unknown) => watch.ended.abort(error));
     return watch;
   }
 
-  async #dispatch({ subscriptions, ended: { signal }, started }: SharedWatch): Promise<void> {
-    const store = this.#store;
+  async #dispatch({ subscriptions, ended: { signal }, started }: SharedWatch, hasProgress: boolean): Promise<void> {
+    const [store, keys] = [this.#store, this.#keys];
     const { revision } = await retryTransient(store.clock, signal, () =>
-      store.commit({ success: [op.count(this.#keys.paused)] }, { signal }),
+      store.commit({ success: [op.count(keys.paused)] }, { signal }),
     );
     started.resolve();
-    for await (const change of store.watch(this.#keys.resultRange, { revision: revision + 1, signal })) {
-      const { kind, id } = this.#keys.identify(change.keyText);
-      for (const subscription of subscriptions.get(id) ?? []) {
-        const event = this.#toEvent(kind, change);
-        if (event === null) break;
-        subscription.events.push(event);
-        subscription.wake();
+    const forward = async (range: Selection, list: 'deletions' | 'claims'): Promise<void> => {
+      const options = { revision: revision + 1, signal, [DELETES_ONLY]: list === 'deletions' };
+      for await (const change of store.watch(range, options)) {
+        const { kind, id } = keys.identify(change.keyText);
+        if (kind !== 'active' && kind !== 'body') continue;
+        for (const subscription of subscriptions.get(id) ?? []) {
+          subscription[list].push(change);
+          subscription.wake();
+        }
       }
-    }
+    };
+    const active = hasProgress ? keys.stateRanges('active') : [];
+    await Promise.all([forward(keys.resultRange, 'deletions'), ...active.map((range) => forward(range, 'claims'))]);
   }
-
-  #toEvent(kind: string, { kv, revision }: Change): JobEvent | null {
-    if (kind === 'body')
-      return kv === null || isBlank(kv) ? { type: 'removed', revision, isCompleted: kv !== null } : null;
-    if (kv === null) return null;
-    if (kind === 'completed') return { type: 'outcome', revision, kv };
-    return kind === 'active' || kind === 'failed'
-      ? { type: 'state', revision, stateKey: this.#keys.readLeniently(kv) }
-      : null;
-  }
-}
-
-/** @throws JobError if the job has failed */
-function observe({ id, state, progress }: StateKey, report: ProgressListener): void {
-  report(progress.reported);
-  if (state === 'failed') throw failed(id, progress);
 }
 
 function resultOf(id: string, outcome: JobOutcome | null): unknown {

@@ -76,9 +76,9 @@ export class JobKeys extends QueueKeys {
     return { from: this.worker(), to: this.newer };
   }
 
-  /** The range that shows how jobs end. It covers the bodies, the outcomes, and the active and failed jobs. */
+  /** The range whose deletions show that jobs or attempts end. It covers the bodies and the active jobs. */
   get resultRange(): { readonly from: string; readonly to: string } {
-    return { from: `${this.prefix}active/`, to: `${this.newer}failed0` };
+    return { from: `${this.prefix}active/`, to: `${this.newer}active0` };
   }
 
   /** The prefix of all blocked jobs, or of those of one group. */
