@@ -7,97 +7,110 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { median } from './etcd/quantile.ts';
+import { median, quantile } from './etcd/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
-import { type BenchQueue, bullMq, embedded, type QueueSystem, server } from './jobs/systems.ts';
+import { bullMq, embedded, type QueueSystem, server } from './jobs/systems.ts';
+import { WORKLOADS, type Workload } from './jobs/workloads.ts';
 import { figure, printTable } from './markdown.ts';
-
-interface Workload {
-  readonly name: string;
-  readonly jobs: number;
-  /** Null to measure adding the jobs. */
-  readonly drain: { readonly workers: number; readonly concurrency: number } | null;
-  /** Number of concurrent calls that add jobs. Default: 1. */
-  readonly producers?: number;
-}
 
 interface Sample {
   readonly perSecond: number;
+  readonly medianMs: number;
+  readonly p95Ms: number;
   readonly cpuMicros: number;
   readonly transactions: number;
   readonly lostClaims: number;
 }
 
-const WORKLOADS: readonly Workload[] = [
-  { name: 'Draining, 10 workers with concurrency 10', jobs: 20_000, drain: { workers: 10, concurrency: 10 } },
-  { name: 'Draining, 1 worker with concurrency 100', jobs: 20_000, drain: { workers: 1, concurrency: 100 } },
-  { name: 'Working, one job at a time', jobs: 2_000, drain: { workers: 1, concurrency: 1 } },
-  { name: 'Adding, one job at a time', jobs: 2_000, drain: null },
-  { name: 'Adding, 100 jobs at once', jobs: 20_000, drain: null, producers: 100 },
-];
+const SYSTEMS = new Map(Object.entries({ embedded, server, bullmq: bullMq }));
 
 const flags = parseFlags({
-  usage: "jobs [--rounds 3] [--scale 1] [--only '10 workers']",
+  usage: "jobs [--rounds 3] [--scale 1] [--only '10 workers'] [--systems embedded,server,bullmq]",
   quick: '--rounds 1 --scale 0.0005',
   options: {
     rounds: { type: 'string', default: '3' },
     scale: { type: 'string', default: '1' },
     only: { type: 'string', default: '' },
+    systems: { type: 'string', default: [...SYSTEMS.keys()].join() },
   },
 });
 const rounds = positiveInteger('--rounds', flags.rounds);
 const scale = positiveNumber('--scale', flags.scale);
-const workloads = WORKLOADS.filter(({ name }) => name.includes(flags.only));
+const workloads = WORKLOADS.filter(({ name }) => name.toLowerCase().includes(flags.only.toLowerCase()));
 if (workloads.length === 0)
   usageError(`--only must be part of one of: ${WORKLOADS.map(({ name }) => name).join('; ')}: got ${flags.only}`);
+const starters = [...new Set(flags.systems.toLowerCase().split(','))].map(
+  (name) => SYSTEMS.get(name) ?? usageError(`--systems accepts ${[...SYSTEMS.keys()].join(', ')}: got ${name}`),
+);
 
 const directory = await mkdtemp(join(tmpdir(), 'coterie-bench-'));
 const systems: QueueSystem[] = [];
 let queuesUsed = 0;
 process.once('SIGINT', () => cleanUp().then(() => process.exit(130)));
 try {
-  systems.push(await embedded(directory));
-  systems.push(await server(directory));
-  const peer = await bullMq(directory);
-  if (typeof peer === 'string') console.log(`BullMQ is skipped: ${peer}`);
-  else systems.push(peer);
-  const rows: string[][] = [];
-  for (const workload of workloads) {
-    const samples = new Map(systems.map((system): [QueueSystem, Sample[]] => [system, []]));
-    for (let round = flags.quick ? 1 : 0; round <= rounds; round += 1) {
-      for (const system of round % 2 === 0 ? systems : systems.toReversed()) {
-        const sample = await measure(system, workload);
-        if (round > 0) samples.get(system)?.push(sample);
-      }
+  const rates: string[][] = [];
+  const latencies: string[][] = [];
+  for (const [keepSeconds, alike] of Map.groupBy(workloads, (workload) => workload.keepSeconds ?? null)) {
+    await restartSystems(keepSeconds);
+    for (const workload of alike) {
+      const samples = await takeTurns(workload);
+      logCosts(workload, samples);
+      const { name, measuresLatency } = workload;
+      if (measuresLatency)
+        latencies.push(row(`${name}, median`, samples, 'medianMs'), row(`${name}, 95th percentile`, samples, 'p95Ms'));
+      else rates.push(row(name, samples, 'perSecond'));
     }
-    logCosts(workload, samples);
-    rows.push(row(workload, samples, typeof peer === 'string' ? undefined : samples.get(peer)));
   }
-  printTable(['Jobs per second', 'Embedded', 'One server', ...(typeof peer === 'string' ? [] : ['BullMQ'])], rows);
+  const names = systems.map(({ name }) => name);
+  printTable(['Jobs per second', ...names], rates);
+  printTable(['Milliseconds from adding to completion', ...names], latencies);
 } finally {
   await cleanUp();
 }
 
+async function restartSystems(keepSeconds: number | null): Promise<void> {
+  await stopSystems();
+  const data = await mkdtemp(join(directory, 'data-'));
+  for (const start of starters) {
+    const system = await start(data, keepSeconds);
+    if (typeof system === 'string') console.log(`BullMQ is skipped: ${system}`);
+    else systems.push(system);
+  }
+}
+
+async function stopSystems(): Promise<void> {
+  await Promise.all(systems.splice(0).map((system) => system.stop()));
+}
+
 async function cleanUp(): Promise<void> {
-  await Promise.all(systems.map((system) => system.stop()));
+  await stopSystems();
   await rm(directory, { recursive: true, force: true });
 }
 
+async function takeTurns(workload: Workload): Promise<Map<QueueSystem, Sample[]>> {
+  const able = systems.filter(({ hasGroups }) => hasGroups || !workload.needsGroups);
+  const samples = new Map(able.map((system): [QueueSystem, Sample[]] => [system, []]));
+  for (let round = flags.quick ? 1 : 0; round <= rounds; round += 1) {
+    for (const system of round % 2 === 0 ? able : able.toReversed()) {
+      const sample = await measure(system, workload);
+      if (round > 0) samples.get(system)?.push(sample);
+    }
+  }
+  return samples;
+}
+
 async function measure(system: QueueSystem, workload: Workload): Promise<Sample> {
-  const jobs = Math.ceil(workload.jobs * scale);
-  const values = Array.from({ length: jobs }, (_, value) => value);
   queuesUsed += 1;
   const queue = system.queue(`jobs-${queuesUsed}`);
   try {
-    if (workload.drain === null)
-      await queue.add(-1); // opens the connection
-    else await queue.addMany(values);
+    const run = await workload.prepare(queue, { scale, isQuick: flags.quick });
     const before = totals(system);
-    if (workload.drain === null) await add(queue, values, workload.producers ?? 1);
-    else await drain(queue, jobs, workload.drain.workers, workload.drain.concurrency);
+    const { jobs, latenciesMs = [] } = await run();
     const after = totals(system);
     return {
       perSecond: (1_000 * jobs) / (after.atMs - before.atMs),
+      medianMs: median(latenciesMs),
+      p95Ms: quantile(latenciesMs, 0.95),
       cpuMicros: (after.cpuMicros - before.cpuMicros) / jobs,
       transactions: (after.transactions - before.transactions) / jobs,
       lostClaims: (after.lostClaims - before.lostClaims) / jobs,
@@ -107,27 +120,7 @@ async function measure(system: QueueSystem, workload: Workload): Promise<Sample>
   }
 }
 
-async function add(queue: BenchQueue, values: readonly number[], producers: number): Promise<void> {
-  const rest = values.values();
-  const produce = async (): Promise<void> => {
-    for (const value of rest) await queue.add(value);
-  };
-  await Promise.all(Array.from({ length: producers }, produce));
-}
-
-/** Resolves when the completions of all jobs are stored. */
-function drain(queue: BenchQueue, jobs: number, workers: number, concurrency: number): Promise<void> {
-  return new Promise((resolve) => {
-    let left = jobs;
-    const onCompleted = (): void => {
-      left -= 1;
-      if (left === 0) resolve();
-    };
-    for (let started = 0; started < workers; started += 1) queue.work(concurrency, onCompleted);
-  });
-}
-
-function totals(system: QueueSystem): Omit<Sample, 'perSecond'> & { readonly atMs: number } {
+function totals(system: QueueSystem): Record<'atMs' | 'cpuMicros' | 'transactions' | 'lostClaims', number> {
   const { user, system: kernel } = process.cpuUsage();
   const cpuMicros = user + kernel + 1e6 * system.serverCpuSeconds();
   return { atMs: performance.now(), cpuMicros, transactions: 0, lostClaims: 0, ...system.counts };
@@ -137,13 +130,15 @@ function medianOf(samples: readonly Sample[], field: keyof Sample): number {
   return median(samples.map((sample) => sample[field]));
 }
 
-function row(workload: Workload, samples: Map<QueueSystem, Sample[]>, peer: Sample[] | undefined): string[] {
-  const cells = [...samples.values()].map((all) => {
-    const perSecond = medianOf(all, 'perSecond');
-    if (peer === undefined || peer === all) return figure(perSecond);
-    return `${figure(perSecond)} (${figure(perSecond / medianOf(peer, 'perSecond'))})`;
+function row(label: string, samples: Map<QueueSystem, Sample[]>, field: keyof Sample): string[] {
+  const [, peer] = [...samples].find(([{ name }]) => name === 'BullMQ') ?? [];
+  const cells = systems.map((system) => {
+    const all = samples.get(system) ?? [];
+    const value = medianOf(all, field);
+    if (peer === undefined || peer === all) return figure(value);
+    return `${figure(value)} (${figure(value / medianOf(peer, field))})`;
   });
-  return [workload.name, ...cells];
+  return [label, ...cells];
 }
 
 function logCosts(workload: Workload, samples: Map<QueueSystem, Sample[]>): void {

@@ -5,12 +5,13 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { connect, type OperationResult, open, type Store } from '../../src/exports/coterie.ts';
 import { freePorts } from '../../test/e2e/ports.ts';
-import { Cluster, COTERIE, cpuSecondsOf } from '../etcd/cluster.ts';
+import { Cluster, COTERIE, cpuSecondsOf, type System } from '../etcd/cluster.ts';
 import { installBullMq } from './install.ts';
 
 export interface BenchQueue {
   add(value: number): Promise<unknown>;
-  addMany(values: readonly number[]): Promise<unknown>;
+  /** @param groups  the number of groups among which the jobs are divided. Default: none. */
+  addMany(values: readonly number[], groups?: number): Promise<unknown>;
   /** Starts a worker with an empty handler, on its own connection if the system has connections. */
   work(concurrency: number, onCompleted: () => void): void;
   close(): Promise<unknown>;
@@ -20,6 +21,7 @@ export interface QueueSystem {
   readonly name: string;
   /** Totals so far, or null if the system does not count them. */
   readonly counts: Counts | null;
+  readonly hasGroups: boolean;
   queue(name: string): BenchQueue;
   serverCpuSeconds(): number;
   stop(): Promise<unknown>;
@@ -30,39 +32,51 @@ interface Counts {
   lostClaims: number;
 }
 
-export async function embedded(directory: string): Promise<QueueSystem> {
+/** Each system takes `keepSeconds`: how long it keeps completed jobs and history, or null for its usual settings. */
+export async function embedded(directory: string, keepSeconds: number | null): Promise<QueueSystem> {
   const counts = { transactions: 0, lostClaims: 0 };
-  const store = counted(await open(join(directory, 'embedded')), counts);
+  const keepHistory = keepSeconds === null ? undefined : { seconds: keepSeconds };
+  const store = counted(await open(join(directory, 'embedded'), { keepHistory }), counts);
   return {
-    name: 'embedded',
+    name: 'Embedded',
+    hasGroups: true,
     counts,
-    queue: (name) => coterieQueue(name, store, null),
+    queue: (name) => coterieQueue(name, keepSeconds, store, null),
     serverCpuSeconds: () => 0,
     stop: () => store.close(),
   };
 }
 
-export async function server(directory: string): Promise<QueueSystem> {
+export async function server(directory: string, keepSeconds: number | null): Promise<QueueSystem> {
   const counts = { transactions: 0, lostClaims: 0 };
-  const cluster = await Cluster.start(COTERIE, directory, 1);
+  const flags = keepSeconds === null ? [] : ['--keep-history', `${keepSeconds}s`];
+  const command: System['command'] = (member, members) => [...COTERIE.command(member, members), ...flags];
+  const cluster = await Cluster.start({ ...COTERIE, command }, directory, 1);
   const address = await cluster.leader();
   const newClient = (): Store => counted(connect(address), counts);
   const producer = newClient();
   return {
-    name: 'server',
+    name: 'One server',
+    hasGroups: true,
     counts,
-    queue: (name) => coterieQueue(name, producer, newClient),
+    queue: (name) => coterieQueue(name, keepSeconds, producer, newClient),
     serverCpuSeconds: () => cluster.cpuSeconds(),
     stop: () => producer.close().finally(() => cluster.stop()),
   };
 }
 
-function coterieQueue(name: string, producer: Store, newClient: (() => Store) | null): BenchQueue {
-  const queue = producer.queue<number>(name);
+function coterieQueue(
+  name: string,
+  keepSeconds: number | null,
+  producer: Store,
+  newClient: (() => Store) | null,
+): BenchQueue {
+  const queue = producer.queue<number>(name, keepSeconds === null ? {} : { keepResultsMs: 1_000 * keepSeconds });
   const resources = new AsyncDisposableStack();
   return {
     add: (value) => queue.add(value),
-    addMany: (values) => queue.addMany(values.map((value) => ({ value }))),
+    addMany: (values, groups) =>
+      queue.addMany(values.map((value) => (groups === undefined ? { value } : { value, group: `${value % groups}` }))),
     work(concurrency, onCompleted) {
       const store = newClient === null ? producer : resources.use(newClient());
       resources.use(store.queue(name).work(async () => {}, { concurrency })).on('completed', onCompleted);
@@ -71,7 +85,7 @@ function coterieQueue(name: string, producer: Store, newClient: (() => Store) | 
   };
 }
 
-/** Counts a client's transactions, and the nested ones that fail. In this benchmark those are lost claims, of one or more jobs. */
+/** Counts a client's transactions, and the nested ones that fail. Without groups those are lost claims, of one or more jobs. */
 function counted(store: Store, counts: Counts): Store {
   const countFailed = (results: readonly OperationResult[]): void => {
     for (const each of results) {
@@ -108,7 +122,7 @@ interface BullMq {
 }
 
 /** Resolves with the reason if BullMQ cannot run here. */
-export async function bullMq(directory: string): Promise<QueueSystem | string> {
+export async function bullMq(directory: string, keepSeconds: number | null): Promise<QueueSystem | string> {
   const problem = installBullMq();
   if (problem !== null) return problem;
   const { Queue, Worker }: BullMq = createRequire(import.meta.filename)('bullmq');
@@ -129,10 +143,11 @@ export async function bullMq(directory: string): Promise<QueueSystem | string> {
   if (!(await ready)) return `redis-server did not start:\n${log}`;
   return {
     name: 'BullMQ',
+    hasGroups: false,
     counts: null,
     queue(name) {
-      // Coterie keeps nothing of a completed job without a result either.
-      const queue = new Queue(name, { connection, defaultJobOptions: { removeOnComplete: true } });
+      const removeOnComplete = keepSeconds === null || { age: keepSeconds };
+      const queue = new Queue(name, { connection, defaultJobOptions: { removeOnComplete } });
       const resources: { close(): Promise<void> }[] = [queue];
       return {
         add: (value) => queue.add('job', value),
