@@ -236,7 +236,7 @@ export class BackedKeyValueStore implements KeyValueStore {
     return new ClientLease(granted.id, granted.ttlSeconds, requestedAtMs, this.clock, calls, keepAlive);
   }
 
-  /** Reads the user's permissions. Resolves with null if no restriction is known. */
+  /** Reads the user's permissions, for the console. Resolves with null if no restriction is known. */
   async queryPermissions(signal: AbortSignal): Promise<readonly Permission[] | null> {
     return (await this.#backend.permissions?.(signal)) ?? null;
   }
@@ -255,7 +255,7 @@ export class BackedKeyValueStore implements KeyValueStore {
 
   /** A user with restricted permissions does not ask, because the store would check them against every leased key. */
   async #countLeases(): Promise<number> {
-    if ((await this.queryPermissions(new AbortController().signal)) !== null) return Number.POSITIVE_INFINITY;
+    await this.#backend.requireRoot?.();
     return (await this.#send(LeasesRequest.of({}), {})).leases.length;
   }
 

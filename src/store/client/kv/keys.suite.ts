@@ -7,6 +7,17 @@ const INVALID = { code: 'invalidArgument' };
 
 /** The part of `storeSuite` for TTLs, conditions, counters and rate limits. `keys.long.test.ts` lets time pass. */
 export function keysSuite(current: () => Store): void {
+  it('takes a further lease after a thousand puts with a long TTL', async () => {
+    const store = current();
+    const success = Array.from({ length: 100 }, (_, n) => op.put(`k${n}`, '', { ttlMs: 86_400_000 }));
+    const leases = new Set<bigint | undefined>();
+    for (let batch = 0; batch < 11; batch += 1) {
+      await store.commit({ success });
+      leases.add((await store.get('k0'))?.lease);
+    }
+    assert.ok(leases.size > 1);
+  });
+
   it('gives keys with a TTL a shared lease, in every kind of write, until a put without one', async () => {
     const store = current();
     const ttl = { ttlMs: 1_000 * HOUR_MS };

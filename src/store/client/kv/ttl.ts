@@ -65,7 +65,7 @@ export interface TtlCalls {
   renew(id: bigint): Promise<boolean>;
   /** Resolves with the whole seconds that a lease has left, or a negative number if it no longer exists. */
   secondsLeft(id: bigint): Promise<number>;
-  /** Resolves with the number of leases in the store, of all clients, or with Infinity if this user cannot know it. */
+  /** Resolves with the number of leases in the store, of all clients. The store may refuse this. */
   countLeases(): Promise<number>;
 }
 

@@ -16,6 +16,7 @@ import { realEnvironment } from '../real-environment.ts';
  * and its handling of requests.
  */
 export class FakeMember implements Member {
+  #nextLeaseId = 0xabcn;
   readonly name = 'fake';
   readonly isReceivingState = false;
   readonly calls: { readonly request: StoreRequest; readonly options: CallOptions }[] = [];
@@ -61,7 +62,8 @@ export class FakeMember implements Member {
 
   readonly #execute = async (request: StoreRequest, { encoded }: CallOptions): Promise<StoreResponse> => {
     this.#slot += 1;
-    if (request.type === 'leaseGrant' && request.id === 0n) return this.#execute({ ...request, id: 0xabcn }, {});
+    if (request.type === 'leaseGrant' && request.id === 0n)
+      return this.#execute({ ...request, id: this.#nextLeaseId++ }, {});
     if (isLeaseQuery(request)) {
       return this.#machine.consult(StoreRequest.encode(request), performance.now());
     }
