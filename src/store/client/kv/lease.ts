@@ -50,6 +50,7 @@ const RETRIES_PER_TTL = 20;
 export class ClientLease implements Lease {
   readonly id: bigint;
   readonly ttlSeconds: number;
+  #hasTimedOut = false;
   readonly #clock: Clock;
   readonly #calls: LeaseCalls;
   readonly #lost: AbortController = new AbortController();
@@ -77,6 +78,11 @@ export class ClientLease implements Lease {
 
   get signal(): AbortSignal {
     return this.#lost.signal;
+  }
+
+  /** Whether the lease was lost because no renewal was answered in time. */
+  static hasTimedOut(lease: Lease): boolean {
+    return #hasTimedOut in lease && lease.#hasTimedOut;
   }
 
   close(): Promise<void> {
@@ -121,7 +127,10 @@ export class ClientLease implements Lease {
 
   #scheduleExpiry(seconds: number, fromMs: number): () => void {
     const leftMs = fromMs + Math.floor(seconds * 1000 * driftFactor(DEFAULT_TIMING)) - this.#clock.now();
-    return this.#clock.after(leftMs, () => this.#lose('it was not renewed within its TTL'));
+    return this.#clock.after(leftMs, () => {
+      this.#hasTimedOut = true;
+      this.#lose('it was not renewed within its TTL');
+    });
   }
 
   #lose(why: string): void {

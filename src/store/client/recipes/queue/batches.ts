@@ -73,7 +73,8 @@ export async function commitEach(
   for (let rest = operations; rest.length > 0; ) {
     const count = countFitting(rest, countMax, bytesOf, 2 * LIMITS.batchBytes);
     try {
-      results.push(...(await store.commit({ success: rest.slice(0, count) }, options)).results);
+      const { results: own, revision } = await store.commit({ success: rest.slice(0, count) }, options);
+      results.push(...own.map((result) => ({ ...result, revision }))); // etcd gives a nested transaction no revision
     } catch (error) {
       if (!isTooLarge(error)) throw error;
       countMax = Math.ceil(count / 2);

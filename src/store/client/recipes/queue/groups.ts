@@ -5,6 +5,7 @@
  * Invariant: a group with a blocked job has no free slot, or has a request to check it, or `groupsChecked` is missing.
  */
 
+import { assert } from '../../../../kernel/assert.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
 import { rankOf } from '../../../api/queue-keys.ts';
 import { prefixEnd, toKey } from '../../kv/bytes.ts';
@@ -55,7 +56,8 @@ export function appendToGroup(
 export function leaveGroup(keys: JobKeys, job: StateKey, isStoreFull: boolean = false): Operation[] {
   const { group } = job.progress;
   if (group === undefined || job.isBlocked || job.state === 'failed') return [];
-  const request = isStoreFull ? op.delete(keys.groupsChecked) : op.put(keys.groupRequests(group) + job.id, '');
+  const worker = job.state === 'active' ? job.ownerOrTime : '';
+  const request = isStoreFull ? op.delete(keys.groupsChecked) : op.put(keys.groupRequests(group) + job.id, worker);
   return [op.delete(keys.slots(group) + job.id), request];
 }
 
@@ -73,18 +75,31 @@ export class Groups {
     this.#concurrency = concurrency;
   }
 
-  /** Checks a page of the groups that have a request. */
-  async admit(): Promise<void> {
+  /**
+   * Checks a page of the groups that have a request.
+   * @param first  the first page of the requests
+   */
+  async admit(
+    first: readonly KeyValue[],
+    isWanted: (request: KeyValue) => boolean,
+  ): Promise<'admitted' | 'lostRace' | 'none'> {
     const keys = this.#keys;
-    const { groups, last } = await this.#nextGroups((group) => keys.groupRequests(group), this.#last);
-    this.#last = last;
-    const reads = groups.map((group) => op.txn({ success: this.#reads(group) }));
-    const { revision } = await this.#store.commit({ success: [op.count(keys.paused)] });
+    const prefix = keys.groupRequests();
+    const after = first.length < LIMITS.pageKeys ? null : this.#last;
+    const next = after === null ? [] : await this.#pageAfter((group) => keys.groupRequests(group), after);
+    const page = next.length === 0 ? first : next;
+    this.#last = lastGroupIn(page, prefix);
+    const groups = groupsIn(page.filter(isWanted), prefix);
+    if (groups.length === 0) return 'none';
+    const reads = [...groups.map((group) => op.txn({ success: this.#reads(group) })), op.get(keys.groupsChecked)];
     const results = await commitEach(this.#store, reads);
     // After the reads, so that `groupsChecked` exists before any job is admitted: only then does its deletion wake a worker.
-    await this.repair();
-    const admissions = groups.map((group, index) => this.#admission(group, results[index], revision));
-    await commitEach(this.#store, admissions);
+    if (keysRead(results.at(-1))[0]?.valueText !== CHECKED) await this.repair();
+    const admissions = groups.flatMap((group, index) => this.#admission(group, results[index]));
+    const written = await commitEach(this.#store, admissions);
+    return written.filter((each) => each.type === 'txn' && each.succeeded).length < groups.length
+      ? 'lostRace'
+      : 'admitted';
   }
 
   /** Requests a check of every group, if a slot was freed without a request. */
@@ -99,10 +114,10 @@ export class Groups {
     const revision = checked?.modRevision ?? (await this.#store.put(keys.groupsChecked, '')).revision;
     let after: string | null = null;
     do {
-      const { groups, last } = await this.#nextGroups((group) => keys.blocked(group), after);
-      const requests = groups.map((group) => op.put(keys.groupRequests(group), ''));
+      const page = await this.#pageAfter((group) => keys.blocked(group), after);
+      const requests = groupsIn(page, keys.blocked()).map((group) => op.put(keys.groupRequests(group), ''));
       await commitEach(this.#store, requests);
-      after = last;
+      after = lastGroupIn(page, keys.blocked());
     } while (after !== null);
     await this.#store.commit({
       compares: [compare.modRevision(keys.groupsChecked).equals(revision)],
@@ -110,45 +125,47 @@ export class Groups {
     });
   }
 
-  /** Returns the groups in the next page of keys, and the last of them unless that page is the final one. */
-  async #nextGroups(
-    prefixOf: (group?: string) => string,
-    after: string | null,
-  ): Promise<{ readonly groups: readonly string[]; readonly last: string | null }> {
+  /** Reads the page of keys that follows those of a group. */
+  async #pageAfter(prefixOf: (group?: string) => string, after: string | null): Promise<readonly KeyValue[]> {
     const prefix = prefixOf();
     const from = after === null ? prefix : prefixEnd(toKey(prefixOf(after)));
-    const read = firstKeys({ from, to: prefixEnd(toKey(prefix)) }, LIMITS.pageKeys, { keysOnly: true });
-    const page = keysRead((await this.#store.commit({ success: [read] })).results[0]);
-    const names = page.map(({ keyText }) => decodeURIComponent(keyText.slice(prefix.length).split(/[:/]/, 1)[0] ?? ''));
-    return { groups: [...new Set(names)], last: names[LIMITS.pageKeys - 1] ?? null };
+    const read = firstKeys({ from, to: prefixEnd(toKey(prefix)) }, LIMITS.pageKeys);
+    return keysRead((await this.#store.commit({ success: [read] })).results[0]);
   }
 
   #reads(group: string): Operation[] {
     const limit = Math.min(this.#concurrency, ADMISSIONS_MAX);
     const rangeOf = (lane: number) => ({ prefix: lanePrefix(this.#keys, group, lane) });
     return [
-      op.count({ prefix: this.#keys.slots(group) }),
+      op.get({ prefix: this.#keys.slots(group) }, { limit: 1, sortBy: 'value', order: 'descend' }),
+      firstKeys({ prefix: this.#keys.groupRequests(group) }, 1, { keysOnly: true }),
       ...Array.from({ length: LAST_LANE }, (_, lane) => firstKeys(rangeOf(lane), limit)),
       firstKeys(rangeOf(LAST_LANE), limit + TIES_MAX, { sortBy: 'create' }),
     ];
   }
 
-  /** @param revision  not later than the revision of `read` */
-  #admission(group: string, read: OperationResult | undefined, revision: number): Operation {
+  #admission(group: string, read: OperationResult | undefined): Operation[] {
     const keys = this.#keys;
-    const [slots, ...lanes] = read?.type === 'txn' ? read.results : [];
+    assert(read?.type === 'txn', `the read of group ${group} has a result of type ${read?.type}`);
+    const [slots, requests, ...lanes] = read.results;
+    if (keysRead(requests).length === 0) return [];
     const freeSlots = Math.max(0, this.#concurrency - (slots?.type === 'get' ? slots.count : 0));
     const oldest = lanes.flatMap(keysRead).sort((a, b) => a.createRevision - b.createRevision || this.#byTime(a, b));
     const jobs = oldest.slice(0, Math.min(freeSlots, ADMISSIONS_MAX)).map((kv) => keys.readLeniently(kv));
-    const hasNoNewKey = (prefix: string) => compare.modRevision({ prefix }).lessThan(revision + 1);
+    const hasNoNewKey = (prefix: string) => compare.modRevision({ prefix }).lessThan(read.revision + 1);
     const compares = [hasNoNewKey(keys.slots(group)), ...jobs.map(isUnchanged)];
-    const success = jobs.map((job): Operation => op.txn({ success: this.#admitJob(group, job) }));
+    // A slot holds its job's position, so that the next job goes behind it, whatever the workers' clocks show.
+    let micros = Number(keysRead(slots)[0]?.valueText) || 0;
+    const success = jobs.map((job): Operation => {
+      micros = Math.max(micros + 1, distinctMicros(this.#store.clock));
+      return op.txn({ success: this.#admitJob(group, job, micros) });
+    });
     const isSlotLeft = jobs.length < freeSlots;
-    if (isSlotLeft && jobs.length === ADMISSIONS_MAX) return op.txn({ compares, success });
+    if (isSlotLeft && jobs.length === ADMISSIONS_MAX) return [op.txn({ compares, success })];
     // A producer that adds a job meanwhile sees the request, and so writes none.
     if (isSlotLeft) compares.push(hasNoNewKey(keys.blocked(group)));
     compares.push(hasNoNewKey(keys.groupRequests(group)));
-    return op.txn({ compares, success: [...success, op.delete({ prefix: keys.groupRequests(group) })] });
+    return [op.txn({ compares, success: [...success, op.delete({ prefix: keys.groupRequests(group) })] })];
   }
 
   #byTime(a: KeyValue, b: KeyValue): number {
@@ -160,17 +177,27 @@ export class Groups {
   }
 
   /** The job goes to the end of the queue, so that groups take turns. */
-  #admitJob(group: string, { key, id, progress }: StateKey): Operation[] {
-    const { clock } = this.#store;
+  #admitJob(group: string, { key, id, progress }: StateKey, micros: number): Operation[] {
     const { dueMicros = 0 } = progress;
-    const state = dueMicros > wallMicros(clock) ? 'delayed' : 'waiting';
-    const time = sortableTimestamp(state === 'delayed' ? dueMicros : distinctMicros(clock));
+    const state = dueMicros > wallMicros(this.#store.clock) ? 'delayed' : 'waiting';
+    const time = sortableTimestamp(state === 'delayed' ? dueMicros : micros);
     return [
       op.delete(key),
-      op.put(this.#keys.slots(group) + id, ''),
+      op.put(this.#keys.slots(group) + id, String(micros)),
       ...this.#keys.putIndexed(state, time, id, { ...progress, group, dueMicros: undefined }),
     ];
   }
+}
+
+function groupsIn(page: readonly KeyValue[], prefix: string): string[] {
+  return [
+    ...new Set(page.map(({ keyText }) => decodeURIComponent(keyText.slice(prefix.length).split(/[:/]/, 1)[0] ?? ''))),
+  ];
+}
+
+/** Returns null for the final page. */
+function lastGroupIn(page: readonly KeyValue[], prefix: string): string | null {
+  return groupsIn(page.slice(LIMITS.pageKeys - 1), prefix)[0] ?? null;
 }
 
 function lanePrefix(keys: JobKeys, group: string, lane: number): string {

@@ -33,6 +33,10 @@ export class JobKeys extends QueueKeys {
     return `${this.prefix}_receipts/${worker}/${name}`;
   }
 
+  outage(worker: string): string {
+    return `${this.prefix}_outages/${worker}`;
+  }
+
   index(id: string): string {
     return `${this.prefix}_index/${id}`;
   }

@@ -51,8 +51,19 @@ interface NewerProgress extends JobHistory {
   readonly dueMicros?: number | undefined;
   /** Number of consecutive attempts whose worker died. */
   readonly stalls?: number | undefined;
-  /** Number of attempts that do not count against the limit, because another job may have killed their worker. */
+  /** Number of attempts that do not count against the limit, because an outage or another job may have ended them. */
   readonly uncharged?: number | undefined;
+  readonly lastStall?: Stall | undefined;
+  /** Set during what may be the last attempt: how long its worker has to report an outage once its lease has ended. */
+  readonly graceMs?: number | undefined;
+  /** Set by `retryAfter`: when the job is due, it goes to the end of the queue. */
+  readonly isPostponed?: true | undefined;
+}
+
+interface Stall {
+  readonly worker: string;
+  /** Number of attempts that the stall has used up. */
+  readonly charged: number;
 }
 
 interface OlderProgress {
@@ -126,6 +137,9 @@ export const progressFormat: Format<JobProgress> = format(
     dueMicros: ['due', optional(count)],
     stalls: ['stalls', optional(count)],
     uncharged: ['uncharged', optional(count)],
+    lastStall: ['stall', optional(record<Stall>({ worker: ['worker', text], charged: ['charged', count] }))],
+    graceMs: ['grace', optional(count)],
+    isPostponed: ['postponed', optional(oneOf(true))],
   }),
 );
 

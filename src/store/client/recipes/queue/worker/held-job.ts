@@ -6,6 +6,7 @@ import { rejectForCaller } from '../../../kv/caller-stack.ts';
 import { InvalidArgumentError, JobError, LeaseLostError, RefusedError } from '../../../kv/errors.ts';
 import { toJson } from '../../../kv/json-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
+import type { Lease } from '../../../kv/lease.ts';
 import { compare, op } from '../../../kv/operations.ts';
 import { traced } from '../../../kv/traces.ts';
 import { guarded, isGuardFailure } from '../../../kv/transact/commit-if.ts';
@@ -15,6 +16,7 @@ import type { Transaction } from '../../../kv/transact/transaction.ts';
 import { untilAborted } from '../../../kv/until-aborted.ts';
 import type { Held } from '../../lock/lock.ts';
 import { distinctMicros, sortableTimestamp, wallMicros } from '../../names.ts';
+import { retryTransient } from '../../retry.ts';
 import { isTooLarge } from '../batches.ts';
 import { leaveGroup } from '../groups.ts';
 import { toDelayMs } from '../producer/new-jobs.ts';
@@ -23,7 +25,8 @@ import { UnstorableResult } from '../records/job-outcomes.ts';
 import { chargedAttempts, type FailedJob, hasCrashedForGood } from '../records/job-record.ts';
 import type { Ending, Endings } from './job-endings.ts';
 import type { JobFailure } from './job-failure.ts';
-import { putBack } from './requeue.ts';
+import { OutageReports } from './outages.ts';
+import { putBack, withoutCharge } from './requeue.ts';
 
 /**
  * A job that this worker has claimed. No other worker can claim it while this worker's lease is alive. Its `signal`
@@ -32,7 +35,7 @@ import { putBack } from './requeue.ts';
 export interface Job<T, Result = unknown> extends Held {
   readonly id: string;
   readonly value: T;
-  /** Number of this attempt, starting at 1. Attempts whose worker crashed count too. */
+  /** Number of this attempt, starting at 1. Attempts that a crash or an outage ended count too. */
   readonly attempt: number;
   /** The `group` with which the job was added. */
   readonly group?: string | undefined;
@@ -59,7 +62,7 @@ export interface Job<T, Result = unknown> extends Held {
   progress(value: unknown): Promise<void>;
   /** Returns the job to the end of the queue, and resets its attempts. */
   release(): Promise<void>;
-  /** Runs the job again after `delayMs`, without using up an attempt. It keeps its place in its group. */
+  /** Runs the job again after `delayMs`, behind the waiting jobs and without using up an attempt. It keeps its place in its group. */
   retryAfter(delayMs: number): Promise<void>;
 }
 
@@ -84,6 +87,7 @@ export interface JobContext {
   readonly store: KeyValueStore;
   readonly keys: JobKeys;
   readonly completion: CompletionPolicy;
+  readonly lease: Lease;
   readonly endings: Endings;
 }
 
@@ -187,6 +191,10 @@ export class HeldJob<T> implements Job<T> {
     return this.#fence;
   }
 
+  get hasLostLease(): boolean {
+    return this.signal.reason instanceof LeaseLostError;
+  }
+
   get isCancelled(): boolean {
     return this.#fence?.code === 'jobCancelled';
   }
@@ -268,7 +276,7 @@ export class HeldJob<T> implements Job<T> {
     const delayMicros = 1_000 * toDelayMs(delayMs);
     await this.#release(({ progress }) => {
       const due = sortableTimestamp(wallMicros(store.clock) + delayMicros);
-      return keys.putIndexed('delayed', due, this.id, { ...progress, attempts: this.attempt - 1 });
+      return keys.putIndexed('delayed', due, this.id, { ...progress, attempts: this.attempt - 1, isPostponed: true });
     });
   }
 
@@ -340,6 +348,23 @@ export class HeldJob<T> implements Job<T> {
     await this.#ending(async () => this.#end(putBack(store, keys, this.id, progress)));
   }
 
+  /** Returns the job to the front of the queue after an outage, without using up an attempt. */
+  async retryUncharged(): Promise<void> {
+    const { store, keys } = this.#context;
+    await this.#ending(async () => this.#end(putBack(store, keys, this.id, withoutCharge(this.#finished().progress))));
+  }
+
+  /** Withdraws the job's latest stall, if its worker has reported an outage since. */
+  async reviewStall(): Promise<void> {
+    const { store, keys, lease } = this.#context;
+    const { hasCrashedForGood } = this;
+    const review = () => new OutageReports(store, keys).review(this.id, this.#stateKey.progress);
+    const progress = await retryTransient(store.clock, lease.signal, review);
+    const start = hasCrashedForGood &&
+      progress !== this.#stateKey.progress && { startedAtMs: store.clock.date().getTime() };
+    this.#stateKey = { ...this.#stateKey, progress: { ...progress, ...start } };
+  }
+
   /** Deletes what is left of a job that has no value. */
   async drop(): Promise<void> {
     const { keys } = this.#context;
@@ -348,12 +373,10 @@ export class HeldJob<T> implements Job<T> {
 
   /** Returns the job's state at the end of its latest attempt. */
   #finished(): StateKey {
-    if (this.hasCrashedForGood) {
-      const progress = { ...this.#stateKey.progress, attempts: this.attempt - 1, stalls: undefined };
-      return { ...this.#stateKey, progress };
-    }
-    const finishedAtMs = this.#context.store.clock.date().getTime();
-    const progress = { ...this.#stateKey.progress, finishedAtMs, worker: this.worker, stalls: undefined };
+    const progress = { ...this.#stateKey.progress };
+    if (progress.stalls !== undefined) Object.assign(progress, { stalls: undefined, lastStall: undefined });
+    if (this.hasCrashedForGood) progress.attempts -= 1;
+    else Object.assign(progress, { finishedAtMs: this.#context.store.clock.date().getTime(), worker: this.worker });
     return { ...this.#stateKey, progress };
   }
 

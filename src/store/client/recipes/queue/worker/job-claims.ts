@@ -1,11 +1,15 @@
 /** Reads the head of a queue, and builds the operation that claims jobs from it. */
-import type { Operation } from '../../../../api/kv_pb.ts';
+import { isTimeFaked } from '../../../../../runtimes/host/time.ts';
+import type { Compare, Operation } from '../../../../api/kv_pb.ts';
+import { rankOf } from '../../../../api/queue-keys.ts';
+import type { Clock } from '../../../kv/clock.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
-import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { compare, op } from '../../../kv/operations.ts';
-import { keysRead, type TxnResult } from '../../../kv/results.ts';
-import type { Permits, Reservation } from '../../rate-limiter/permits.ts';
+import { keysRead, type OperationResult, type TxnResult } from '../../../kv/results.ts';
+import { sortableTimestamp } from '../../names.ts';
+import type { Reservation } from '../../rate-limiter/permits.ts';
 import { firstKeys, inChunks } from '../batches.ts';
+import { LIMITS } from '../limits.ts';
 import { isBlank } from '../records/job-body.ts';
 import { isUnchanged, type JobKeys, type StateKey } from '../records/job-keys.ts';
 import { hasCrashedForGood } from '../records/job-record.ts';
@@ -20,19 +24,21 @@ const CRON_LEAD_MS = 25;
 
 /** What a worker needs to know for one claim. It is dropped afterwards. */
 export interface QueueHead {
+  readonly revision: number;
   readonly isPaused: boolean;
   /** The first waiting jobs, in order. The store may have left out those of other workers' shares. */
   readonly waiting: readonly KeyValue[];
-  /** Includes the first waiting job of any share. */
+  /** After a read for a share, the first waiting jobs of any share. */
   readonly first: readonly KeyValue[];
   /** The monotonic time at which all of `waiting` is due. It is in the future only for a cron. */
   readonly startAtMs: number;
-  /** Whether more jobs are waiting. */
+  /** Whether more jobs may be waiting. */
   readonly hasMore: boolean;
-  /** The wall-clock time at which the first delayed job is due, or Infinity. */
-  readonly dueMs: number;
-  readonly hasGroupRequests: boolean;
-  /** The keys of the live workers, if they were asked for. */
+  /** Includes the first delayed job of a queue. */
+  readonly delayed: readonly KeyValue[];
+  /** The first page of the requests to check a group. */
+  readonly requests: readonly KeyValue[];
+  /** The keys of the live workers of a cron. */
   readonly workers: readonly KeyValue[];
 }
 
@@ -44,54 +50,66 @@ export interface Share {
 
 export interface HeadOptions {
   readonly limit: number;
-  /** Lets Coterie leave out the other jobs; etcd returns them. It needs `withWorkers`. */
+  /** Lets Coterie leave out the other jobs; etcd returns them. */
   readonly share: Share | null;
-  readonly withWorkers: boolean;
-  /** Learns from the same read which permits are in use. */
-  readonly permits: Permits | undefined;
 }
 
-export async function readHead(store: KeyValueStore, keys: JobKeys, options: HeadOptions): Promise<QueueHead> {
-  const { limit, share, withWorkers, permits } = options;
-  const success = [
+export function headReads(keys: JobKeys, { limit, share }: HeadOptions): Operation[] {
+  const { isQueue } = keys;
+  return [
     op.get(keys.paused),
-    firstKeys({ prefix: keys.groupRequests() }, 1, { keysOnly: true }),
-    ...keys
-      .stateRanges('delayed')
-      .map((range) => firstKeys(range, keys.isQueue ? 1 : limit, { keysOnly: keys.isQueue })),
+    isQueue ? firstKeys({ prefix: keys.groupRequests() }, LIMITS.pageKeys) : op.get({ prefix: keys.worker() }),
+    ...keys.stateRanges('delayed').map((range) => firstKeys(range, isQueue ? 1 : limit, { keysOnly: isQueue })),
     ...keys.claimable.map((range) => ({ ...firstKeys(range, limit), ...share })),
-    ...(withWorkers ? [op.get({ prefix: keys.worker() })] : []),
     ...(share === null ? [] : keys.claimable.map((range) => firstKeys(range, 1))),
-    ...(permits === undefined ? [] : [permits.query]),
   ];
-  const pages = (await store.commit({ success })).results.map(keysRead);
-  permits?.observe(pages.pop() ?? []);
-  const [
-    paused = [],
-    requests = [],
-    delayed = [],
-    newerDelayed = [],
-    waiting = [],
-    newer = [],
-    workers = [],
-    ...first
-  ] = pages;
+}
+
+/** @param results  of `headReads` */
+export function toHead(
+  clock: Clock,
+  keys: JobKeys,
+  limit: number,
+  results: readonly OperationResult[],
+  revision: number,
+): QueueHead {
+  const { isQueue } = keys;
+  const [paused = [], requestsOrWorkers = [], delayed = [], newerDelayed = [], waiting = [], newer = [], ...first] =
+    results.map(keysRead);
   const position = ({ keyText }: KeyValue): string => keys.parse(keyText).ownerOrTime;
   const both =
     newer.length === 0 ? waiting : [...waiting, ...newer].sort((a, b) => (position(a) < position(b) ? -1 : 1));
-  const leadMs = keys.isQueue ? 0 : CRON_LEAD_MS;
-  const nowMs = store.clock.date().getTime();
-  const due = keys.isQueue ? [] : delayed.filter((kv) => dueMs(keys, kv) <= nowMs + leadMs);
+  const nowMs = clock.date().getTime();
+  const due = isQueue ? [] : delayed.filter((kv) => claimableAtMs(keys, kv) <= nowMs);
   return {
+    revision,
     isPaused: paused.length > 0,
     waiting: [...due, ...both.slice(0, limit)],
-    first: share === null ? both.slice(0, 1) : first.flat(),
-    startAtMs: store.clock.now() + Math.max(0, ...due.map((kv) => dueMs(keys, kv) - nowMs)),
+    first: first.flat(),
+    startAtMs: clock.now() + Math.max(0, ...due.map((kv) => dueMs(keys, kv) - nowMs)),
     hasMore: both.length >= limit,
-    dueMs: Math.min(...[...delayed.slice(due.length), ...newerDelayed].map((kv) => dueMs(keys, kv))) - leadMs,
-    hasGroupRequests: requests.length > 0,
-    workers,
+    delayed: isQueue ? [...delayed, ...newerDelayed] : [],
+    requests: isQueue ? requestsOrWorkers : [],
+    workers: isQueue ? [] : requestsOrWorkers,
   };
+}
+
+/** Returns the wall-clock time from which a worker acts on a delayed key. */
+export function claimableAtMs(keys: JobKeys, kv: KeyValue): number {
+  // A test's fake timers may stop during the lead, and `close()` would then wait forever.
+  return dueMs(keys, kv) - (keys.isQueue || isTimeFaked() ? 0 : CRON_LEAD_MS);
+}
+
+/** The conditions that no job written after `revision` must start before `job`: by its priority, or because it is due. */
+export function isNotOvertaken(keys: JobKeys, job: StateKey, revision: number, nowMs: number): Compare[] {
+  const hasNoNewKeyBefore =
+    (position: string) =>
+    ({ prefix }: { readonly prefix: string }) =>
+      compare.modRevision({ from: prefix, to: prefix + position }).lessThan(revision + 1);
+  return [
+    ...keys.claimable.map(hasNoNewKeyBefore(rankOf(job.ownerOrTime) || sortableTimestamp(0))),
+    ...keys.stateRanges('delayed').map(hasNoNewKeyBefore(sortableTimestamp(1_000 * nowMs))),
+  ];
 }
 
 export interface Claim {
@@ -101,6 +119,8 @@ export interface Claim {
   readonly jobs: readonly StateKey[];
   readonly startedAtMs: number;
   readonly attemptsMax: number;
+  readonly graceMs: number;
+  readonly conditions: readonly Compare[];
   /** One permit for each job, or null if the queue has no rate limit. */
   readonly permits: Reservation | null;
 }
@@ -113,6 +133,7 @@ export function claimOperation(keys: JobKeys, claim: Claim): Operation {
     compare.version(keys.paused).equals(0),
     ...(permits === null ? [] : [permits.compare]),
     ...jobs.map(isUnchanged),
+    ...claim.conditions,
   ];
   const success: Operation[] = [...(permits?.operations ?? [])];
   for (const job of jobs) {
@@ -146,8 +167,18 @@ export function valueIn(body: KeyValue | undefined): string | null {
   return body === undefined || isBlank(body) ? null : body.valueText;
 }
 
-function nextAttempt({ progress }: StateKey, { startedAtMs, attemptsMax }: Claim): StateKey['progress'] {
+function nextAttempt({ progress }: StateKey, claim: Claim): StateKey['progress'] {
+  const { startedAtMs, attemptsMax } = claim;
   const attempts = progress.attempts + 1;
-  if (hasCrashedForGood(progress, attemptsMax)) return { ...progress, attempts };
-  return { ...progress, attempts, startedAtMs, finishedAtMs: undefined, worker: undefined, reported: undefined };
+  const graceMs = attempts >= attemptsMax ? claim.graceMs : undefined;
+  if (hasCrashedForGood(progress, attemptsMax)) return { ...progress, attempts, graceMs };
+  return {
+    ...progress,
+    attempts,
+    graceMs,
+    startedAtMs,
+    finishedAtMs: undefined,
+    worker: undefined,
+    reported: undefined,
+  };
 }

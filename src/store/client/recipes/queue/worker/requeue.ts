@@ -1,4 +1,4 @@
-/** Moves jobs to the front of the queue: those of dead workers, and delayed ones that are due. */
+/** Moves jobs back to the queue: those of dead workers, and delayed ones that are due. */
 import type { Operation } from '../../../../api/kv_pb.ts';
 import { successor } from '../../../../api/span.ts';
 import { type Bytes, prefixEnd, toKey } from '../../../kv/bytes.ts';
@@ -6,11 +6,12 @@ import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { compare, op } from '../../../kv/operations.ts';
 import { keysRead } from '../../../kv/results.ts';
-import { sortableTimestamp, wallMicros } from '../../names.ts';
+import { distinctMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { commitEach, firstKeys } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
-import { frontPosition, type JobKeys, move, type StateKey, timeMs } from '../records/job-keys.ts';
-import type { JobProgress } from '../records/job-record.ts';
+import { frontPosition, type JobKeys, move, timeMs, waitingPosition } from '../records/job-keys.ts';
+import { hasCrashedForGood, type JobProgress } from '../records/job-record.ts';
+import { OutageReports } from './outages.ts';
 
 /** After this many stalls in a row, a job runs alone. */
 export const STALLS_BEFORE_ISOLATION = 2;
@@ -32,8 +33,11 @@ export async function requeueDueJobs(store: KeyValueStore, keys: JobKeys): Promi
   for (const page of results.map(keysRead)) {
     const due = page.filter((kv) => dueMs(keys, kv) <= nowMs).map((kv) => keys.readLeniently(kv));
     const moves = due.map((job) => {
-      const position = frontPosition(job.ownerOrTime, job.progress.priority);
-      return move(job, keys.putIndexed('waiting', position, job.id, job.progress));
+      const { isPostponed, ...progress } = job.progress;
+      const position = isPostponed
+        ? waitingPosition(distinctMicros(store.clock), progress.priority)
+        : frontPosition(job.ownerOrTime, progress.priority);
+      return move(job, keys.putIndexed('waiting', position, job.id, progress));
     });
     await commitEach(store, moves);
     hasMore ||= due.length === LIMITS.pageKeys;
@@ -46,8 +50,16 @@ export function dueMs(keys: JobKeys, { keyText }: KeyValue): number {
   return timeMs(keys.parse(keyText)) || 0;
 }
 
-/** Moves a page of the jobs of a dead worker. Resolves with false if there was none. */
-export async function requeueStalledJobs(store: KeyValueStore, keys: JobKeys): Promise<boolean> {
+/**
+ * Moves a page of the jobs of a dead worker. Resolves with false if there was none.
+ * @param isAfterOutage  whether the caller has just had an outage, and so assumes the same of a worker without a report
+ */
+export async function requeueStalledJobs(
+  store: KeyValueStore,
+  keys: JobKeys,
+  attemptsMax: number,
+  isAfterOutage: boolean,
+): Promise<boolean> {
   const worker = await findDeadWorker(store, keys);
   if (worker === null) return false;
   // One job is never left behind, because the next call would take it for its worker's only job.
@@ -56,18 +68,41 @@ export async function requeueStalledJobs(store: KeyValueStore, keys: JobKeys): P
   const reads = keys.stateRanges('active', worker).map((range) => firstKeys(range, limit));
   const found = (await store.commit({ compares: [isDead], success: reads })).results.flatMap(keysRead);
   const jobs = (found.length < limit ? found : found.slice(0, limit - 2)).map((kv) => keys.readLeniently(kv));
-  const moves = jobs.map((job) => move(job, putBack(store, keys, job.id, afterStall(job, found.length === 1)), isDead));
+  const reports = new OutageReports(store, keys);
+  const moves: Operation[] = [];
+  for (const job of jobs) {
+    // The reported progress may have nearly filled a request, and the move is larger. The next claim would drop it anyway.
+    const { graceMs, ...before } = { ...(await reports.review(job.id, job.progress)), worker, reported: undefined };
+    const isOutage = await reports.covers(worker, job.id);
+    const progress =
+      (isOutage ?? isAfterOutage) ? withoutCharge(before) : afterStall(before, worker, found.length === 1);
+    // A failure cannot be withdrawn, so it waits for the worker's report.
+    const writes =
+      isOutage === null && graceMs !== undefined && hasCrashedForGood(progress, attemptsMax)
+        ? keys.putIndexed(
+            'delayed',
+            sortableTimestamp(wallMicros(store.clock) + 1_000 * graceMs),
+            job.id,
+            progress,
+          )
+        : putBack(store, keys, job.id, progress);
+    moves.push(move(job, writes, isDead));
+  }
   await commitEach(store, moves);
   return true;
 }
 
-function afterStall({ progress, ownerOrTime: worker }: StateKey, wasAlone: boolean): JobProgress {
+/** Does not count the latest attempt against the limit. */
+export function withoutCharge(progress: JobProgress): JobProgress {
+  return { ...progress, uncharged: (progress.uncharged ?? 0) + 1 };
+}
+
+function afterStall(progress: JobProgress, worker: string, wasAlone: boolean): JobProgress {
   const { stalls = 0, uncharged = 0 } = progress;
-  // The reported progress may have nearly filled a request, and the move is larger. The next claim would drop it anyway.
-  const stalled = { ...progress, worker, stalls: stalls + 1, reported: undefined };
-  if (!wasAlone) return stalls < UNCHARGED_STALLS_MAX ? { ...stalled, uncharged: uncharged + 1 } : stalled;
   // A job that also crashes in isolation has caused its earlier crashes too.
-  return stalls >= STALLS_BEFORE_ISOLATION ? { ...stalled, uncharged: undefined } : stalled;
+  const isCulprit = wasAlone && stalls >= STALLS_BEFORE_ISOLATION;
+  const charged = isCulprit ? 1 + Math.min(uncharged, stalls) : Number(wasAlone || stalls >= UNCHARGED_STALLS_MAX);
+  return { ...progress, stalls: stalls + 1, uncharged: uncharged + 1 - charged, lastStall: { worker, charged } };
 }
 
 /** Returns the name of a worker that has active jobs but no key. It reads at most a page of each live worker's jobs. */

@@ -2,7 +2,7 @@
 import { assert } from '../../../../../kernel/assert.ts';
 import { LeaseLostError, RefusedError } from '../../../kv/errors.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
-import type { Lease } from '../../../kv/lease.ts';
+import { ClientLease, type Lease } from '../../../kv/lease.ts';
 import { compare, op } from '../../../kv/operations.ts';
 import { keysRead, type OperationResult, type TxnResult } from '../../../kv/results.ts';
 import { isTransient } from '../../retry.ts';
@@ -12,12 +12,25 @@ import { LIMITS } from '../limits.ts';
 import type { JobKeys } from '../records/job-keys.ts';
 import { type ClaimedJob, type CompletionPolicy, HeldJob, type JobContext } from './held-job.ts';
 import { JobChooser } from './job-chooser.ts';
-import { type Claim, claimedJobs, claimOperation, type QueueHead, readHead, valueIn } from './job-claims.ts';
+import {
+  type Claim,
+  claimableAtMs,
+  claimedJobs,
+  claimOperation,
+  type HeadOptions,
+  headReads,
+  isNotOvertaken,
+  type QueueHead,
+  toHead,
+  valueIn,
+} from './job-claims.ts';
 import { Endings } from './job-endings.ts';
+import { EventLoopDelay } from './outages.ts';
 import type { QueueLimiter } from './queue-limiter.ts';
 import { requeueDueJobs, requeueStalledJobs } from './requeue.ts';
 import { isFatal, isLeaseGone, isOutcomeUnknown } from './worker-errors.ts';
 import { workerName } from './worker-name.ts';
+import { WorkerTurns } from './worker-turns.ts';
 import { WorkerWatches } from './worker-watches.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -29,12 +42,18 @@ const CHECK_INTERVAL_MS = 1_000;
 const DUE_PAGES_MAX = 10;
 /** Maximum sleep. Due times are wall-clock times, so they are read again in case the clock was adjusted. */
 const SLEEP_MS_MAX = 3_600_000;
+/** After this many claims without being idle, a worker stops watching the queue, so that a backlog sends it no events. */
+const BUSY_CLAIMS = 16;
+/** The time that a worker has to report an outage, in TTLs after the end of its lease. */
+const GRACE_TTLS = 2;
 
 export interface WorkerSessionOptions<T> {
   readonly limiter: QueueLimiter | null;
   readonly completion: CompletionPolicy;
   readonly concurrency: number;
   readonly groupConcurrency: number;
+  /** Whether the worker lost its previous lease in an outage. */
+  readonly isAfterOutage: boolean;
   /** See `JobChooser`. */
   readonly dedicatedTo: string;
   /** The jobs that take up the worker's slots, by id. A handler may outlive the lease under which it began. */
@@ -56,14 +75,19 @@ type Task = 'check' | 'stalled' | 'repair' | 'due' | 'admit' | 'claim';
 const TASK_AFTER = { workerDied: 'stalled', groupsUnchecked: 'repair', jobCancelled: 'check' } as const;
 
 export class WorkerSession<T> {
+  readonly name: string;
+  /** The jobs whose failure by their own fault has not been stored. */
+  readonly failedIds: Set<string> = new Set();
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
   readonly #lease: Lease;
   readonly #options: WorkerSessionOptions<T>;
-  readonly #name: string;
   readonly #endings: Endings;
   readonly #groups: Groups;
   readonly #chooser: JobChooser;
+  readonly #turns: WorkerTurns;
+  readonly #loopDelay: EventLoopDelay;
+  readonly #startedAtMs: number;
   readonly #watches: WorkerWatches;
   readonly #jobContext: JobContext;
   /** The monotonic time from which each task may run. */
@@ -72,6 +96,15 @@ export class WorkerSession<T> {
   #registeredRevision: number | null = null;
   /** Halves when the store refuses a batch, and grows by one when it accepts one. */
   #batchJobs: number = LIMITS.batchJobs;
+  /** The head of the queue as the last commit read it. The compares of a claim check it. */
+  #hint: QueueHead | null = null;
+  /** Number of claims since the worker was idle. Null while it is idle: it found no job, and waits for a turn. */
+  #claims: number | null = 0;
+  /** Set by a change that may give the worker a job, but not a turn. */
+  #mustRead = true;
+  /** When the store last confirmed the worker's claims. */
+  #checkedAtMs = 0;
+  #hadOutage = false;
   #wakeUp: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(store: KeyValueStore, keys: JobKeys, lease: Lease, options: WorkerSessionOptions<T>) {
@@ -81,21 +114,48 @@ export class WorkerSession<T> {
     this.#keys = keys;
     this.#lease = lease;
     this.#options = options;
-    this.#name = worker;
+    this.name = worker;
     this.#endings = new Endings({ store, keys, lease, worker, onError, wake: () => this.wake() });
     this.#groups = new Groups(store, keys, options.groupConcurrency);
-    this.#chooser = new JobChooser(store.clock, keys, { worker, dedicatedTo, running, attempts: completion.attempts });
-    this.#jobContext = { store, keys, completion, endings: this.#endings };
+    this.#turns = new WorkerTurns(store.clock, keys, worker, options.limiter !== null);
+    this.#loopDelay = new EventLoopDelay(store.clock, 1_000 * lease.ttlSeconds);
+    this.#chooser = new JobChooser(store.clock, keys, this.#turns, {
+      dedicatedTo,
+      running,
+      attempts: completion.attempts,
+    });
+    this.#jobContext = { store, keys, completion, lease, endings: this.#endings };
     const now = store.clock.now();
     this.#readyAtMs = { check: now, stalled: NEVER, repair: NEVER, due: now, admit: now, claim: now };
-    this.#watches = new WorkerWatches(store, keys, worker, (reason) =>
-      reason === 'queueChanged' ? this.wake() : this.#schedule(TASK_AFTER[reason]),
-    );
+    this.#startedAtMs = now;
+    this.#watches = new WorkerWatches(store, keys, this.#turns, (reason) => {
+      if (reason === 'queueUnknown') this.#mustRead = true;
+      if (reason === 'queueUnknown' || reason === 'turnsChanged') this.wake();
+      else this.#schedule(TASK_AFTER[reason]);
+    });
+    this.#watches.start(worker, dedicatedTo);
   }
 
-  /** Revokes the lease, so that all jobs taken under it become available again. */
-  endLease(): Promise<void> {
-    return this.#lease.close();
+  /** Whether the lease was lost because the store did not answer, although the event loop kept running. */
+  get hadOutage(): boolean {
+    return this.#hadOutage;
+  }
+
+  /** Whether a worker with jobs is getting no answers, although its event loop is running. */
+  get isCutOff(): boolean {
+    return this.#store.clock.now() - this.#checkedAtMs > 2 * CHECK_INTERVAL_MS && !this.#loopDelay.wasBlocked;
+  }
+
+  /** Called when a job has ended outside the loop. */
+  onSlotFreed(): void {
+    this.#claims ??= 0;
+    if (this.#hint?.waiting.length === 0) this.#hint = null;
+    this.wake();
+  }
+
+  /** Revokes the lease, so that all jobs taken under it become available again. After an outage, its report comes first. */
+  async endLease(): Promise<void> {
+    if (!this.#hadOutage) await this.#lease.close();
   }
 
   wake(): void {
@@ -107,6 +167,7 @@ export class WorkerSession<T> {
     const { closing, running } = this.#options;
     const { signal } = this.#lease;
     signal.addEventListener('abort', () => {
+      this.#hadOutage = ClientLease.hasTimedOut(this.#lease) && !this.#loopDelay.wasBlocked;
       for (const job of this.#ownJobs()) job.lose(signal.reason);
       this.wake();
     });
@@ -117,6 +178,7 @@ export class WorkerSession<T> {
       }
     } finally {
       this.#watches.close();
+      this.#loopDelay.stop();
       this.#endings.stopBatching();
     }
   }
@@ -138,13 +200,22 @@ export class WorkerSession<T> {
       await this.#attempt('repair', NEVER, () => this.#groups.repair());
     }
     const wantsJobs = mayClaim() && this.#freeSlots(this.#endings.pendingCount) > 0;
-    const head = wantsJobs ? await this.#attempt('claim', 0, () => this.#prepareHead()) : null;
-    if (await this.#commit(mayClaim() ? head : null)) return 0;
+    const hasWork = this.#untilTurnMs() <= 0 || this.#claims !== null || this.#mustRead;
+    const head = wantsJobs && hasWork ? await this.#attempt('claim', 0, () => this.#prepareHead()) : null;
+    if ((await this.#commit(mayClaim() ? head : null)) || head !== null) return 0;
+    if (wantsJobs && !hasWork) this.#watches.watchQueue();
+    const claimAtMs = hasWork ? readyAtMs.claim : this.#store.clock.now() + this.#untilTurnMs();
     return Math.min(
       isChecking() ? readyAtMs.check : NEVER,
       mayClaim() ? Math.min(readyAtMs.stalled, readyAtMs.repair) : NEVER,
-      wantsJobs ? this.#nextChanceMs(head) : NEVER,
+      wantsJobs ? claimAtMs : NEVER,
     );
+  }
+
+  /** Turns stand still while the worker may not claim. */
+  #untilTurnMs(): number {
+    const waitMs = this.#watches.isPaused ? NEVER : this.#readyAtMs.claim - this.#store.clock.now();
+    return waitMs > 0 ? waitMs : this.#turns.advance();
   }
 
   /** Runs a task if it is ready. Resolves with null if it is not, or if it fails in a way that the worker survives. */
@@ -186,7 +257,7 @@ export class WorkerSession<T> {
   }
 
   #ownJobs(): HeldJob<T>[] {
-    return [...this.#options.running.values()].filter(({ worker }) => worker === this.#name);
+    return [...this.#options.running.values()].filter(({ worker }) => worker === this.name);
   }
 
   /**
@@ -195,16 +266,19 @@ export class WorkerSession<T> {
    */
   async #checkClaims(): Promise<void> {
     const keys = this.#keys;
-    const workerKey = keys.worker(this.#name);
+    const workerKey = keys.worker(this.name);
     const missing = new Map(this.#ownJobs().map((job) => [job.id, job]));
     const register = op.put(workerKey, this.#options.dedicatedTo, { lease: this.#lease });
-    const reads = keys.stateRanges('active', this.#name).map((range) => op.get(range, { keysOnly: true }));
+    const reads = keys.stateRanges('active', this.name).map((range) => op.get(range, { keysOnly: true }));
+    const sentAtMs = this.#store.clock.now();
     const { succeeded, results, revision } = await this.#store.commit({
       compares:
         missing.size === 0 && this.#registeredRevision === null ? [] : [compare.version(workerKey).greaterThan(0)],
       success: this.#registeredRevision === null ? [register, ...reads] : reads,
     });
     if (!succeeded) throw new LeaseLostError(this.#lease.id, "the worker's key was deleted");
+    this.#checkedAtMs = this.#store.clock.now();
+    if (this.#registeredRevision === null) this.#turns.onWrite(this.#checkedAtMs - sentAtMs);
     const unknown = results.flatMap(keysRead).filter(({ keyText }) => !missing.delete(keys.parse(keyText).id));
     for (const job of missing.values()) job.onClaimGone();
     for (const { key, keyText } of unknown) {
@@ -218,54 +292,90 @@ export class WorkerSession<T> {
   }
 
   async #requeueStalledJobs(): Promise<void> {
-    if (await requeueStalledJobs(this.#store, this.#keys)) this.#schedule('stalled');
+    const { completion, isAfterOutage } = this.#options;
+    // The store keeps the leases of an outage for up to a TTL after it.
+    const isRecent = this.#store.clock.now() - this.#startedAtMs < 1_000 * this.#lease.ttlSeconds;
+    if (await requeueStalledJobs(this.#store, this.#keys, completion.attempts, isAfterOutage && isRecent))
+      this.#schedule('stalled');
   }
 
-  /** Reads the head of the queue, after moving to it the jobs that have become claimable. */
+  /** Returns the head of the queue, after moving to it the jobs that have become claimable. */
   async #prepareHead(): Promise<QueueHead> {
-    const read = (): Promise<QueueHead> =>
-      readHead(this.#store, this.#keys, {
-        ...this.#chooser.needs(this.#freeSlots(this.#endings.pendingCount)),
-        permits: this.#options.limiter?.permits,
-      });
-    const head = await read();
-    const isDue = this.#keys.isQueue && head.dueMs <= this.#store.clock.date().getTime();
-    if (head.isPaused || !(isDue || head.hasGroupRequests)) return head;
-    if (head.hasGroupRequests) await this.#attempt('admit', 0, () => this.#groups.admit());
-    for (let page = 0; isDue && page < DUE_PAGES_MAX; page += 1) {
-      if (!(await this.#attempt('due', 0, () => requeueDueJobs(this.#store, this.#keys)))) break;
+    const [store, keys, turns] = [this.#store, this.#keys, this.#turns];
+    const head = this.#usableHint() ?? (await this.#readHead());
+    if (head.isPaused) return head;
+    let isChanged = false;
+    if (head.requests.length > 0) {
+      const outcome = await this.#attempt('admit', 0, () =>
+        this.#groups.admit(head.requests, (kv) => turns.hasCome(kv)),
+      );
+      if (outcome === 'lostRace') turns.onLostRace();
+      isChanged = outcome === 'lostRace' || outcome === 'admitted';
     }
-    return read();
-  }
-
-  /** Returns the monotonic time at which a job may become claimable without a change that wakes the worker. */
-  #nextChanceMs(head: QueueHead | null): number {
-    if (head === null) return this.#readyAtMs.claim;
-    if (head.isPaused) return NEVER;
-    const { clock } = this.#store;
-    const { limiter } = this.#options;
-    const throttledMs = limiter === null ? 0 : Math.min(limiter.permits.retryAfterMs, limiter.rereadMs);
-    const claimMs = limiter === null ? this.#chooser.nextChanceMs : clock.now() + (throttledMs || limiter.rereadMs);
-    return Math.min(
-      Math.max(clock.now() + (head.dueMs - clock.date().getTime()), this.#readyAtMs.due),
-      head.hasGroupRequests ? this.#readyAtMs.admit : NEVER,
-      head.first.length === 0 ? NEVER : Math.min(claimMs, this.#chooser.nextChanceMs),
+    const isDue = head.delayed.some(
+      (kv) => claimableAtMs(keys, kv) <= store.clock.date().getTime() && turns.hasCome(kv),
     );
+    for (let page = 0; isDue && page < DUE_PAGES_MAX; page += 1) {
+      if (!(await this.#attempt('due', 0, () => requeueDueJobs(store, keys)))) break;
+    }
+    return isChanged || isDue ? this.#readHead() : head;
   }
 
-  /** Commits the waiting endings together with a claim. Resolves with false if there was nothing to commit. */
+  /** Other workers soon take the first jobs, so beside them a hint is good only for this worker's share. */
+  #usableHint(): QueueHead | null {
+    const hint = this.#mustRead ? null : this.#hint;
+    const isEmpty = hint?.waiting.length === 0 && hint.first.length === 0;
+    return isEmpty || this.#turns.isSharing || this.#turns.share === null ? hint : null;
+  }
+
+  /** A read for a share could leave out the job of a group that must start first. */
+  #headOptions(count: number, isForShare: boolean): HeadOptions {
+    const { groupConcurrency, limiter } = this.#options;
+    const share =
+      isForShare && this.#keys.isQueue && groupConcurrency === 1 && limiter === null ? this.#turns.share : null;
+    return { share, limit: this.#chooser.limit(count) + (share === null ? this.#turns.jobsAhead : 0) };
+  }
+
+  async #readHead(): Promise<QueueHead> {
+    const turns = this.#turns;
+    const permits = this.#options.limiter?.permits;
+    const options = this.#headOptions(this.#freeSlots(this.#endings.pendingCount), turns.isSharing && turns.size === 0);
+    const reads = headReads(this.#keys, options);
+    this.#mustRead = false;
+    turns.take();
+    const { results, revision } = await this.#store.commit({ success: permits ? [...reads, permits.query] : reads });
+    permits?.observe(keysRead(results.at(-1)));
+    return toHead(this.#store.clock, this.#keys, options.limit, results.slice(0, reads.length), revision);
+  }
+
+  /**
+   * Commits the waiting endings together with a claim, and reads the jobs for the next claim. Resolves with false if there
+   * was nothing to commit.
+   */
   async #commit(head: QueueHead | null): Promise<boolean> {
+    const { clock } = this.#store;
+    const { limiter, running } = this.#options;
     const batch = this.#endings.takeBatch(this.#batchJobs);
     const ending = batch?.ids ?? [];
     const claim = head && this.#prepareClaim(head, ending);
-    if (head !== null) this.#watches.watchQueue(claim === null || !head.hasMore);
+    if (head !== null || batch !== null) this.#hint = null;
     if (batch === null && claim === null) return false;
-    const sentAtMs = this.#store.clock.now();
-    const success = [
+    this.#claims = (this.#claims ?? 0) + Number(claim !== null);
+    if (this.#claims === BUSY_CLAIMS) this.#watches.unwatchQueue();
+    const sentAtMs = clock.now();
+    if (running.size === ending.length) {
+      this.#checkedAtMs = sentAtMs;
+      if (claim !== null) this.#readyAtMs.check = sentAtMs + CHECK_INTERVAL_MS;
+    }
+    // The next claim is probably as large as this one could be.
+    const count = Math.max(1, this.#freeSlots(ending.length));
+    const next = this.#keys.isQueue && limiter === null ? this.#headOptions(count, true) : null;
+    const writes = [
       ...(batch === null ? [] : [batch.txn]),
       ...(claim === null ? [] : [claimOperation(this.#keys, claim)]),
     ];
-    const sent = this.#store.commit({ success });
+    const reads = next === null ? [] : [op.txn({ success: headReads(this.#keys, next) })];
+    const sent = this.#store.commit({ success: [...writes, ...reads] });
     batch?.settle(sent.then(({ results }) => nestedResult(results[0])));
     let result: TxnResult;
     try {
@@ -274,26 +384,50 @@ export class WorkerSession<T> {
       this.#onCommitFailed(error, claim, ending.length);
       return true;
     }
+    const { results, revision } = result;
+    this.#turns.onWrite(clock.now() - sentAtMs);
     this.#batchJobs = Math.min(this.#batchJobs + 1, LIMITS.batchJobs);
-    if (batch !== null && nestedResult(result.results[0]).succeeded) {
-      for (const id of ending) this.#options.running.delete(id);
-    }
-    const earlyMs = head === null ? 0 : head.startAtMs - this.#store.clock.now();
-    if (earlyMs > 0) await this.#store.clock.wait(earlyMs);
-    if (claim !== null) this.#onClaimed(claim, nestedResult(result.results.at(-1)), result.revision, sentAtMs);
+    this.#hint = next && toHead(clock, this.#keys, next.limit, nestedResult(results.at(-1)).results, revision);
+    if (batch !== null && nestedResult(results[0]).succeeded) for (const id of ending) running.delete(id);
+    const earlyMs = head === null ? 0 : head.startAtMs - clock.now();
+    if (earlyMs > 0) await clock.wait(earlyMs);
+    if (claim !== null) this.#onClaimed(claim, nestedResult(results[writes.length - 1]), revision, sentAtMs);
     return true;
   }
 
+  /** Without a claim the worker becomes idle, unless it needs a longer read. */
   #prepareClaim(head: QueueHead, ending: readonly string[]): Claim | null {
-    const registeredRevision = this.#registeredRevision;
-    if (head.isPaused || registeredRevision === null) return null;
-    const chosen = this.#chooser.choose(head, this.#freeSlots(ending.length), ending);
+    const { clock } = this.#store;
     const { limiter, completion } = this.#options;
+    const registeredRevision = this.#registeredRevision;
+    assert(registeredRevision !== null, 'a worker must be registered before it claims jobs');
+    const keepsTurns = this.#claims === null || this.#turns.isSharing;
+    const chosen = head.isPaused ? [] : this.#chooser.choose(head, this.#freeSlots(ending.length), ending, keepsTurns);
+    if (chosen === null) {
+      this.#mustRead = true;
+      return null;
+    }
     const permits = limiter?.permits.reserve(chosen.length) ?? null;
-    if (chosen.length === 0 || (limiter !== null && permits === null)) return null;
-    const startedAtMs = this.#store.clock.date().getTime();
-    const jobs = chosen.slice(0, permits?.count);
-    return { worker: this.#name, registeredRevision, jobs, startedAtMs, attemptsMax: completion.attempts, permits };
+    const jobs = limiter === null ? chosen : chosen.slice(0, permits?.count ?? 0);
+    const last = jobs.at(-1);
+    if (last === undefined) {
+      this.#claims = null;
+      if (limiter === null || chosen.length === 0) return null;
+      this.#readyAtMs.claim = clock.now() + Math.min(limiter.permits.retryAfterMs, limiter.rereadMs);
+      this.#turns.restart();
+      return null;
+    }
+    const startedAtMs = clock.date().getTime();
+    return {
+      worker: this.name,
+      registeredRevision,
+      jobs,
+      startedAtMs,
+      permits,
+      attemptsMax: completion.attempts,
+      graceMs: GRACE_TTLS * 1_000 * this.#lease.ttlSeconds,
+      conditions: head === this.#hint ? isNotOvertaken(this.#keys, last, head.revision, startedAtMs) : [],
+    };
   }
 
   #onClaimed(claim: Claim, result: TxnResult, revision: number, sentAtMs: number): void {
@@ -301,7 +435,8 @@ export class WorkerSession<T> {
       claim.permits?.committed(revision);
       for (const job of claimedJobs(this.#keys, claim, result, revision)) this.#start(job, sentAtMs);
     } else if (keysRead(result.results[0])[0]?.modRevision === claim.registeredRevision) {
-      this.#chooser.onLostRace(this.#store.clock.now() - sentAtMs);
+      this.#turns.onLostRace();
+      if (claim.conditions.length > 0) this.#mustRead = true;
     } else {
       this.#fence(); // the worker's key is gone, or a late copy of an earlier request has rewritten it
     }

@@ -4,10 +4,12 @@ import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { wholeNumber } from '../../../kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../../kv/options/unknown-options.ts';
 import { inBackground, inNewTrace } from '../../../kv/traces.ts';
+import { retryTransient } from '../../retry.ts';
 import type { JobKeys } from '../records/job-keys.ts';
 import type { CompletionPolicy, HeldJob, Job } from './held-job.ts';
 import { callListener, JobEvents, type WorkerEvents, warnOfFailure } from './job-events.ts';
-import { describeFailure } from './job-failure.ts';
+import { causeChain, describeFailure } from './job-failure.ts';
+import { reportOutage } from './outages.ts';
 import type { QueueLimiter } from './queue-limiter.ts';
 import { isFatal, isLeaseGone, isOutcomeUnknown } from './worker-errors.ts';
 import { WorkerSession } from './worker-session.ts';
@@ -214,11 +216,19 @@ export class QueueWorker<T> implements Worker<T> {
       dedicatedTo,
       closing,
       running: this.#running,
+      isAfterOutage: this.#session?.hadOutage ?? false,
       start: (job, needsPermit) => void this.#process(job, session, needsPermit),
       onError: (error) => this.#onStoreError(error),
     });
     this.#session = session;
-    await session.run().finally(() => lease.close());
+    try {
+      await session.run();
+    } finally {
+      // The report comes first, because other workers requeue the jobs as soon as the lease is revoked.
+      const report = () => reportOutage(this.#store, this.#keys, session.name, session.failedIds);
+      if (session.hadOutage) await retryTransient(this.#store.clock, closing, report).catch(() => {});
+      await lease.close();
+    }
   }
 
   async #process(job: HeldJob<T>, session: WorkerSession<T>, needsPermit: boolean): Promise<void> {
@@ -229,6 +239,7 @@ export class QueueWorker<T> implements Worker<T> {
         await job.drop();
         throw new JobError('jobNotFound', job.id, 'was removed from the queue, because its value has been deleted');
       }
+      if (job.hasCrashedForGood) await job.reviewStall();
       if (job.hasCrashedForGood) throw new Error("the job's worker died during its last attempt");
       if (this.#isPastDeadline || (needsPermit && !(await this.#acquirePermit(job)))) job.interrupt(workerClosed(job));
       const result = await this.#runHandler(job);
@@ -240,8 +251,10 @@ export class QueueWorker<T> implements Worker<T> {
     } finally {
       if (job.completed !== null) this.#events.emit('completed', job, job.completed.result);
       // The loop frees the slot itself if it has stored the outcome, and may have claimed the job again.
-      if (this.#running.get(job.id) === job) this.#running.delete(job.id);
-      this.#session?.wake();
+      if (this.#running.get(job.id) === job) {
+        this.#running.delete(job.id);
+        this.#session?.onSlotFreed();
+      }
       if (this.#running.size === 0) this.#whenIdle?.resolve();
     }
   }
@@ -267,15 +280,23 @@ export class QueueWorker<T> implements Worker<T> {
   async #handleError(job: HeldJob<T>, error: unknown, session: WorkerSession<T>): Promise<void> {
     if (job.isCancelled || (job.isFinished && isAbortOf(job.signal, error))) return;
     const isHandedBack = job.fence?.code === 'workerClosed';
-    if (!isHandedBack && !isClosedByCaller(error)) this.#report(error, job);
+    // Handlers wrap the reason of an abort in many ways, so any later error is taken for its effect.
+    const mayBeOutage = job.fence === null && !isNonRetryable(error) && (job.hasLostLease || isUnanswered(error));
+    const isInterrupted = mayBeOutage && (job.hasLostLease || session.isCutOff);
+    if (!isHandedBack && !isClosedByCaller(error)) this.#report(error, job, isInterrupted);
     if (job.isFinished) return;
     try {
       if (isHandedBack) return await job.handBack();
+      if (isInterrupted) return await (job.hasLostLease ? session.endLease() : job.retryUncharged());
+      if (!mayBeOutage) session.failedIds.add(job.id);
+      if (job.stalls > 0 && !job.hasCrashedForGood) await job.reviewStall();
       const isFinal = job.chargedAttempt >= this.#config.completion.attempts || isNonRetryable(error);
       const failure = describeFailure(error);
       await job.failed(job.hasCrashedForGood ? { ...failure, stack: undefined } : failure, isFinal);
+      session.failedIds.delete(job.id);
       this.#events.emit('failed', job, error, { willRetry: !isFinal });
     } catch (unrecorded) {
+      if (job.isCancelled) session.failedIds.delete(job.id);
       if (job.isCancelled || unrecorded instanceof ClosedError) return;
       // The job's next state could not be stored. Revoke the lease, or the job would stay active for as long as the
       // lease is renewed.
@@ -285,13 +306,19 @@ export class QueueWorker<T> implements Worker<T> {
   }
 
   /** Reports an error to `onError`, or as a process warning. */
-  #report(error: unknown, job: HeldJob<T> | undefined): void {
+  #report(error: unknown, job: HeldJob<T> | undefined, isInterrupted: boolean = false): void {
     const { onError, label, completion } = this.#config;
     if (onError !== undefined) {
       callListener(`onError of ${label}`, () => onError(error, job));
     } else if (job === undefined) {
       const state = this.signal.aborted ? 'has stopped' : 'keeps trying after an error';
       warnOfFailure('workerFailed', `the worker of ${label} ${state}`, error);
+    } else if (isInterrupted) {
+      warnOfFailure(
+        'jobFailed',
+        `job "${job.id}" of ${label} was interrupted, because its worker lost contact with the store`,
+        error,
+      );
     } else {
       const attempt = `attempt ${Math.min(job.chargedAttempt, completion.attempts)} of ${completion.attempts}`;
       warnOfFailure('jobFailed', `job "${job.id}" of ${label} failed at ${attempt}`, error);
@@ -310,6 +337,15 @@ function isAbortOf({ aborted, reason }: AbortSignal, error: unknown): boolean {
 
 function workerClosed({ id }: Job<unknown>): JobError {
   return new JobError('workerClosed', id, 'returns to the queue, because its worker is closing');
+}
+
+/** Whether the error, or one of its causes, is a call that the store did not answer. */
+function isUnanswered(error: unknown): boolean {
+  try {
+    return causeChain(error).some((each) => each instanceof UnavailableError || isOutcomeUnknown(each));
+  } catch {
+    return false; // a revoked Proxy
+  }
 }
 
 function isNonRetryable(error: unknown): boolean {
