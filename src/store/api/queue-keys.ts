@@ -133,11 +133,6 @@ export function workerFilter(from: string, workerIndex: number, workerCount: num
   };
 }
 
-/** Returns the part of a key that `workerFilter` hashes: what follows its fourth slash. */
-export function hashedPart(key: string): string {
-  return key.slice(key.split('/', 4).join('/').length + 1);
-}
-
 /** Workers hash an id's characters, which equal its bytes only in ASCII. */
 const NOT_ASCII = /[\x80-\xff]/;
 

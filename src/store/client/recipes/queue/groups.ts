@@ -2,7 +2,7 @@
  * Order per key. The jobs of a group wait under `x/blocked/`, and at most `concurrency` of them are admitted to the
  * queue at a time. An admitted job has a slot until it completes, is cancelled or fails for good.
  *
- * Invariant: a group with a blocked job has no free slot, or has a request to check it, or `groupsChecked` is missing.
+ * Invariant: a group with a blocked job has no free slot, or has a request to check it, or `groupsChecked` is not `CHECKED`.
  */
 
 import { assert } from '../../../../kernel/assert.ts';
@@ -65,11 +65,13 @@ export function leaveGroup(keys: JobKeys, job: StateKey, isStoreFull: boolean = 
 export class Groups {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
+  readonly #worker: string;
   readonly #concurrency: number;
   /** The last group that was checked, or null to start with the first. Groups take turns in key order. */
   #last: string | null = null;
 
-  constructor(store: KeyValueStore, keys: JobKeys, concurrency: number) {
+  constructor(store: KeyValueStore, keys: JobKeys, worker: string, concurrency: number) {
+    this.#worker = worker;
     this.#store = store;
     this.#keys = keys;
     this.#concurrency = concurrency;
@@ -78,10 +80,12 @@ export class Groups {
   /**
    * Checks a page of the groups that have a request.
    * @param first  the first page of the requests
+   * @param freeSlots  for how many of the admitted jobs this worker goes first
    */
   async admit(
     first: readonly KeyValue[],
     isWanted: (request: KeyValue) => boolean,
+    freeSlots: number,
   ): Promise<'admitted' | 'lostRace' | 'none'> {
     const keys = this.#keys;
     const prefix = keys.groupRequests();
@@ -94,8 +98,13 @@ export class Groups {
     const reads = [...groups.map((group) => op.txn({ success: this.#reads(group) })), op.get(keys.groupsChecked)];
     const results = await commitEach(this.#store, reads);
     // After the reads, so that `groupsChecked` exists before any job is admitted: only then does its deletion wake a worker.
-    if (keysRead(results.at(-1))[0]?.valueText !== CHECKED) await this.repair();
-    const admissions = groups.flatMap((group, index) => this.#admission(group, results[index]));
+    // The worker that it names runs `repair`.
+    if (keysRead(results.at(-1)).length === 0) {
+      const isMissing = compare.version(keys.groupsChecked).equals(0);
+      await this.#store.commit({ compares: [isMissing], success: [op.put(keys.groupsChecked, this.#worker)] });
+    }
+    const firstWorkers = Array<string>(freeSlots).fill(this.#worker);
+    const admissions = groups.flatMap((group, index) => this.#admission(group, results[index], firstWorkers));
     const written = await commitEach(this.#store, admissions);
     return written.filter((each) => each.type === 'txn' && each.succeeded).length < groups.length
       ? 'lostRace'
@@ -144,7 +153,7 @@ export class Groups {
     ];
   }
 
-  #admission(group: string, read: OperationResult | undefined): Operation[] {
+  #admission(group: string, read: OperationResult | undefined, firstWorkers: string[]): Operation[] {
     const keys = this.#keys;
     assert(read?.type === 'txn', `the read of group ${group} has a result of type ${read?.type}`);
     const [slots, requests, ...lanes] = read.results;
@@ -158,7 +167,7 @@ export class Groups {
     let micros = Number(keysRead(slots)[0]?.valueText) || 0;
     const success = jobs.map((job): Operation => {
       micros = Math.max(micros + 1, distinctMicros(this.#store.clock));
-      return op.txn({ success: this.#admitJob(group, job, micros) });
+      return op.txn({ success: this.#admitJob(group, job, micros, firstWorkers.pop()) });
     });
     const isSlotLeft = jobs.length < freeSlots;
     if (isSlotLeft && jobs.length === ADMISSIONS_MAX) return [op.txn({ compares, success })];
@@ -177,14 +186,19 @@ export class Groups {
   }
 
   /** The job goes to the end of the queue, so that groups take turns. */
-  #admitJob(group: string, { key, id, progress }: StateKey, micros: number): Operation[] {
+  #admitJob(
+    group: string,
+    { key, id, progress }: StateKey,
+    micros: number,
+    firstWorker: string | undefined,
+  ): Operation[] {
     const { dueMicros = 0 } = progress;
     const state = dueMicros > wallMicros(this.#store.clock) ? 'delayed' : 'waiting';
     const time = sortableTimestamp(state === 'delayed' ? dueMicros : micros);
     return [
       op.delete(key),
       op.put(this.#keys.slots(group) + id, String(micros)),
-      ...this.#keys.putIndexed(state, time, id, { ...progress, group, dueMicros: undefined }),
+      ...this.#keys.putIndexed(state, time, id, { ...progress, group, firstWorker, dueMicros: undefined }),
     ];
   }
 }

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { op, open, RefusedError, UnknownOutcomeError } from '../../../../exports/coterie.ts';
 import { simulate } from '../../../../exports/testing.ts';
 import { needsSpace } from '../../../machine/validate.ts';
-import { toText } from '../../kv/bytes.ts';
 import { bytesOf } from './batches.ts';
 
 const calm = (program) => simulate({ seed: 1, faults: [] }, program);
@@ -218,12 +217,9 @@ test('a group goes on after a cancellation on a full store, if its jobs were add
     await queue.cancel(await queue.add('cancelled', { group: 'g' }));
     const commit = store.commit.bind(store);
     const jobs = ['first', 'second'].map((id) => ({ value: id, id, group: 'g' }));
-    let hasFoundRequest = false;
     // The jobs arrive when the worker has found the group's request, just before it reads the group.
     t.mock.method(store, 'commit', async (txn, options) => {
-      const [{ type, key = '' }] = txn.success;
-      if (hasFoundRequest && type === 'txn') await queue.addMany(jobs.splice(0));
-      hasFoundRequest ||= key !== '' && toText(key) === 'queue/q/x/groups/';
+      if (txn.success[0].type === 'txn') await queue.addMany(jobs.splice(0));
       return commit(txn, options);
     });
     const seen = [];

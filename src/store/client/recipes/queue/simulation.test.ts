@@ -6,6 +6,7 @@ import { compare } from '../../../../exports/coterie.ts';
 import { simulate } from '../../../../exports/testing.ts';
 import { Permits } from '../rate-limiter/permits.ts';
 import { retryTransient } from '../retry.ts';
+import { WorkerTurns } from './worker/worker-turns.ts';
 
 const SEEDS = seedCount(2, 10);
 /** The search for a planted bug ends at the first seed that catches it. */
@@ -64,6 +65,8 @@ test(`no rate limit is exceeded in ${SEEDS} seeds`, async () => {
 });
 
 test('simulation catches a claim that does not check for permits that others took', async (t) => {
+  // Turns make races rare, so each worker believes that it is the only one.
+  t.mock.method(WorkerTurns.prototype, 'setWorkers', () => {});
   const { reserve } = Permits.prototype;
   t.mock.method(Permits.prototype, 'reserve', function (wanted) {
     const permits = reserve.call(this, wanted);

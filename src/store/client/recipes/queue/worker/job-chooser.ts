@@ -86,9 +86,10 @@ export class JobChooser {
     let bytes = 0;
     for (const [index, kv] of head.waiting.entries()) {
       const job = keys.readLeniently(kv);
-      const { priority = 0, group, attempts } = job.progress;
+      const { priority = 0, group, attempts, firstWorker } = job.progress;
       if (chosen.length >= count || priority < priorityMin) return chosen;
-      const isTurn = groups.get(group) ?? (!keepsTurns || turns.hasCome(kv));
+      const isTurn =
+        groups.get(group) ?? ((!keepsTurns && firstWorker === undefined) || turns.hasCome(kv, firstWorker));
       const isSkipped = this.#skipped.size > 0 && this.#skipped.has(toByteString(kv.key));
       const mayTake = isTurn && !running.has(job.id) && isAllowed(job.id) && !isSkipped;
       if (group !== undefined && attempts === 0) groups.set(group, mayTake);

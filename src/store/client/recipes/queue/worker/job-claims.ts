@@ -180,5 +180,6 @@ function nextAttempt({ progress }: StateKey, claim: Claim): StateKey['progress']
     finishedAtMs: undefined,
     worker: undefined,
     reported: undefined,
+    firstWorker: undefined,
   };
 }

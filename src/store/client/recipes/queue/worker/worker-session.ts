@@ -42,7 +42,7 @@ const CHECK_INTERVAL_MS = 1_000;
 const DUE_PAGES_MAX = 10;
 /** Maximum sleep. Due times are wall-clock times, so they are read again in case the clock was adjusted. */
 const SLEEP_MS_MAX = 3_600_000;
-/** After this many claims without being idle, a worker stops watching the queue, so that a backlog sends it no events. */
+/** After this many claims without being idle, a worker stops watching a backlog, which saves it the events. */
 const BUSY_CLAIMS = 16;
 /** The time that a worker has to report an outage, in TTLs after the end of its lease. */
 const GRACE_TTLS = 2;
@@ -116,7 +116,7 @@ export class WorkerSession<T> {
     this.#options = options;
     this.name = worker;
     this.#endings = new Endings({ store, keys, lease, worker, onError, wake: () => this.wake() });
-    this.#groups = new Groups(store, keys, options.groupConcurrency);
+    this.#groups = new Groups(store, keys, worker, options.groupConcurrency);
     this.#turns = new WorkerTurns(store.clock, keys, worker, options.limiter !== null);
     this.#loopDelay = new EventLoopDelay(store.clock, 1_000 * lease.ttlSeconds);
     this.#chooser = new JobChooser(store.clock, keys, this.#turns, {
@@ -306,8 +306,10 @@ export class WorkerSession<T> {
     if (head.isPaused) return head;
     let isChanged = false;
     if (head.requests.length > 0) {
+      // Behind a backlog the admitted jobs are shared by their hash, which the store can filter.
+      const slots = this.#watches.isWatching || isEmpty(head) ? this.#freeSlots(this.#endings.pendingCount) : 0;
       const outcome = await this.#attempt('admit', 0, () =>
-        this.#groups.admit(head.requests, (kv) => turns.hasCome(kv)),
+        this.#groups.admit(head.requests, (kv) => turns.hasCome(kv, kv.valueText), slots),
       );
       if (outcome === 'lostRace') turns.onLostRace();
       isChanged = outcome === 'lostRace' || outcome === 'admitted';
@@ -324,8 +326,7 @@ export class WorkerSession<T> {
   /** Other workers soon take the first jobs, so beside them a hint is good only for this worker's share. */
   #usableHint(): QueueHead | null {
     const hint = this.#mustRead ? null : this.#hint;
-    const isEmpty = hint?.waiting.length === 0 && hint.first.length === 0;
-    return isEmpty || this.#turns.isSharing || this.#turns.share === null ? hint : null;
+    return hint !== null && (isEmpty(hint) || this.#turns.isSharing || this.#turns.share === null) ? hint : null;
   }
 
   /** A read for a share could leave out the job of a group that must start first. */
@@ -339,7 +340,10 @@ export class WorkerSession<T> {
   async #readHead(): Promise<QueueHead> {
     const turns = this.#turns;
     const permits = this.#options.limiter?.permits;
-    const options = this.#headOptions(this.#freeSlots(this.#endings.pendingCount), turns.isSharing && turns.size === 0);
+    const options = this.#headOptions(
+      this.#freeSlots(this.#endings.pendingCount),
+      turns.isSharing && !this.#watches.isWatching,
+    );
     const reads = headReads(this.#keys, options);
     this.#mustRead = false;
     turns.take();
@@ -361,7 +365,7 @@ export class WorkerSession<T> {
     if (head !== null || batch !== null) this.#hint = null;
     if (batch === null && claim === null) return false;
     this.#claims = (this.#claims ?? 0) + Number(claim !== null);
-    if (this.#claims === BUSY_CLAIMS) this.#watches.unwatchQueue();
+    if (this.#claims >= BUSY_CLAIMS && this.#turns.size > LIMITS.pageKeys) this.#watches.unwatchQueue();
     const sentAtMs = clock.now();
     if (running.size === ending.length) {
       this.#checkedAtMs = sentAtMs;
@@ -466,6 +470,10 @@ export class WorkerSession<T> {
     const needsPermit = limiter !== null && this.#store.clock.now() - sentAtMs > limiter.lateMs;
     start(new HeldJob<T>(this.#jobContext, claimed), needsPermit);
   }
+}
+
+function isEmpty({ waiting, first }: QueueHead): boolean {
+  return waiting.length === 0 && first.length === 0;
 }
 
 function nestedResult(result: OperationResult | undefined): TxnResult {

@@ -9,7 +9,7 @@
  * All this only saves requests: the compares of a transaction decide who gets a job.
  */
 import { isTimeFaked } from '../../../../../runtimes/host/time.ts';
-import { hashedPart, preferredWorker } from '../../../../api/queue-keys.ts';
+import { preferredWorker } from '../../../../api/queue-keys.ts';
 import type { Clock } from '../../../kv/clock.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { JobKeys } from '../records/job-keys.ts';
@@ -92,9 +92,9 @@ export class WorkerTurns {
   add(kv: KeyValue): void {
     const keys = this.#keys;
     const { kind } = keys.identify(kv.keyText);
-    const { priority = 0, group } = kind === 'waiting' ? keys.readLeniently(kv).progress : {};
+    const { priority = 0, group, firstWorker } = kind === 'waiting' ? keys.readLeniently(kv).progress : {};
     this.#turns.set(kv.keyText, {
-      steps: Math.floor(Math.log2(this.#rank(kv) + 1)),
+      steps: Math.floor(Math.log2(this.#rank(kv, kind === 'groups' ? kv.valueText : firstWorker) + 1)),
       dueMs: kind === 'delayed' ? claimableAtMs(keys, kv) : Number.NEGATIVE_INFINITY,
       // Claims under a rate limit conflict with each other, so they go in order like those of a group.
       job: kind === 'waiting' ? { priority, group: this.#isRateLimited ? '' : group } : null,
@@ -126,9 +126,11 @@ export class WorkerTurns {
     this.restart();
   }
 
-  hasCome(kv: KeyValue): boolean {
+  /** @param firstWorker  the worker that the key names */
+  hasCome(kv: KeyValue, firstWorker?: string): boolean {
     const turn = this.#turns.get(kv.keyText);
-    return (turn === undefined ? !this.isSharing : turn.state !== 'ahead') || this.#rank(kv) === 0;
+    if (turn !== undefined) return turn.state !== 'ahead' || turn.steps === 0;
+    return !this.isSharing || this.#rank(kv, firstWorker) === 0;
   }
 
   /** Marks the turns that have come. Returns the time, in milliseconds, until an idle worker should read the queue. */
@@ -170,14 +172,20 @@ export class WorkerTurns {
     return Math.min(Math.max(STEP_MS_MIN, Math.ceil(STEP_ROUND_TRIPS * this.#roundTripMs)), STEP_MS_MAX);
   }
 
-  /** A request to check a group names the worker that has ended the group's last job, which goes first. */
-  #rank(kv: KeyValue): number {
+  /** The worker that has ended a job of a group goes first to admit the next one, and then to claim it. */
+  #rank(kv: KeyValue, firstWorker: string = ''): number {
     const workers = this.#sorted;
     if (workers.length === 1) return 0;
-    const named = kv.keyText.startsWith(this.#keys.groupRequests()) ? workers.indexOf(kv.valueText) : -1;
-    // Only a worker that claims often knows the age of the permits.
-    const hashed = this.#isRateLimited ? this.#keys.rateLimit : hashedPart(kv.keyText);
-    const first = named >= 0 ? named : preferredWorker(hashed, workers.length);
+    const named = workers.indexOf(firstWorker);
+    const first = named >= 0 ? named : preferredWorker(this.#hashed(kv.keyText), workers.length);
     return (workers.indexOf(this.#worker) - first + workers.length) % workers.length;
+  }
+
+  #hashed(key: string): string {
+    // Only a worker that claims often knows the age of the permits, so the same one always goes first.
+    if (this.#isRateLimited) return this.#keys.rateLimit;
+    // The store's `workerFilter` hashes what follows the fourth slash. For a request, that begins with its group.
+    const rest = key.split('/').slice(4);
+    return (key.startsWith(this.#keys.groupRequests()) ? rest.slice(0, 1) : rest).join('/');
   }
 }

@@ -46,6 +46,10 @@ export class WorkerWatches {
     this.#wake = wake;
   }
 
+  get isWatching(): boolean {
+    return this.#queueWatch !== null;
+  }
+
   /** As last seen by the watch on the queue. */
   get isPaused(): boolean {
     return this.#isPaused;
@@ -71,7 +75,9 @@ export class WorkerWatches {
         wake('workerDied');
       },
       onChange: ({ keyText, kv }) => {
-        if (keyText === keys.groupsChecked) return wake('groupsUnchecked');
+        // A worker that has died may have been checking the groups.
+        if (keys.isQueue && (kv === null || kv.valueText === worker)) wake('groupsUnchecked');
+        if (keyText === keys.groupsChecked) return;
         update(keyText, kv);
         this.#turns.setWorkers(peers);
         if (kv === null) wake('workerDied');

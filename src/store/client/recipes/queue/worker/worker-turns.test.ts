@@ -1,0 +1,106 @@
+/** The order and the cost of claims. test/service-levels has the cost with up to 50 workers. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { open } from '../../../../../exports/coterie.ts';
+import { simulate } from '../../../../../exports/testing.ts';
+
+const calm = (program) => simulate({ seed: 1, members: 1, faults: [] }, program);
+const numbers = (length) => Array.from({ length }, (_, value) => value);
+const forever = () => new Promise(() => {});
+const closeAll = (workers) => Promise.all(workers.map((worker) => worker.close({ timeoutMs: 0 })));
+
+for (const options of [{}, { group: 'g' }, { delayMs: 100 }]) {
+  test(`a job with ${JSON.stringify(options)} costs the same with 1 and 12 idle workers`, (t) =>
+    calm(async ({ store, connect }) => {
+      const requests = async (count) => {
+        const own = connect(`w${count}`);
+        const workers = numbers(count).map(() => own.queue(`q${count}`).work(() => {}));
+        await store.clock.wait(1_000);
+        const commit = t.mock.method(own, 'commit');
+        for (const value of numbers(10))
+          await store
+            .queue(`q${count}`)
+            .add(value, options)
+            .then(() => store.clock.wait(300));
+        const sent = commit.mock.callCount();
+        await closeAll(workers);
+        return sent;
+      };
+      const [one, twelve] = [await requests(1), await requests(12)];
+      assert.ok(twelve <= 1.2 * one, `${one} and ${twelve}`);
+    }));
+
+  test(`full workers delay a job with ${JSON.stringify(options)} only briefly`, () =>
+    calm(async ({ store }) => {
+      const queue = store.queue('q');
+      const workers = numbers(8).map(() => queue.work(({ value }) => value ?? forever()));
+      await queue.addMany(numbers(7).map(() => ({ value: null })));
+      await store.clock.wait(1_000);
+      for (const value of numbers(8)) {
+        const id = await queue.add(value, options);
+        await store.clock.wait(500);
+        assert.equal((await queue.get(id)).state, 'completed');
+      }
+      await closeAll(workers);
+    }));
+}
+
+test('a full worker delays no job under fake timers', { timeout: 60_000 }, async (t) => {
+  t.mock.timers.enable();
+  await using store = await open(':memory:');
+  const queue = store.queue('q');
+  const { promise: held, resolve } = Promise.withResolvers();
+  const workers = numbers(2).map(() => queue.work(({ value }) => value ?? held));
+  await queue.add(null);
+  for (const value of numbers(20)) assert.equal(await queue.result(await queue.add(value)), value);
+  resolve();
+  await Promise.all(workers.map((worker) => worker.close()));
+});
+
+test('a job of a backlog takes one request, and jobs added since the last one still go first', (t) =>
+  calm(async ({ store, connect }) => {
+    const [queue, own] = [store.queue('q'), connect('worker')];
+    const ids = await queue.addMany(numbers(60).map((value) => ({ value })));
+    const commit = t.mock.method(own, 'commit');
+    const seen = [];
+    await using _worker = own.queue('q').work(async ({ value }) => {
+      seen.push(value);
+      if (value === 1) await queue.add('urgent', { priority: 1 });
+      if (value === 3) await queue.add('due', { delayMs: 1 }).then(() => store.clock.wait(50));
+    });
+    await queue.result(ids.at(-1));
+    assert.deepEqual(seen.slice(0, 7), [0, 1, 'urgent', 2, 3, 'due', 4]);
+    assert.ok(commit.mock.callCount() < 85, `${commit.mock.callCount()} requests`);
+  }));
+
+test('jobs that keep calling retryAfter do not starve a waiting job', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q');
+    const ids = await queue.addMany([true, true, true, false].map((value) => ({ value })));
+    await using _worker = queue.work((job) => job.value && store.clock.wait(50).then(() => job.retryAfter(10)));
+    await store.clock.wait(1_000);
+    assert.equal((await queue.get(ids[3])).state, 'completed');
+  }));
+
+test('the jobs of a group with several slots are claimed in order, by workers whose clocks differ', (t) =>
+  calm(async ({ store, connect }) => {
+    const tokens = [];
+    const workers = numbers(5).map((index) => {
+      const own = connect(`worker-${index}`);
+      t.mock.method(own.clock, 'date', () => new Date(store.clock.date().getTime() - index * 60_000));
+      const handler = ({ value, token }) => {
+        tokens[value] = token;
+        return own.clock.wait(30 * own.clock.random());
+      };
+      return own.queue('q', { groupConcurrency: 8 }).work(handler);
+    });
+    await store.clock.wait(500);
+    await store.queue('q').addMany(numbers(80).map((value) => ({ value, group: 'g' })));
+    await store.clock.wait(5_000);
+    assert.equal(tokens.filter(Boolean).length, 80);
+    assert.deepEqual(
+      tokens,
+      tokens.toSorted((a, b) => a - b),
+    );
+    await closeAll(workers);
+  }));
