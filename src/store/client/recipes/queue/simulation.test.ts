@@ -6,6 +6,7 @@ import { compare } from '../../../../exports/coterie.ts';
 import { simulate } from '../../../../exports/testing.ts';
 import { Permits } from '../rate-limiter/permits.ts';
 import { retryTransient } from '../retry.ts';
+import { JobChooser } from './worker/job-chooser.ts';
 import { WorkerTurns } from './worker/worker-turns.ts';
 
 const SEEDS = seedCount(2, 10);
@@ -60,13 +61,25 @@ async function firstViolation(check, seeds = SEARCH_SEEDS) {
   return null;
 }
 
-test(`no rate limit is exceeded in ${SEEDS} seeds`, async () => {
+/** Has the workers claim different jobs at the same time, which their turns make rare. */
+function raceForPermits(t) {
+  const { choose } = JobChooser.prototype;
+  let calls = 0;
+  t.mock.method(WorkerTurns.prototype, 'setWorkers', () => {});
+  t.mock.method(JobChooser.prototype, 'limit', () => JOBS);
+  t.mock.method(JobChooser.prototype, 'choose', function (head, ...rest) {
+    return choose.call(this, calls++ % 2 === 0 ? head : { ...head, waiting: head.waiting.toReversed() }, ...rest);
+  });
+}
+
+test(`no rate limit is exceeded in ${SEEDS} seeds`, async (t) => {
+  assert.equal(await limitRate(1), null);
+  raceForPermits(t);
   assert.equal(await firstViolation(limitRate, SEEDS), null);
 });
 
 test('simulation catches a claim that does not check for permits that others took', async (t) => {
-  // Turns make races rare, so each worker believes that it is the only one.
-  t.mock.method(WorkerTurns.prototype, 'setWorkers', () => {});
+  raceForPermits(t);
   const { reserve } = Permits.prototype;
   t.mock.method(Permits.prototype, 'reserve', function (wanted) {
     const permits = reserve.call(this, wanted);
