@@ -57,6 +57,8 @@ function jobInvariants(scenario: Scenario): Invariants {
           .filter(({ name }) => !store.expiredLeases.includes(name))
           .flatMap(({ running }) => running.map(({ job }) => job)),
       ),
+    'a higher priority goes first': ({ overtook }) => offender(overtook),
+    'a stall counts unless its outage was reported': ({ misjudged }) => offender(misjudged),
     'a claim is started at most once': ({ starts }) => duplicate(starts),
     "a job's write commits at most once": ({ store }) =>
       offender(keysBelow(store, 'history/written/').find((key) => store.keys[key]?.version !== 1)),
@@ -86,7 +88,12 @@ function groupInvariants({ groupLimit }: Scenario): Invariants {
       const admitted = admittedKeys(store);
       return admitted.length > groupLimit ? admitted.join() : null;
     },
-    // With a limit of 1, the order of admission is the order of the starts.
+    'a group starts its jobs in order': ({ store, added }) => {
+      if (store.expiredLeases.length > 0) return null; // a requeued job waits again
+      const rank = (key: string): number => added.indexOf(jobAt(store, key));
+      const oldestWaiting = Math.min(...keysBelow(store, 'waiting/').map(rank));
+      return offender(keysBelow(store, 'active/').find((key) => rank(key) > oldestWaiting));
+    },
     'a group admits its jobs in the order of their addition': ({ store, added }) => {
       const rank = (key: string): number => added.indexOf(jobAt(store, key));
       const oldestBlocked = Math.min(...keysBelow(store, 'blocked/').map(rank));

@@ -18,7 +18,9 @@ const SCENARIOS = {
     groupLimit: 1,
     timeouts: 1,
   },
-  'a group with two slots': { ...NO_FAULTS, clients: [['add a', 'add b', 'add c']], groupLimit: 2 },
+  'a group with two slots': { ...NO_FAULTS, clients: [['add a', 'add b', 'add c']], groupLimit: 2, hasHints: true },
+  'a hint and a priority': { ...NO_FAULTS, clients: [['add a', 'add b', 'add u', 'cancel b']], hasHints: true },
+  'an outage': { ...NO_FAULTS, clients: [['add a']], workers: 2, expiries: 1, countsStalls: true },
 } satisfies Record<string, Scenario>;
 
 for (const [name, scenario] of Object.entries(SCENARIOS)) {
@@ -28,6 +30,7 @@ for (const [name, scenario] of Object.entries(SCENARIOS)) {
 const STUCK = 'no job is stuck';
 const ONE_STATE = 'every job is in one state, written or cancelled';
 const TRUE_REPORT = 'what done() reports is true';
+const FAIR_STALL = 'a stall counts unless its outage was reported';
 const NOT_FORGOTTEN = 'a blocked group has a request or no free slot';
 
 /** For each mistake, a scenario above that shows it, and the property that it breaks first. */
@@ -55,6 +58,13 @@ const CAUGHT: Record<Mistake, readonly [keyof typeof SCENARIOS, string]> = {
   'an admission does not compare the chosen jobs': ['a group with a cancellation', ONE_STATE],
   'the end of a job writes a request only if there is none': ['a group with a crash', NOT_FORGOTTEN],
   'the newest job is admitted': ['a group with a crash', 'a group admits its jobs in the order of their addition'],
+  'a worker passes over a job of the group': ['a group with two slots', 'a group starts its jobs in order'],
+  'a claim from a hint does not compare the higher priorities': [
+    'a hint and a priority',
+    'a higher priority goes first',
+  ],
+  'only the requeue reads the report of an outage': ['an outage', FAIR_STALL],
+  'a crash is taken for an outage': ['an outage', FAIR_STALL],
 };
 
 for (const [mistake, [scenario, property]] of Object.entries(CAUGHT)) {

@@ -3,8 +3,8 @@
  * of the store, and commits later.
  *
  * The keys are those of the real queue without positions and group names, for a queue whose jobs are all in one group,
- * or all in none. A state key holds the job's name, which tells apart the jobs that had the same id. Not modelled: delays
- * and retries, priorities, lanes, rate limits, batches of several jobs, a full store, and workers of older releases.
+ * or all in none. A state key holds the job's name, which tells apart the jobs that had the same id. The id `u` has a higher
+ * priority. Not modelled: delays and retries, turns, lanes, rate limits, batches of several jobs, a full store, and workers of older releases.
  */
 import {
   type Compare,
@@ -39,11 +39,17 @@ export type Mistake =
   | 'a slot is left free without comparing the blocked jobs'
   | 'an admission does not compare the chosen jobs'
   | 'the end of a job writes a request only if there is none'
-  | 'the newest job is admitted';
+  | 'the newest job is admitted'
+  | 'a worker passes over a job of the group'
+  | 'a claim from a hint does not compare the higher priorities'
+  | 'only the requeue reads the report of an outage'
+  | 'a crash is taken for an outage';
 
 export interface Protocol {
   /** The group's concurrency. Default: the jobs have no group. */
   readonly groupLimit?: number;
+  /** Whether a job has one attempt, and a lease may also end by an outage. Default: stalls are not counted. */
+  readonly countsStalls?: boolean;
   readonly mistake?: Mistake;
 }
 
@@ -97,6 +103,34 @@ export function claim({ mistake }: Protocol, store: ModelStore, key: string, wor
     compares: mistake === 'a claim does not compare the waiting key' ? [fence] : [fence, unchanged(store, key)],
     writes: [remove(key), put(`active/${worker}/${idIn(key)}`, jobAt(store, key))],
   };
+}
+
+export const URGENT = 'waiting/u';
+
+/** The waiting jobs among which a worker's turns may choose. */
+export function claimableKeys({ groupLimit, mistake }: Protocol, store: ModelStore): string[] {
+  if (URGENT in store.keys) return [URGENT];
+  const waiting = oldestFirst(store, 'waiting/');
+  return groupLimit === undefined || mistake === 'a worker passes over a job of the group'
+    ? waiting
+    : waiting.slice(0, 1);
+}
+
+/** Guards a claim that was prepared from the read in an earlier commit. */
+export function fromHint({ mistake }: Protocol, store: ModelStore, txn: Txn): Txn {
+  if (mistake === 'a claim from a hint does not compare the higher priorities') return txn;
+  return { ...txn, compares: [...txn.compares, { type: 'notNewer', prefix: URGENT, revision: store.revision }] };
+}
+
+export function reportOutage(worker: string): Txn {
+  return { compares: [], writes: [put(`outages/${worker}`)] };
+}
+
+/** Whether a worker that has claimed the job fails it for its last stall. */
+export function hasCrashedForGood({ mistake }: Protocol, store: ModelStore, id: string): boolean {
+  const worker = store.keys[`stall/${id}`]?.value;
+  if (worker === undefined || mistake === 'a crash is taken for an outage') return false;
+  return mistake === 'only the requeue reads the report of an outage' || !(`outages/${worker}` in store.keys);
 }
 
 /** The transaction of `job.done(write)`. The handler's write is the key `history/written/JOB`. */
@@ -154,12 +188,14 @@ export function stalledKeys({ mistake }: Protocol, store: ModelStore, worker: st
 
 export function requeue(protocol: Protocol, store: ModelStore, key: string): Txn {
   const { mistake } = protocol;
-  const id = idIn(key);
+  const [, worker, id] = key.split('/');
+  const isStall = protocol.countsStalls && !(`outages/${worker}` in store.keys);
   return {
     compares: mistake === 'a requeue does not compare the claim' ? [] : [unchanged(store, key)],
     writes: [
       remove(key),
       put(`waiting/${id}`, jobAt(store, key)),
+      ...(isStall ? [put(`stall/${id}`, worker)] : []),
       ...(mistake === 'a requeue frees the slot' ? freeSlot(protocol, id) : []),
     ],
   };

@@ -57,8 +57,11 @@ export function keysBelow(store: ModelStore, prefix: string): string[] {
   return found.sort();
 }
 
+/** The keys of one transaction are in the order of its writes. */
 export function oldestFirst(store: ModelStore, prefix: string): string[] {
-  return keysBelow(store, prefix).sort((a, b) => revisionOf(store, a) - revisionOf(store, b));
+  return Object.keys(store.keys)
+    .filter((key) => key.startsWith(prefix))
+    .sort((a, b) => revisionOf(store, a) - revisionOf(store, b));
 }
 
 /** Returns null if a compare fails, or if the transaction attaches a key to an expired lease. */

@@ -29,6 +29,8 @@ export interface Scenario extends queue.Protocol {
   readonly timeouts: number;
   /** Maximum number of leases that expire in a run. */
   readonly expiries: number;
+  /** Whether a claim also reads the job for the next claim. */
+  readonly hasHints?: boolean;
 }
 
 interface RunningJob extends queue.Claim {
@@ -40,7 +42,7 @@ interface RunningJob extends queue.Claim {
 type Loop =
   | { readonly type: 'idle' | 'fence' | 'readActive' }
   | { readonly type: 'start'; readonly claims: readonly queue.Claim[] }
-  | { readonly type: 'claim'; readonly txn: Txn; readonly key: string }
+  | { readonly type: 'claim'; readonly txn: Txn; readonly key: string; readonly passesUrgent: boolean }
   | { readonly type: 'move'; readonly txn: Txn };
 
 interface Worker {
@@ -49,6 +51,7 @@ interface Worker {
   /** The revision of the worker's key, as the worker knows it. */
   readonly registered: number;
   readonly loop: Loop;
+  readonly hint?: { readonly txn: Txn; readonly key: string } | undefined;
   readonly running: readonly RunningJob[];
 }
 
@@ -70,6 +73,10 @@ export interface State {
   readonly starts: readonly string[];
   /** `JOB WORKER REPORT` for each call of `done()` that has returned. */
   readonly reports: readonly string[];
+  /** A job that was claimed ahead of the urgent one, although that was waiting when the claim was sent. */
+  readonly overtook?: string;
+  /** A job that was failed after a reported outage, or run again after a crash. */
+  readonly misjudged?: string;
 }
 
 export interface Step {
@@ -189,8 +196,10 @@ function workerSteps(scenario: Scenario, state: State, worker: Worker, index: nu
   }
   if (store.expiredLeases.includes(name)) {
     const restart = (): State =>
-      update(state, { name: `${name}'`, registered: 0, loop: { type: 'fence' }, running: [] });
+      update(state, { name: `${name}'`, registered: 0, loop: { type: 'fence' }, running: [], hint: undefined });
     steps.push({ name: `${name} restarts`, actor: `supervisor of ${name}`, take: restart });
+    if (scenario.countsStalls && !(`outages/${name}` in store.keys))
+      steps.push(...send(scenario, state, name, 'reports an outage', queue.reportOutage(name), (after) => after));
   } else if (store.expiredLeases.length < scenario.expiries) {
     steps.push({
       name: `the lease of ${name} expires`,
@@ -215,29 +224,52 @@ function loopSteps(scenario: Scenario, state: State, worker: Worker, update: Upd
     token: revisionOf(after.store, key),
   });
   const isNew = ({ token }: queue.Claim): boolean => !running.some((each) => each.token === token);
+  const judge = (after: State, { key, job }: queue.Claim): State => {
+    const lost = after.starts.findLast((each) => each.startsWith(job))?.split(' ')[1];
+    if (!scenario.countsStalls || lost === undefined) return after;
+    const isOutage = `outages/${lost}` in after.store.keys;
+    return queue.hasCrashedForGood(scenario, after.store, queue.idIn(key)) === isOutage
+      ? { ...after, misjudged: job }
+      : after;
+  };
+  const claimOf = (read: ModelStore, key: string) => ({
+    txn: queue.claim(scenario, read, key, name, registered),
+    key: `active/${name}/${queue.idIn(key)}`,
+  });
+  const readHint = (after: State): Worker['hint'] => {
+    const [first] = scenario.hasHints ? queue.claimableKeys(scenario, after.store) : [];
+    if (first === undefined) return undefined;
+    const { txn, key } = claimOf(after.store, first);
+    return { txn: queue.fromHint(scenario, after.store, txn), key };
+  };
   const start = (after: State, claims: readonly queue.Claim[]): State =>
     update(
-      { ...after, starts: [...after.starts, ...claims.map(({ job }) => `${job} ${name}`)].sort() },
-      { loop: IDLE, running: [...running, ...claims.map((each) => ({ ...each, isRepeated: false }))] },
+      {
+        ...claims.reduce(judge, after),
+        starts: [...after.starts, ...claims.map(({ job }) => `${job} ${name}`)].sort(),
+      },
+      {
+        loop: IDLE,
+        hint: readHint(after),
+        running: [...running, ...claims.map((each) => ({ ...each, isRepeated: false }))],
+      },
     );
 
   switch (loop.type) {
     case 'idle': {
       const plan = (what: string, next: () => Loop): Step =>
-        step(`plans to ${what}`, () => update(state, { loop: next() }));
-      const claimable = running.length < scenario.concurrency ? keysBelow(store, 'waiting/') : [];
+        step(`plans to ${what}`, () => update(state, { loop: next(), hint: undefined }));
+      const claims = worker.hint
+        ? [worker.hint]
+        : queue.claimableKeys(scenario, store).map((key) => claimOf(store, key));
       const isRequested = keysBelow(store, 'requests/').length > 0;
       return [
         ...queue
           .stalledKeys(scenario, store, name)
           .map((key) => plan(`requeue ${key}`, () => ({ type: 'move', txn: queue.requeue(scenario, store, key) }))),
         ...(isRequested ? [plan('check the group', () => ({ type: 'move', txn: queue.admit(scenario, store) }))] : []),
-        ...claimable.map((key) =>
-          plan(`claim ${key}`, () => ({
-            type: 'claim',
-            txn: queue.claim(scenario, store, key, name, registered),
-            key: `active/${name}/${queue.idIn(key)}`,
-          })),
+        ...(running.length < scenario.concurrency ? claims : []).map((claim) =>
+          plan(`claim ${claim.key}`, () => ({ type: 'claim', ...claim, passesUrgent: queue.URGENT in store.keys })),
         ),
       ];
     }
@@ -245,6 +277,8 @@ function loopSteps(scenario: Scenario, state: State, worker: Worker, update: Upd
       return send(scenario, state, name, 'commits its plan', loop.txn, (after) => goTo(after, 'idle'));
     case 'claim':
       return send(scenario, state, name, 'claims', loop.txn, (after, outcome) => {
+        if (outcome === 'committed' && loop.passesUrgent && queue.URGENT in after.store.keys)
+          return { ...after, overtook: loop.key };
         if (outcome === 'committed') return start(after, [claimAt(after, loop.key)]);
         if (outcome === 'unknown')
           return goTo(after, mistake === 'no fence after an unknown claim' ? 'readActive' : 'fence');
@@ -274,15 +308,19 @@ function loopSteps(scenario: Scenario, state: State, worker: Worker, update: Upd
 }
 
 /** Describes a state without its revisions, so that runs which differ only in their numbering meet. */
-export function describeState({ store, workers, clients, late, timeouts, added, starts, reports }: State): string {
+export function describeState(state: State): string {
+  const { store, workers, clients, late, timeouts, added, starts, reports, overtook, misjudged } = state;
   let text = `${timeouts}|${added}|${starts}|${reports}|${store.expiredLeases}|${oldestFirst(store, 'blocked/')}|`;
+  text += `${overtook}${misjudged}${oldestFirst(store, 'waiting/')}|`;
   for (const key of keysBelow(store, '')) {
     text += `${key}=${store.keys[key]?.value}${key.startsWith('history/') ? store.keys[key]?.version : ''},`;
   }
   const describeClaim = ({ key, job, token }: queue.Claim): string => `${job}${revisionOf(store, key) === token}`;
-  for (const { name, registered, loop, running } of workers) {
+  for (const { name, registered, loop, hint, running } of workers) {
     text += `|${name}${revisionOf(store, `workers/${name}`) === registered}${loop.type}`;
     if ('txn' in loop) text += describeTxn(store, loop.txn);
+    if (loop.type === 'claim') text += loop.passesUrgent;
+    if (hint !== undefined) text += `?${describeTxn(store, hint.txn)}`;
     if ('claims' in loop) text += loop.claims.map(describeClaim);
     text += `|${running.map((job) => `${describeClaim(job)}${job.isRepeated}`).sort()}`;
   }
