@@ -49,7 +49,7 @@ export interface Worker<T = unknown, Result = unknown> extends AsyncDisposable {
 export interface WorkerConfig<T> {
   /** Names the queue or cron in warnings, such as `queue "mail"`. */
   readonly label: string;
-  readonly handler: (job: Job<T>) => unknown;
+  readonly handler: (job: HeldJob<T>) => unknown;
   readonly onError: ((error: unknown, job: Job<T> | undefined) => unknown) | undefined;
   readonly concurrency: number;
   readonly ttlSeconds: number;
