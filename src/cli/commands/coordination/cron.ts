@@ -7,6 +7,8 @@ import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
 import { printResult } from '../../output/json.ts';
 import { printListing } from '../../output/listing.ts';
 
+const ERROR_LENGTH_SHOWN = 60;
+
 const list: Command = {
   name: 'cron list',
   summary: 'List the crons, with their next run and last outcome',
@@ -16,6 +18,8 @@ const list: Command = {
 Programs create crons with store.cron(). INSTANCES is the number of live processes that run the cron. Times
 are in UTC. If a cron has skipped due times, because they were missed or passed during a run, the column
 SKIPPED shows the latest of them. With --json, prints one line per cron, with up to ten such ranges.
+OUTCOME says 'may be hung' while a run has outlasted three due times: no other run starts until it ends.
+A long error is shortened, except with --json.
 
 Example:
 
@@ -78,10 +82,18 @@ Example:
 
 export const cron: readonly Command[] = [list, trigger, remove];
 
-function toRow({ name, pattern, timeZone, instances, nextRun, lastRun, isRunning }: CronStatus): (string | number)[] {
-  const ended = lastRun?.error == null ? (lastRun?.outcome ?? '-') : `${lastRun.outcome}: ${lastRun.error}`;
-  const outcome = isRunning ? `${ended} (running now)` : ended;
+function toRow(status: CronStatus): (string | number)[] {
+  const { name, pattern, timeZone, instances, nextRun, lastRun, isRunning, overrunningSince } = status;
+  const ended = lastRun?.error == null ? (lastRun?.outcome ?? '-') : `${lastRun.outcome}: ${shorten(lastRun.error)}`;
+  const running =
+    overrunningSince === undefined ? 'running now' : `may be hung: running since ${formatTime(overrunningSince)}`;
+  const outcome = isRunning ? `${ended} (${running})` : ended;
   return [name, pattern ?? '-', timeZone ?? '-', instances, formatTime(nextRun), formatTime(lastRun?.at), outcome];
+}
+
+function shorten(error: string): string {
+  const characters = [...error];
+  return characters.length > ERROR_LENGTH_SHOWN ? `${characters.slice(0, ERROR_LENGTH_SHOWN).join('')}…` : error;
 }
 
 function formatSkipped({ skipped: [latest] = [] }: CronStatus): string {

@@ -6,7 +6,7 @@ import { nameIn } from '../../api/queue-keys.ts';
 import { formatTime } from '../../pages/elements.ts';
 import { type DataProblems, notChecked } from '../../pages/problems.ts';
 import { RefusedError } from '../kv/errors.ts';
-import { type CronStatus, readCronStatus } from '../recipes/cron/cron-admin.ts';
+import { type CronStatus, OVERRUN_DUE_TIMES, readCronStatus } from '../recipes/cron/cron-admin.ts';
 import type { Store } from '../store.ts';
 import { mayRead, orRefusal, type Viewer } from './context.ts';
 import { link, url } from './html.ts';
@@ -91,11 +91,15 @@ async function checkQueue(store: Store, name: string): Promise<Content[]> {
 async function checkCron(store: Store, name: string): Promise<Content[]> {
   const status = await readCronStatus(store, name, {});
   if (status === null) return [];
-  const { lastRun, nextRun, skipped = [], instances } = status;
+  const { lastRun, nextRun, skipped = [], instances, overrunningSince } = status;
   const nowMs = store.clock.date().getTime();
   const problem = (text: string, detail: Content): Content =>
     html`${link(url('crons', { prefix: name }), html`Cron ${inline(name)} ${text}`)} <span class="quiet">${detail}</span>`;
   const problems: Content[] = [];
+  if (overrunningSince !== undefined) {
+    const text = `may be hung: its run has outlasted at least ${OVERRUN_DUE_TIMES} due times`;
+    problems.push(problem(text, `running since ${formatTime(overrunningSince)}`));
+  }
   if (lastRun?.outcome === 'failed')
     problems.push(problem('failed', [formatTime(lastRun.at), ' · ', inline(lastRun.error ?? '', ERROR_BYTES_SHOWN)]));
   const missedAt = lastRun?.outcome === 'skipped' ? lastRun.at : skipped.find(({ reason }) => reason === 'missed')?.to;

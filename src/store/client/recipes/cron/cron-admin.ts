@@ -1,6 +1,7 @@
 /** Inspects, triggers and removes a cron, from any process. */
 
 import { CronError } from '../../kv/errors.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, type ReadOptions } from '../../kv/options/call-options.ts';
@@ -8,7 +9,7 @@ import { warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
 import { keysRead } from '../../kv/results.ts';
 import { distinctMicros, sortableTimestamp } from '../names.ts';
-import { JobState } from '../queue/records/job-keys.ts';
+import { type JobKeys, JobState, type StateKey } from '../queue/records/job-keys.ts';
 import { CronKeys, type LastRun, newTriggerId, parseBody, parseLastRun, parseSkipped } from './cron-keys.ts';
 import { parseScheduleId, timesOf } from './cron-pattern.ts';
 import type { SkippedRuns } from './skipped-runs.ts';
@@ -33,12 +34,16 @@ export interface CronStatus {
   readonly skipped?: readonly SkippedRuns[];
   /** Whether a live instance is executing a run. */
   readonly isRunning: boolean;
+  /** When the current attempt started, if it has outlasted three due times and so may be hung. Absent otherwise. */
+  readonly overrunningSince?: Date;
   /** Number of live processes that run this cron. One that crashed counts until its `ttlSeconds` have passed. */
   readonly instances: number;
 }
 
 /** Maximum number of schedules and triggered runs that one status reads. */
 const JOBS_MAX = 128;
+/** A run that outlasts this many due times is reported. */
+export const OVERRUN_DUE_TIMES = 3;
 
 /** Returns null if the keys below `cron/NAME/` are not those of a cron, or if there are none. */
 export async function readCronStatus(
@@ -50,7 +55,7 @@ export async function readCronStatus(
   const success = [
     op.get({ prefix: jobs.body('') }, { limit: JOBS_MAX }),
     op.get({ prefix: jobs.worker() }),
-    op.get(jobs.stateKeys('active'), { limit: JOBS_MAX, keysOnly: true }),
+    op.get(jobs.stateKeys('active'), { limit: JOBS_MAX }),
     op.get(lastRunKey),
     op.get(skippedKey),
   ];
@@ -58,12 +63,12 @@ export async function readCronStatus(
   const [bodies = [], leased = [], active = [], [last] = [], [ranges] = []] = results.map(keysRead);
   const workers = leased.filter(({ lease }) => lease !== 0n);
   const dedications = workers.map(({ valueText }) => valueText);
-  const runningIds = workers.flatMap((worker) => {
-    const { prefix } = jobs.stateKeys('active', worker.keyText.slice(jobs.worker().length));
-    return active
-      .filter(({ keyText }) => keyText.startsWith(prefix))
-      .map(({ keyText }) => keyText.slice(prefix.length));
-  });
+  const running = active
+    .toSorted((a, b) => a.createRevision - b.createRevision)
+    .map((kv) => jobs.readLeniently(kv))
+    .filter(({ ownerOrTime }) => workers.some(({ keyText }) => keyText === jobs.worker(ownerOrTime)));
+  const runningIds = running.map(({ id }) => id);
+  const nowMs = store.clock.date().getTime();
   const stored = bodies
     .toSorted((a, b) => b.createRevision - a.createRevision)
     .flatMap((kv) => {
@@ -79,12 +84,15 @@ export async function readCronStatus(
   const nextRuns = followed.flatMap(({ id, due }) => {
     const isRetried = lastRun?.isTriggered === false && lastRun.at.getTime() === due.getTime();
     if (!isRetried && !runningIds.includes(id)) return [due.getTime()];
-    return timesOf(id)(Math.max(due.getTime(), store.clock.date().getTime())) ?? [];
+    return timesOf(id)(Math.max(due.getTime(), nowMs)) ?? [];
   });
   const schedule = parseScheduleId(followed[0]?.id ?? dedications[0] ?? '');
   const skipped = parseSkipped(ranges).map(
     ({ fromMs, toMs, count, reason }): SkippedRuns => ({ from: new Date(fromMs), to: new Date(toMs), count, reason }),
   );
+  // The oldest claim executes, and the others wait for it.
+  const startMs = running[0] && startOf(running[0], jobs, bodies, lastRun);
+  const isOverrunning = startMs !== undefined && followed.some(({ id }) => overrunsAt(id, startMs) <= nowMs);
   return {
     name,
     pattern: schedule?.pattern ?? null,
@@ -93,8 +101,22 @@ export async function readCronStatus(
     lastRun,
     ...(skipped.length > 0 && { skipped }),
     isRunning: runningIds.length > 0,
+    ...(isOverrunning && { overrunningSince: new Date(startMs) }),
     instances: workers.length,
   };
+}
+
+/** A run starts once it is claimed and due, and the previous one has ended. Versions 0.2 and 0.3 store no claim time. */
+function startOf(run: StateKey, jobs: JobKeys, bodies: readonly KeyValue[], lastRun: LastRun | null): number {
+  const [due] = bodies.filter(({ keyText }) => keyText === jobs.body(run.id)).map(parseBody);
+  return Math.max(run.progress.startedAtMs ?? 0, due?.getTime() ?? 0, lastRun?.finishedAt.getTime() ?? 0);
+}
+
+function overrunsAt(schedule: string, startMs: number): number {
+  const nextTime = timesOf(schedule);
+  let atMs: number | null = startMs;
+  for (let passed = 0; passed < OVERRUN_DUE_TIMES && atMs !== null; passed += 1) atMs = nextTime(atMs);
+  return atMs ?? Number.POSITIVE_INFINITY;
 }
 
 /**

@@ -9,9 +9,11 @@
  *   same time, only one of them runs.
  * - If several due times have passed, the worker claims the latest. The same transaction stores that time in the body,
  *   so that a retry by any version has the same time, and records the earlier times as skipped.
+ * - A schedule that is still due at a time that it has claimed has an unfinished run. That run starts again with the
+ *   same time. The number of the attempt does not show this, because a closing worker gives its attempt back.
  * - Runs do not overlap: a worker waits for runs that live workers claimed earlier.
  * - When a schedule with no live worker is due, a worker of another schedule takes it. That worker runs it only if its
- *   own pattern also matches the time, and deletes the abandoned schedule either way.
+ *   own pattern also matches the time or the run is unfinished, and deletes the abandoned schedule either way.
  * - Each worker watches its own schedule, and recreates it if it is deleted.
  *
  * A triggered run is one more job in that queue. Any worker takes it and waits for earlier runs, but claims no time.
@@ -149,7 +151,9 @@ export class CronSchedule implements CompletionPolicy {
    */
   async admit(job: Job<string>, lateMs: number): Promise<boolean> {
     const { clock } = this.#store;
-    if (this.#chooseTime(job, Date.parse(job.value)) === null) {
+    const dueMs = Date.parse(job.value);
+    const readClaim = () => retryTransient(clock, job.signal, () => this.#store.get(this.#claim(dueMs)));
+    if (this.#chooseTime(job, dueMs) === null && (await readClaim())?.valueText !== job.id) {
       const nowMs = this.#nowMs();
       this.#admission = {
         token: job.token,
@@ -221,9 +225,10 @@ export class CronSchedule implements CompletionPolicy {
     // The body is newer than the job's value if an earlier call has committed, and its response was lost.
     const body = schedules.find(({ keyText }) => keyText === bodyKey);
     const dueMs = body === undefined ? Date.parse(job.value) : parseDueMs(body.valueText);
-    const atMs = this.#chooseTime(job, dueMs) ?? dueMs;
+    const unfinished = claims.find(({ keyText, valueText }) => keyText === this.#claim(dueMs) && valueText === job.id);
+    const atMs = unfinished === undefined ? (this.#chooseTime(job, dueMs) ?? dueMs) : dueMs;
     const claimedMs = claims
-      .filter(({ keyText, valueText }) => keyText !== this.#claim(dueMs) || valueText !== job.id)
+      .filter((each) => each !== unfinished)
       .map(({ keyText }) => Date.parse(keyText.slice(cronKeys.claims.length)));
     const claim = claims.find(({ keyText }) => keyText === this.#claim(atMs));
     // While this schedule was deleted, another may have passed the time and already deleted its claim.
@@ -236,7 +241,7 @@ export class CronSchedule implements CompletionPolicy {
         ? claims.some(hasPassed) ||
           (job.id === this.id && schedules.some((other) => this.#runsWithoutClaim(other, atMs, workers)))
         : claimedMs.includes(atMs);
-    const isLate = job.attempt === 1 && this.#nowMs() - atMs > lateMs;
+    const isLate = unfinished === undefined && job.attempt === 1 && this.#nowMs() - atMs > lateMs;
     const verdict = isTaken ? 'unclaimed' : isLate ? 'late' : 'run';
 
     const toMs = verdict === 'late' ? atMs : atMs - 1;

@@ -20,6 +20,11 @@ export interface CronOptions {
    */
   readonly startingDeadlineSeconds?: number;
   /**
+   * Time limit for each attempt at a run, in milliseconds. After it the run's signal aborts, and the attempt has failed.
+   * A handler that ignores its signal can then overlap with later runs. Default: no limit.
+   */
+  readonly timeoutMs?: number;
+  /**
    * TTL of the worker's lease. If the process crashes during a run, another process retries the run after this time.
    * Default: 10.
    */
@@ -40,6 +45,7 @@ export interface Run extends Pick<Job<never>, 'attempt' | 'signal' | 'holds' | '
 const CRON_OPTIONS: OptionNames<CronOptions> = {
   timeZone: true,
   startingDeadlineSeconds: true,
+  timeoutMs: true,
   ttlSeconds: true,
   onError: true,
 };
@@ -53,9 +59,10 @@ export async function cron(
   options: CronOptions,
 ): Promise<Worker> {
   warnOfUnknownOptions('cron', options, CRON_OPTIONS);
-  const { timeZone = 'UTC', startingDeadlineSeconds, ttlSeconds = 10, onError } = options;
+  const { timeZone = 'UTC', startingDeadlineSeconds, timeoutMs, ttlSeconds = 10, onError } = options;
   positive(ttlSeconds, 'ttlSeconds');
   if (startingDeadlineSeconds !== undefined) positive(startingDeadlineSeconds, 'startingDeadlineSeconds');
+  if (timeoutMs !== undefined) positive(timeoutMs, 'timeoutMs');
   const lateMs = 1_000 * (startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
   const schedule = new CronSchedule(store, name, pattern, timeZone);
   const pending = await asWrite(store, null, () => schedule.create());
@@ -71,7 +78,10 @@ export async function cron(
     completion: schedule,
     dedicatedTo: schedule.id,
     async handler(job) {
-      if (await inBackground(() => schedule.admit(job, lateMs))) await work(toRun(job, schedule));
+      if (!(await inBackground(() => schedule.admit(job, lateMs)))) return;
+      // The worker's own time limit would include the wait for an earlier run.
+      const stopTimer = timeoutMs === undefined ? undefined : job.limitTime(timeoutMs);
+      await job.run(() => work(toRun(job, schedule))).finally(stopTimer);
     },
     onError: onError && ((error, job) => onError(error, job && toRun(job, schedule))),
     background: (signal) => schedule.keepScheduled(pending, signal),

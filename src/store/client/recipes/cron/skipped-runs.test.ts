@@ -81,6 +81,70 @@ test('a made-up run keeps its time through a retry and a crash, and the next out
     ]);
   }));
 
+const forever = () => new Promise(() => {});
+
+for (const [name, [options, pattern, expected]] of Object.entries({
+  'later due times': [{}, EVERY_TEN_SECONDS, [0, 0, 0, 20]],
+  'its starting deadline': [{ startingDeadlineSeconds: 2 }, EVERY_TEN_SECONDS, [0, 0, 0]],
+  'a change of the pattern': [{}, '0 0 0 1 1 * 2199', [0, 0, 0]],
+})) {
+  for (const cause of ['deploy', 'crash']) {
+    test(`a run that a ${cause} interrupts runs again, despite ${name}`, () =>
+      scenario(async ({ cluster, until, start, runs, skipped }) => {
+        for (const [index, each] of [EVERY_TEN_SECONDS, pattern].entries()) {
+          const cron = await start(`m${index}`, { ...options, ttlSeconds: 2 }, forever, each);
+          await until(12 + 8 * index);
+          if (cause === 'deploy') await cron.close({ timeoutMs: 100 });
+          else cluster.simulation.pause(`m${index}`);
+        }
+        await until(25);
+        await using _cron = await start('last', options, undefined, pattern);
+        await until(29);
+        assert.deepEqual(runs, expected);
+        assert.ok((await skipped()).every(([, from]) => from > 0));
+      }));
+  }
+}
+
+test('a run that times out is fenced and retried, and the cron goes on', () =>
+  scenario(async ({ until, start, runs, status }) => {
+    await assert.rejects(start('first', { timeoutMs: 0 }), /timeoutMs must be/);
+    const hung = [];
+    await using _cron = await start('first', { timeoutMs: 2_000 }, (run) => hung.push(run) === 1 && forever());
+    await until(2.5);
+    assert.match((await status()).lastRun?.error, /timed out after 2000 ms/);
+    await assert.rejects(hung[0].done(), { code: 'jobTimedOut' });
+    await until(11);
+    assert.deepEqual(runs, [0, 0, 10]);
+  }));
+
+test('the wait for an earlier run counts neither towards the timeout nor as an overrun', () =>
+  scenario(async ({ cluster: { store }, until, start, status }) => {
+    const errors = [];
+    const slow = await start('first', {}, () => until(45));
+    await until(1);
+    await using _cron = await start('second', { timeoutMs: 3_000, onError: (e) => errors.push(e) }, () => until(47));
+    await store.triggerCron('c');
+    await slow.close();
+    await until(46);
+    const { isRunning, overrunningSince } = await status();
+    await until(48);
+    assert.deepEqual([errors, isRunning, overrunningSince], [[], true, undefined]);
+  }));
+
+for (const kind of ['scheduled', 'made-up', 'triggered']) {
+  test(`a ${kind} run is reported once it has outlasted three due times`, () =>
+    scenario(async ({ cluster: { store }, until, start, status }) => {
+      const third = { scheduled: 30, 'made-up': 80, triggered: 20 }[kind];
+      if (kind === 'made-up') await until(55);
+      await using _cron = await start('first', {}, () => until(third + 2));
+      if (kind === 'triggered') await store.triggerCron('c');
+      const seen = [];
+      for (const offset of [-1, 1, 3]) seen.push('overrunningSince' in (await until(third + offset).then(status)));
+      assert.deepEqual(seen, [false, true, false]);
+    }));
+}
+
 for (const [name, patterns] of Object.entries({
   'both versions': [EVERY_TEN_SECONDS, '*/5 * * * * *'],
   'only the new version': ['*/5 * * * * *'],
