@@ -122,6 +122,22 @@ Example:
     }),
 };
 
+const drain: Command = {
+  name: 'queue drain',
+  summary: 'Empty a queue: remove all its waiting and delayed jobs',
+  arguments: ['QUEUE'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Prints the number of jobs removed. Active and failed jobs stay, and so do jobs that are added meanwhile.
+Workers keep starting jobs unless you pause the queue first. It also works on a full store.
+
+Example:
+
+  $0 queue drain mail
+`,
+  run: (given, terminal) => changeJobs(given, terminal, 'removed', (queue) => queue.drain()),
+};
+
 const pause: Command = {
   name: 'queue pause',
   summary: 'Stop all workers of a queue from starting jobs',
@@ -170,7 +186,7 @@ Example:
 
   $0 queue retry mail
 `,
-  run: (given, terminal) => endFailures(given, terminal, 'retried', (queue) => queue.retry(given.text('id'))),
+  run: (given, terminal) => changeJobs(given, terminal, 'retried', (queue) => queue.retry(given.text('id'))),
 };
 
 const discard: Command = {
@@ -186,21 +202,34 @@ Example:
   $0 queue discard mail
 `,
   run: (given, terminal) =>
-    endFailures(given, terminal, 'discarded', (queue) => {
+    changeJobs(given, terminal, 'discarded', (queue) => {
       const id = given.text('id');
       return id === undefined ? queue.discard() : queue.discard(id);
     }),
 };
 
-export const queue: readonly Command[] = [add, list, counts, get, result, cancel, pause, resume, retry, discard, work];
+export const queue: readonly Command[] = [
+  add,
+  list,
+  counts,
+  get,
+  result,
+  cancel,
+  drain,
+  pause,
+  resume,
+  retry,
+  discard,
+  work,
+];
 
-async function endFailures(
+async function changeJobs(
   given: Arguments,
   terminal: Terminal,
-  what: 'retried' | 'discarded',
-  end: (queue: Queue<unknown>) => Promise<number>,
+  what: 'retried' | 'discarded' | 'removed',
+  change: (queue: Queue<unknown>) => Promise<number>,
 ): Promise<number> {
-  const count = await withQueue(given, terminal, end);
+  const count = await withQueue(given, terminal, change);
   return printResult(given, terminal, { [what]: count }, `${count}\n`);
 }
 

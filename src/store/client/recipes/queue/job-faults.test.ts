@@ -47,6 +47,35 @@ test('on a full store jobs can be removed, running jobs go on, and the worker sa
     assert.deepEqual(seen, ['fails', 'runs', 'first', 'second']);
   }));
 
+for (const isFull of [false, true]) {
+  test(`a slow drain${isFull ? ' of a full store' : ''} removes the jobs that move meanwhile, and no later ones`, (t) =>
+    calm(async ({ store, connect }) => {
+      const queue = store.queue('q', { rateLimit: { limit: 1, windowMs: 600_000 } });
+      const worker = queue.work(() => {});
+      await queue.result(await queue.add('takes the permit'));
+      const job = (value) => ({ value, delayMs: 300 * value, ...(value % 2 === 0 && { group: `g${value % 20}` }) });
+      const ids = await queue.addMany(numbers(30).map(job));
+      const code = queue.result(ids[0]).catch((error) => error.code);
+      const admin = connect('admin');
+      const commit = admin.commit.bind(admin);
+      const later = [];
+      admin.commit = async (txn, options) => {
+        if (txn.success.length > 8) throw new RefusedError('tooManyOperations', 'too many');
+        const result = await commit(txn, options);
+        later.push(await queue.add('later', { group: 'g0' }));
+        await store.clock.wait(700);
+        return result;
+      };
+      if (isFull) fillStore(t, admin);
+      assert.equal(await admin.queue('q').drain(), 30);
+      assert.deepEqual(await queue.counts(), { ...EMPTY, waiting: later.length });
+      assert.equal(await code, isFull ? 'jobNotFound' : 'jobCancelled');
+      await worker.close();
+      await using _unlimited = store.queue('q').work(() => {});
+      await queue.result(later.at(-1));
+    }));
+}
+
 test('a job that has left no keys is not called completed', async () => {
   await using first = await open(':memory:');
   await using second = await open(':memory:');

@@ -4,14 +4,15 @@ import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive } from '../../kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, READ_OPTIONS } from '../../kv/options/call-options.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
-import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
+import { type OptionNames, unknownNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
+import { checkWriteOptions, unsupported } from '../../kv/options/unsafe-options.ts';
 import { scan } from '../../kv/scan.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
 import { joinTransaction } from '../../kv/transact/transact.ts';
 import type { Transaction } from '../../kv/transact/transaction.ts';
 import { warnOnce } from '../../kv/warnings.ts';
 import { keyPrefix } from '../names.ts';
+import { type DrainCursor, drainQueue } from './admin/drain-queue.ts';
 import { findJob } from './admin/find-job.ts';
 import { type JobDetails, type JobStatus, toDetails } from './admin/job-status.ts';
 import { listJobs } from './admin/list-jobs.ts';
@@ -74,6 +75,11 @@ export interface Queue<T, Result = unknown> {
    * nothing. Resolves with false if the job has already completed or failed, or does not exist.
    */
   cancel(id: string, options?: CallOptions): Promise<boolean>;
+  /**
+   * Cancels all waiting and delayed jobs that were added before the call, and resolves with their number. Active and
+   * failed jobs stay. It works in batches, also on a full store, so a failure may leave some of the jobs in the queue.
+   */
+  drain(options?: CallOptions): Promise<number>;
   /** Stops all workers from claiming jobs until `resume()`. Running jobs finish, and jobs can still be added. */
   pause(options?: CallOptions): Promise<void>;
   /** Lets workers claim jobs again after `pause()`. */
@@ -195,6 +201,21 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
     checkWriteOptions('cancel', options, CALL_OPTIONS);
     return cancelJob(this.#store, this.#keys, this.#outcomes, toId(id), options);
+  }
+
+  async drain(options: CallOptions = {}): Promise<number> {
+    // Any other argument may be meant to spare some jobs, as `false` is in BullMQ.
+    const unknown = typeof options === 'object' && options !== null ? unknownNames(options, CALL_OPTIONS) : [options];
+    if (unknown.length > 0)
+      throw unsupported(
+        'drain',
+        describe(unknown[0]),
+        'it removes all waiting and delayed jobs; cancel(id) removes one',
+      );
+    const { revision } = await this.#store.commit({ success: [op.count(this.#keys.paused)] }, options);
+    let cursor: DrainCursor = { revision, start: '', removed: 0, removedBeforePass: 0 };
+    for await (const next of drainQueue(this.#store, this.#keys, this.#outcomes, cursor, options)) cursor = next;
+    return cursor.removed;
   }
 
   async pause(options: CallOptions = {}): Promise<void> {

@@ -26,6 +26,36 @@ export function jobControlCases(current: () => Store): void {
     assert.equal(await queue.result('b'), undefined);
   });
 
+  it('drain cancels the waiting and delayed jobs, and frees their ids and groups', async () => {
+    const store = current();
+    const queue = store.queue<string>('drained', { attempts: 1, deadLetter: 'drained-dead' });
+    const [started, finish] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    await queue.add('fails', { id: 'failed' });
+    await queue.add('old', { id: 'admitted', group: 'a/b', delayMs: 3_600_000 });
+    await queue.add('runs', { id: 'active', group: 'busy' });
+    await using _worker = queue.work(async ({ value }) => {
+      if (value === 'fails') throw new Error('no');
+      started.resolve();
+      return finish.promise.then(() => value);
+    }, QUIET);
+    using _finish = { [Symbol.dispose]: finish.resolve };
+    await started.promise;
+    const kinds = [{ group: 'a/b' }, { group: 'busy' }, { delayMs: 3_600_000 }, { priority: -1 }, { priority: 1 }];
+    for (const each of [queue, store.queue('drained')])
+      await each.addMany(kinds.map((kind) => ({ value: 'old', ...kind })));
+    await queue.addMany(Array.from({ length: 110 }, (_, at) => ({ value: 'old', group: `g${at}` })));
+    for (const given of [false, 'waiting', { delayed: false }, { group: undefined }])
+      await assert.rejects(queue.drain(given as never), /drain\(\) does not take/);
+    const waiter = assert.rejects(queue.result('admitted'), { code: 'jobCancelled' });
+    assert.equal(await queue.drain(), 121);
+    await waiter;
+    assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 1, failed: 1 });
+    assert.equal(await store.count({ prefix: 'queue/drained/x/groups/' }), 0);
+    finish.resolve();
+    assert.equal(await queue.result(await queue.add('new', { id: 'admitted', group: 'a/b' })), 'new');
+    assert.equal(await queue.result('active'), 'runs');
+  });
+
   it('cancelling a running job aborts its signal, and its done() writes nothing', async () => {
     const store = current();
     const queue = store.queue<string>('cancel-running');

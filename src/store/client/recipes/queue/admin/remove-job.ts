@@ -1,8 +1,9 @@
 /** Cancels and discards jobs. Both work on a full store, because they are how an operator makes space. */
 import type { Operation } from '../../../../api/kv_pb.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
-import { compare, op } from '../../../kv/operations.ts';
+import { compare, op, type Txn } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
+import { isTooLarge } from '../batches.ts';
 import { leaveGroup } from '../groups.ts';
 import { isUnchanged, type JobKeys, type StateKey } from '../records/job-keys.ts';
 import type { JobOutcomes } from '../records/job-outcomes.ts';
@@ -44,7 +45,31 @@ export function discardJob(
   return remove(store, keys, job, [outcomes.put(job, { state: 'discarded', error: String(job.progress.error) })], {});
 }
 
-/** A full store accepts only deletes, so there the job leaves no outcome. */
+/** Cancels waiting and delayed jobs, except those that have changed. Resolves with the number cancelled. */
+export async function cancelUnclaimed(
+  store: KeyValueStore,
+  keys: JobKeys,
+  outcomes: JobOutcomes,
+  jobs: readonly StateKey[],
+  options: CallOptions,
+): Promise<number> {
+  if (jobs.length === 0) return 0;
+  const commit = (writesOf: (job: StateKey) => Operation[] | null) =>
+    store.commit({ success: jobs.map((job) => op.txn(removal(keys, job, writesOf(job)))) }, options);
+  try {
+    const recorded = commit((job) => [outcomes.put(job, { state: 'cancelled' }), ...leaveGroup(keys, job)]);
+    const { results } = await recorded.catch((error) =>
+      isStoreFull(error) ? commit(() => null) : Promise.reject(error),
+    );
+    return results.filter((result) => result.type === 'txn' && result.succeeded).length;
+  } catch (error) {
+    if (!isTooLarge(error) || jobs.length === 1) throw error;
+    const half = Math.ceil(jobs.length / 2);
+    const first = await cancelUnclaimed(store, keys, outcomes, jobs.slice(0, half), options);
+    return first + (await cancelUnclaimed(store, keys, outcomes, jobs.slice(half), options));
+  }
+}
+
 async function remove(
   store: KeyValueStore,
   keys: JobKeys,
@@ -52,17 +77,22 @@ async function remove(
   writes: readonly Operation[],
   { signal, needsSpace = false }: CallOptions & { readonly needsSpace?: boolean },
 ): Promise<boolean> {
+  try {
+    return (await store.commit(removal(keys, job, writes), { signal })).succeeded;
+  } catch (error) {
+    if (!isStoreFull(error) || needsSpace) throw error;
+    return (await store.commit(removal(keys, job, null), { signal })).succeeded;
+  }
+}
+
+/** @param writes  null on a full store. It accepts only deletes, so there the job leaves no outcome. */
+function removal(keys: JobKeys, job: StateKey, writes: readonly Operation[] | null): Txn {
   // The progress of an active job changes its key's mod revision.
   const compares = [job.state === 'active' ? compare.createRevision(job.key).equals(job.revision) : isUnchanged(job)];
   const deletes = [job.key, keys.body(job.id), keys.index(job.id)].map((key) => op.delete(key));
-  try {
-    return (await store.commit({ compares, success: [...deletes, ...writes] }, { signal })).succeeded;
-  } catch (error) {
-    if (!isStoreFull(error) || needsSpace) throw error;
-    // An earlier job with this id may have left an outcome.
-    const success = [...deletes, op.delete(keys.outcome(job.id)), ...leaveGroup(keys, job, true)];
-    return (await store.commit({ compares, success }, { signal })).succeeded;
-  }
+  // An earlier job with this id may have left an outcome.
+  const rest = writes ?? [op.delete(keys.outcome(job.id)), ...leaveGroup(keys, job, true)];
+  return { compares, success: [...deletes, ...rest] };
 }
 
 /** Returns the write that tells a job's worker of the cancellation, or nothing if that worker is dead. */
