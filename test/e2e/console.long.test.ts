@@ -14,6 +14,7 @@ import { createConsole } from '../../src/exports/console.ts';
 import { open } from '../../src/exports/coterie.ts';
 import { failJob, send } from '../../src/store/client/console/console.fixture.ts';
 import { FAILED_LIMITS } from '../../src/store/client/console/failed-jobs.ts';
+import { CronKeys } from '../../src/store/client/recipes/cron/cron-keys.ts';
 import { MAIN } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { CHROMIUM, skip } from './studio-process.ts';
@@ -122,7 +123,10 @@ test('an operator finds the errors of a queue, retries one group and discards th
   assert.deepEqual(await page.locator('.group > b').allTextContents(), ['100', '17']);
   assert.ok(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'));
   assert.match(await click('Discard all', 'dismiss'), /^Delete all 117 failed jobs/);
-  assert.equal(await click('Retry group', 'accept'), 'Retry 100 failed jobs with the error "timed out after # ms"?');
+  assert.equal(
+    await click('Retry jobs with this error', 'accept'),
+    'Retry 100 failed jobs with the error "timed out after # ms"?',
+  );
   await page.getByText('Queued 100 jobs again.').waitFor();
   await page.getByText('This queue has 100 unfinished jobs and no worker.').waitFor();
   await click('Discard all 17', 'accept');
@@ -284,4 +288,24 @@ test('coterie up passes --console to its members', async (t) => {
   );
   const origin = `http://127.0.0.1:${port}`;
   assert.equal((await send(`${origin}/action?do=pause&name=mail`, { origin }, 'POST')).status, 303);
+});
+
+test('a cron with a long error and skipped times fits a window of any width', { skip }, async (t) => {
+  await using store = await open(':memory:');
+  await using _cron = await store.cron('c', '0 0 0 1 1 * 2199', () => {}, {
+    timeZone: 'America/Argentina/Buenos_Aires',
+  });
+  const [keys, at, error] = [new CronKeys('c'), new Date(), 'x'.repeat(1_000)];
+  const success = [
+    keys.putLastRun({ at, finishedAt: at, outcome: 'failed', error, attempt: 1, isTriggered: false }),
+    keys.putSkipped([{ schedule: '', reason: 'overlap', fromMs: 0, toMs: 1_000, count: null }]),
+  ];
+  await store.commit({ success });
+  const page = await newPage(t);
+  await page.goto(`${await listen(t, createConsole(store, { allowWrites: true }))}crons`);
+  await page.getByText(error).waitFor();
+  for (const width of [360, 720, 1_100]) {
+    await page.setViewportSize({ width, height: 800 });
+    assert.ok(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'), `${width} pixels`);
+  }
 });

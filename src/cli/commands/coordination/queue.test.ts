@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
 import { connect } from '../../../exports/coterie.ts';
+import { shows } from '../../../store/client/console/console.fixture.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
@@ -67,6 +68,8 @@ test('jobs are added from stdin, shown, cancelled and paused', async (t) => {
   await refused('queue cancel mail c', 1, /its state is cancelled/);
   await refused('queue result mail c', 1, /cancelled/);
   for (const verb of ['get', 'cancel', 'result']) await refused(`queue ${verb} mail other --json`, 4, /"jobNotFound"/);
+  assert.equal(await printed('queue drain mail'), '2\n');
+  assert.equal(await printed('queue drain mail --json'), '{"removed":0}\n');
 });
 
 test('a worker stores results, fails without a retry, and gives up a job at its shutdown deadline', async (t) => {
@@ -133,6 +136,17 @@ test('crons are listed, triggered and removed', async (t) => {
   await refused('cron trigger report', 1, /no live process/);
   await printed('cron remove report');
   for (const verb of ['trigger', 'remove']) await refused(`cron ${verb} report`, 4, /no cron/);
+});
+
+test('cron list and the console show a run that may be hung', async (t) => {
+  const { served, store, printed } = await setUp(t);
+  const schedule = '0 3 * * * UTC';
+  await using lease = await store.lease(600);
+  await store.put('cron/c/workers/1f', schedule, { lease });
+  await store.put(`cron/c/body/${schedule}`, '"2020-01-01T03:00:00.000Z"');
+  await store.put(`cron/c/active/1f/${schedule}`, '{"attempts":1}');
+  assert.match(await printed('cron list'), /may be hung: running since 2020-01-01T03:00:00Z/);
+  for (const page of ['', 'crons']) await shows(`http://${served.address}/${page}`, / c may be hung.* since 2020/);
 });
 
 test('cron list shows skipped times', async (t) => {

@@ -44,6 +44,10 @@ td, th { padding: 7px 16px 7px 0; border-bottom: 1px solid var(--line); text-ali
 td:last-child, th:last-child { padding-right: 0; }
 td:not(:has(.data)), th { white-space: nowrap; }
 td:has(.data) { min-width: 130px; }
+tr:has(+ tr > [colspan]), tr:has(+ tr > [colspan]) td { border: 0; padding-bottom: 0; }
+.crons table { table-layout: fixed; }
+.crons th:nth-last-child(-n+2) { width: 80px; }
+.crons td:not(:last-child) { white-space: normal; overflow-wrap: anywhere; }
 form { display: inline-block; }
 form[role=search] { display: flex; flex-wrap: wrap; gap: 8px; margin-bottom: 12px; }
 [role=search] input { flex: 1 1 200px; min-width: 0; font-family: ui-monospace, monospace; }

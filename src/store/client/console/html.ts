@@ -14,12 +14,17 @@ export function link(href: string, content: Content): Html {
   return html`<a href="${href}">${content}</a>`;
 }
 
-/** On a narrow screen each row becomes a block, in which the cells are labelled with their headings. */
+/**
+ * On a narrow screen each row becomes a block, in which the cells are labelled with their headings. A row of one cell
+ * spans all columns.
+ */
 export function table(headings: readonly string[], rows: readonly (readonly Content[])[], ifEmpty: Content): Html {
   if (rows.length === 0) return html`<p class="empty">${ifEmpty}</p>`;
   const cell = (content: Content, at: number): Html => html`<td data-label="${headings[at] ?? ''}">${content}</td>`;
+  const cells = (row: readonly Content[]): Content =>
+    row.length === 1 && headings.length > 1 ? html`<td colspan="${headings.length}">${row}</td>` : row.map(cell);
   return html`<table><thead><tr>${headings.map((heading) => html`<th>${heading}</th>`)}</tr></thead>
-<tbody>${rows.map((row) => html`<tr>${row.map(cell)}</tr>\n`)}</tbody></table>`;
+<tbody>${rows.map((row) => html`<tr>${cells(row)}</tr>\n`)}</tbody></table>`;
 }
 
 /** Links to the first and the next page. Each is null where there is no such page. */

@@ -2,17 +2,19 @@
 import { type Content, html } from '../../../kernel/html/template.ts';
 import { CONSOLE_ACTION } from '../../api/console.ts';
 import { keyPrefix } from '../recipes/names.ts';
+import { type DrainCursor, drainQueue } from '../recipes/queue/admin/drain-queue.ts';
 import { discardJob } from '../recipes/queue/admin/remove-job.ts';
 import { retryJob } from '../recipes/queue/admin/retry-job.ts';
+import { LIMITS } from '../recipes/queue/limits.ts';
 import type { StateKey } from '../recipes/queue/records/job-keys.ts';
 import { DEFAULT_KEEP_MS, JobOutcomes } from '../recipes/queue/records/job-outcomes.ts';
 import { mayWrite, numberParameter, type PageContext, requiredParameter, type Viewer } from './context.ts';
-import { changeFailedJobs } from './failed-jobs.ts';
+import { changeFailedJobs, FAILED_LIMITS } from './failed-jobs.ts';
 import type { View } from './frame.ts';
 import { link, type Parameters, url } from './html.ts';
 import { jobUrl, queueKeys, resolveJobId } from './job-links.ts';
 import { prefixSpan } from './key-scan.ts';
-import { fromCursor } from './named.ts';
+import { fromCursor, toCursor } from './named.ts';
 import { countJobs } from './queue-health.ts';
 import { inline } from './text.ts';
 
@@ -22,6 +24,7 @@ const ACTIONS = {
   cancel: { label: 'Cancel', notice: 'The job was cancelled.' },
   pause: { label: 'Pause', notice: 'The queue was paused.' },
   resume: { label: 'Resume', notice: 'The queue was resumed.' },
+  drain: { label: 'Drain', notice: 'Removed #.' },
   'retry-failed': { label: 'Retry all', notice: 'Queued # again.' },
   'discard-failed': { label: 'Discard all', notice: 'Deleted #.' },
 } as const;
@@ -55,6 +58,7 @@ export async function runQueueAction(context: PageContext, action: QueueAction):
   const name = requiredParameter(query, 'name');
   const queue = store.queue(name);
   if (action === 'retry-failed' || action === 'discard-failed') return changeInBulk(context, action, name);
+  if (action === 'drain') return drain(context, name);
   const list = {
     name,
     ...Object.fromEntries(['state', 'after', 'before', 'error'].map((each) => [each, query.get(each) ?? ''])),
@@ -86,7 +90,39 @@ async function changeInBulk(
   if (step.next === null)
     return url('queue', { ...list, notice: changed === 0 ? 'unchanged' : `${action}.${changed}` });
   const cursor = Buffer.from(step.next, 'latin1').toString('base64url');
-  const rest = url(CONSOLE_ACTION, { do: action, name, error: group, revision, changed, start: cursor });
+  return continuation(action, list, changed, { error: group, revision, start: cursor });
+}
+
+async function drain({ store, query }: PageContext, name: string): Promise<string | View> {
+  const keys = queueKeys(name);
+  requiredParameter(query, 'revision');
+  const list = { name, state: 'waiting' };
+  let cursor: DrainCursor = {
+    revision: numberParameter(query, 'revision'),
+    start: fromCursor(query.get('start') ?? ''),
+    removed: numberParameter(query, 'changed'),
+    removedBeforePass: numberParameter(query, 'earlier'),
+  };
+  const endMs = store.clock.now() + FAILED_LIMITS.actionMs;
+  let examined = 0;
+  for await (cursor of drainQueue(store, keys, new JobOutcomes(keys, DEFAULT_KEEP_MS), cursor, {})) {
+    examined += LIMITS.pageKeys;
+    if (examined < FAILED_LIMITS.actionJobs && store.clock.now() < endMs) continue;
+    const { revision, start, removed, removedBeforePass } = cursor;
+    return continuation('drain', list, removed, { revision, start: toCursor(start), earlier: removedBeforePass });
+  }
+  return url('queue', { ...list, notice: `drain.${cursor.removed}` });
+}
+
+/** Returns a page that sends the next request of an action. */
+function continuation(
+  action: QueueAction,
+  list: { readonly name: string; readonly state: string },
+  changed: number,
+  parameters: Parameters,
+): View {
+  const { name } = list;
+  const rest = url(CONSOLE_ACTION, { do: action, name, changed, ...parameters });
   return {
     title: 'Queue',
     isLive: false,

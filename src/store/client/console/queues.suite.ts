@@ -7,6 +7,7 @@ import { failJob, linkTo, type Reply } from './console.fixture.ts';
 import { FAILED_LIMITS } from './failed-jobs.ts';
 import { jobUrl, queueKeys } from './job-links.ts';
 import { prefixSpan } from './key-scan.ts';
+import { COMPLETED_LIMITS } from './pages/completed.ts';
 import { respond } from './respond.ts';
 
 type Visit = (target: string | undefined, method?: string) => Promise<Reply>;
@@ -97,7 +98,7 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
       while (reply.status === 200) reply = await visit(formOf(reply, 'Continue'), 'POST');
       return (await visit(String(reply.headers['location']))).markup;
     };
-    assert.match(await run(formOf(cards, 'Retry group')), /Queued 6 jobs again/);
+    assert.match(await run(formOf(cards, 'Retry jobs with this error')), /Queued 6 jobs again/);
     assert.deepEqual(new Set(ids(await visit('queue?name=grouped&state=waiting'))), new Set(ids(cards)));
     assert.match(await run(formOf(all, 'Discard all 30')), /Deleted 24 jobs/);
     assert.deepEqual(await queue.counts(), { waiting: 6, delayed: 0, active: 0, failed: 1 });
@@ -105,6 +106,45 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     assert.match((await visit('job?name=grouped&id=j1')).text, /state discarded .*timeout 1 /);
     assert.equal((await visit('action?do=discard-failed&name=grouped', 'POST')).status, 400);
     await store.delete({ prefix: 'queue/grouped/' });
+  });
+
+  it('the console drains in several requests, and leaves the jobs that were added after the page', async (t) => {
+    const store = getStore();
+    t.mock.property(FAILED_LIMITS, 'actionJobs', 150);
+    const queue = store.queue('emptied');
+    const add = () => queue.addMany([{ value: 1 }, { value: 2, delayMs: 3_600_000 }, { value: 3, group: 'g' }]);
+    await add();
+    const page = await visit('queue?name=emptied');
+    assert.match(page.markup, /Remove 2 waiting jobs and 1 delayed job /);
+    await add();
+    let reply = await visit(formOf(page, 'Drain'), 'POST');
+    assert.equal(reply.status, 200);
+    while (reply.status === 200) reply = await visit(formOf(reply, 'Continue'), 'POST');
+    assert.match((await visit(String(reply.headers['location']))).markup, /Removed 3 jobs/);
+    assert.deepEqual(await queue.counts(), { waiting: 2, delayed: 1, active: 0, failed: 0 });
+    assert.equal((await visit('action?do=drain&name=emptied', 'POST')).status, 400);
+    await store.delete({ prefix: 'queue/emptied/' });
+  });
+
+  it('the console lists the latest completed jobs whatever their ids, or says that some may be missing', async (t) => {
+    const store = getStore();
+    const queue = store.queue('recent');
+    const ids = await queue.addMany(Array.from({ length: 28 }, (_, at) => ({ value: at, id: `j${(at * 11) % 28}` })));
+    await using worker = queue.work(({ value }) => value);
+    await queue.result(String(ids.at(-1)));
+    await worker.close();
+    await queue.cancel(await queue.add(0, { id: 'j99' }));
+    await store.put(queueKeys('recent').outcome('j98'), 'damaged');
+    const shown = async () => (await visit('queue?name=recent&state=completed')).text.match(/\bj\d+|may be missing/g);
+    const latest = ids.toReversed().slice(0, 25);
+    assert.deepEqual(await shown(), latest);
+    const lowered = t.mock.property(COMPLETED_LIMITS, 'sortedKeys', 5);
+    assert.deepEqual(await shown(), latest);
+    await store.delete({ prefix: queueKeys('recent').totals });
+    assert.equal((await shown())?.[0], 'may be missing');
+    lowered.mock.restore();
+    assert.deepEqual(await shown(), latest);
+    await store.delete({ prefix: 'queue/recent/' });
   });
 
   it('the console finds a job by any id, and acts on it', async () => {

@@ -28,10 +28,15 @@ export async function cronsPage(context: PageContext): Promise<View> {
       main: html`<p class="empty">Your roles do not allow reading these crons. A cron needs read permission for the prefix <code>cron/NAME/</code>.</p>`,
     };
   const nowMs = context.store.clock.date().getTime();
-  const rows = page.statuses.map((status): Content[] => {
-    const { name, pattern, timeZone, nextRun, lastRun, skipped, isRunning, instances } = status;
-    return [
-      [inline(name), isRunning && html` <span class="right">running</span>`],
+  const rows = page.statuses.flatMap((status): Content[][] => {
+    const { name, pattern, timeZone, nextRun, lastRun, skipped, isRunning, overrunningSince, instances } = status;
+    const row = [
+      [
+        inline(name),
+        overrunningSince === undefined
+          ? isRunning && html` <span class="right">running</span>`
+          : html`<div class="wrong">may be hung</div><div class="quiet">running since ${formatTime(overrunningSince)}</div>`,
+      ],
       [inline(pattern ?? ''), html`<div class="quiet">${(timeZone ?? '').slice(0, 64)}</div>`],
       [
         nextRun === null ? 'never' : formatTime(nextRun),
@@ -43,11 +48,12 @@ export async function cronsPage(context: PageContext): Promise<View> {
       mayWrite(context, prefixSpan(keyPrefix('cron', name))) &&
         actionButton(context, instances === 0 ? 'remove' : 'trigger', { name }),
     ];
+    return lastRun?.error == null ? [row] : [row, [html`<span class="wrong">${inline(lastRun.error, 1_000)}</span>`]];
   });
   return {
     ...frame,
     main: [
-      table(['Cron', 'Schedule', 'Next run', 'Last run', 'Skipped', 'Instances', ''], rows, page.ifEmpty),
+      html`<div class="crons">${table(['Cron', 'Schedule', 'Next run', 'Last run', 'Skipped', 'Instances', ''], rows, page.ifEmpty)}</div>`,
       page.pager,
     ],
   };
@@ -61,7 +67,7 @@ function describeLatestSkipped([latest]: CronStatus['skipped'] = []): Content {
 
 function describeRun(run: CronStatus['lastRun']): Content {
   if (run === null) return html`<span class="quiet">none</span>`;
-  const { outcome, at, error } = run;
+  const { outcome, at } = run;
   return html`<span class="${outcome === 'completed' ? 'right' : 'wrong'}">${outcome}</span>
-<div class="quiet">${formatTime(at)}</div>${error !== null && html`<div>${inline(error, 1_000)}</div>`}`;
+<div class="quiet">${formatTime(at)}</div>`;
 }

@@ -72,11 +72,11 @@ export async function failedJobs(context: PageContext, name: string, total: numb
     error === ''
       ? html`<h2>Failed jobs by error</h2><span class="actions">${bulkButtons(listing, '', `all ${countJobs(affected, 'failed')}`, `all ${affected.toLocaleString('en')}`)}</span>`
       : html`<h2>Failed jobs with one error</h2><span class="actions">${all}</span>`;
-  const partial = html`These counts cover ${before === '' ? 'the newest ' : ''}${jobs.length} of ${countJobs(total, 'failed')}${before !== '' && ', from this page on'}. An action on a group applies to its other jobs too. ${next !== null && link(url('queue', { ...list, before: toCursor(next) }), 'Count older jobs')}`;
+  const partial = html`These counts cover ${before === '' ? 'the newest ' : ''}${jobs.length} of ${countJobs(total, 'failed')}${before !== '' && ', from this page on'}. Retrying or discarding applies to all jobs with the error. ${next !== null && link(url('queue', { ...list, before: toCursor(next) }), 'Count older jobs')}`;
   return html`<div class="heading">${heading}</div>
 ${!listing.isComplete && note(partial)}
 ${shown.map(([id, members]) => groupRow(listing, id, members))}
-${rest.length > 0 && note(html`Not shown: ${largest.length - GROUPS_SHOWN} smaller groups with ${countJobs(rest.length)}.`)}
+${rest.length > 0 && note(html`Not shown: ${largest.length - GROUPS_SHOWN} rarer errors of ${countJobs(rest.length)}.`)}
 <h2>Newest first</h2>
 ${rows.length === 0 ? html`<p class="empty">No failed jobs on this page.</p>` : rows}
 ${pages}
@@ -100,7 +100,7 @@ function groupRow(listing: Listing, error: string, jobs: readonly StateKey[]): C
   const time = (job: StateKey): string => `${formatDuration(Math.max(0, nowMs - timeMs(job)), 0)} ago`;
   const what = `${count} with the error "${[...pattern].slice(0, 200).join('')}"`;
   return html`<div class="group"><b class="wrong">${jobs.length}${!isComplete && '+'}</b> <div>${link(url('queue', { name, state: 'failed', error, before }), title)}<br>
-<span class="quiet">${link(jobUrl(name, newest.id), isComplete || before === '' ? 'latest' : 'latest on this page')} ${time(newest)}${time(oldest) !== time(newest) && isComplete && ` · first ${time(oldest)}`}</span></div> <span class="actions">${bulkButtons(listing, error, what, 'group')}</span></div>\n`;
+<span class="quiet">${link(jobUrl(name, newest.id), isComplete || before === '' ? 'latest' : 'latest on this page')} ${time(newest)}${time(oldest) !== time(newest) && isComplete && ` · first ${time(oldest)}`}</span></div> <span class="actions">${bulkButtons(listing, error, what, 'jobs with this error')}</span></div>\n`;
 }
 
 function bulkButtons({ context, name, revision }: Listing, error: string, what: string, label: string): Html {

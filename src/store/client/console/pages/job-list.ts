@@ -20,8 +20,8 @@ import { yieldIfDue } from '../time-slice.ts';
 export const JOBS_PER_PAGE = 25;
 export const STACK_BYTES_SHOWN = 12_000;
 /** A page of jobs ends once it has read this many bytes. */
-const JOB_BYTES_MAX = 4 << 20;
-const VALUE_BYTES_SHOWN = 400;
+export const JOB_BYTES_MAX: number = 4 << 20;
+export const VALUE_BYTES_SHOWN = 400;
 const ERROR_BYTES_SHOWN = 1_000;
 
 /**

@@ -195,7 +195,7 @@ function pastEvents({ addedMicros, startedAtMs, worker }: JobHistory, attempts: 
   ];
 }
 
-function took({ startedAtMs, finishedAtMs }: JobHistory): Content {
+export function took({ startedAtMs, finishedAtMs }: JobHistory): Content {
   if (startedAtMs === undefined || finishedAtMs === undefined) return false;
   const ms = Math.max(0, finishedAtMs - startedAtMs);
   return `after ${ms < 1_000 ? `${ms} ms` : formatDuration(ms, 1)}`;

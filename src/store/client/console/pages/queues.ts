@@ -8,6 +8,7 @@ import { figures, note } from '../../../pages/elements.ts';
 import { toBytes } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
+import { op } from '../../kv/operations.ts';
 import { JobState } from '../../recipes/queue/records/job-keys.ts';
 import { MINUTES_KEPT, readThroughput } from '../../recipes/queue/records/throughput.ts';
 import { type PageContext, requiredParameter } from '../context.ts';
@@ -18,12 +19,16 @@ import { keyParameters, resolveStart } from '../key-links.ts';
 import { scanKeys } from '../key-scan.ts';
 import { nameSearch, readNamedPage } from '../named.ts';
 import { queueButton } from '../queue-actions.ts';
-import { type QueueHealth, queueProblems, readQueueHealth } from '../queue-health.ts';
+import { countJobs, type QueueHealth, queueProblems, readQueueHealth } from '../queue-health.ts';
 import { inline } from '../text.ts';
 import { smallThroughputChart, throughputChart } from '../throughput-chart.ts';
+import { completedJobs } from './completed.ts';
 import { failedJobs } from './failed.ts';
 import { JOBS_PER_PAGE, jobRows, workerLabel } from './job-list.ts';
 
+type Tab = JobState | 'completed';
+
+const TABS: readonly Tab[] = [...JobState, 'completed'];
 const SMALL_CHART = { minutes: 15, keysMax: 400 };
 const CHART_KEYS_MAX = 5_000;
 const WORKERS_SHOWN = 8;
@@ -82,16 +87,20 @@ export async function queuePage(context: PageContext): Promise<View> {
   const { store, query } = context;
   const name = requiredParameter(query, 'name');
   const frame = { title: 'Queue', header: html`<h1>Queue ${inline(name)}</h1>${jobSearch(name)}` };
+  // Read before the counts, so that a drain removes no job that was added after them.
+  const { revision } = await store.commit({ success: [op.count(queueKeys(name).paused)] });
   const health = await readQueueHealth(store, name);
   if (health === null) return { ...frame, main: html`<p class="empty">This queue has no jobs and no workers.</p>` };
   const { counts, isPaused, workers, workerNames, oldestWaitingMs } = health;
   const state = chooseState(query.get('state'), health);
-  const tabs = JobState.map(
+  const tabs = TABS.map(
     (each) =>
-      html`<a href="${url('queue', { name, state: each })}"${each === state && html` aria-current="true"`}>${each} ${counts[each]}</a>`,
+      html`<a href="${url('queue', { name, state: each })}"${each === state && html` aria-current="true"`}>${each}${each !== 'completed' && html` ${counts[each]}`}</a>`,
   );
   const problem = queueProblems(health).find(({ kind }) => kind === 'noWorker');
   const named = workerNames.slice(0, WORKERS_SHOWN).map((each, at) => [at > 0 && ', ', workerLabel(each)]);
+  const question = `Remove ${countJobs(counts.waiting, 'waiting')} and ${countJobs(counts.delayed, 'delayed')} without running them? This cannot be undone.`;
+  const drain = counts.waiting + counts.delayed > 0 && queueButton(context, 'drain', { name, revision }, { question });
   const main = html`${problem !== undefined && html`<p class="problem">This queue ${problem.text}.</p>`}
 ${figures({
   state: stateLabel(health),
@@ -101,9 +110,15 @@ ${figures({
 ${health.state === 'unknown' && note('Its worker keys have no lease, so they do not show whether a worker is alive.')}
 ${named.length > 0 && note(html`Workers: ${named}${workers > named.length && html` and ${workers - named.length} more`}`)}
 ${throughputChart(await readThroughput(store, queueKeys(name), MINUTES_KEPT, CHART_KEYS_MAX), health.hasOlderWorkers)}
-<div class="chips">${tabs}<span class="actions">${queueButton(context, isPaused ? 'resume' : 'pause', { name, state })}</span></div>
-${state === 'failed' ? await failedJobs(context, name, counts.failed) : await unfinishedJobs(context, name, state)}`;
+<div class="chips">${tabs}<span class="actions">${queueButton(context, isPaused ? 'resume' : 'pause', { name, state })}${drain}</span></div>
+${await jobsIn(context, health, state)}`;
   return { ...frame, main };
+}
+
+function jobsIn(context: PageContext, health: QueueHealth, tab: Tab): Promise<Content> {
+  if (tab === 'completed') return completedJobs(context.store, health);
+  if (tab === 'failed') return failedJobs(context, health.name, health.counts.failed);
+  return unfinishedJobs(context, health.name, tab);
 }
 
 function stateLabel({ state, unserved }: QueueHealth): Content {
@@ -143,9 +158,9 @@ async function scanJobs(
 }
 
 /** Without a choice, failed jobs come first, because they need an operator. */
-function chooseState(given: string | null, { counts }: QueueStatus): JobState {
+function chooseState(given: string | null, { counts }: QueueStatus): Tab {
   if (given === null) return counts.failed > 0 ? 'failed' : 'waiting';
-  const state = JobState.find((each) => each === given);
+  const state = TABS.find((each) => each === given);
   if (state !== undefined) return state;
-  throw new InvalidArgumentError(`"state" must be one of ${JobState.join(', ')}: got "${given.slice(0, 40)}"`);
+  throw new InvalidArgumentError(`"state" must be one of ${TABS.join(', ')}: got "${given.slice(0, 40)}"`);
 }
