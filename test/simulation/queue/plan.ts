@@ -7,7 +7,7 @@ import { DEAD_LETTERS } from './history.ts';
 import { REQUEST_FAULTS } from './request-faults.ts';
 
 const CALLS = [
-  ...['add', 'adds', 'addMany', 'cancel', 'replace', 'retry', 'discard'],
+  ...['add', 'adds', 'addMany', 'cancel', 'replace', 'retry', 'discard', 'drain'],
   ...['get', 'result', 'counts', 'list', 'pause'],
 ] as const;
 export type CallKind = (typeof CALLS)[number];

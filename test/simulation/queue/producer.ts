@@ -116,6 +116,9 @@ export class Producer {
       case 'retry':
       case 'discard':
         return this.#resolveFailed(kind, random.chance(0.7) ? id : undefined);
+      case 'drain':
+        // Rarely, because a drain would free a stuck job.
+        return random.chance(0.1) ? this.#drain() : undefined;
       case 'get':
         return this.#get(id);
       case 'result':
@@ -211,6 +214,24 @@ export class Producer {
           stateAt(job, from) === 'failed' && !job.steps.some(({ revision }) => revision > from && revision <= to),
       );
       assert.ok(missed === undefined, missed && `${call}(${id}) from ${from} to ${to} missed ${describeJob(missed)}`);
+    });
+  }
+
+  async #drain(): Promise<void> {
+    const { history, removals, faults, checks } = this.#scenario;
+    const from = faults.revision;
+    removals.push({ call: 'cancel', id: undefined, from });
+    const count = await this.#queue.drain();
+    const to = faults.revision;
+    checks.push(() => {
+      let removed = 0;
+      for (const job of history.jobs.values()) {
+        const during = job.steps.filter(({ revision }) => revision > from && revision <= to).map(({ state }) => state);
+        if (during.includes('cancelled') || during.includes('removed')) removed += 1;
+        const isMissed = [stateAt(job, from), ...during].every((state) => state === 'waiting' || state === 'delayed');
+        assert.ok(!isMissed, `drain() from ${from} to ${to} missed ${describeJob(job)}`);
+      }
+      assert.ok(count <= removed, `drain() is ${count}, but removed at most ${removed} jobs`);
     });
   }
 
