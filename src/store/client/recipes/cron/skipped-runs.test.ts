@@ -106,6 +106,18 @@ for (const [name, [options, pattern, expected]] of Object.entries({
   }
 }
 
+test('a run that an outage interrupts runs again with its time', () =>
+  scenario(async ({ cluster, until, start, runs, skipped }) => {
+    const work = () => runs.length === 1 && until(8);
+    await using _cron = await start('first', { startingDeadlineSeconds: 2, ttlSeconds: 2 }, work);
+    await until(1);
+    const heal = cluster.simulation.isolate((node) => node === 'first');
+    await until(23);
+    heal();
+    await until(31);
+    assert.deepEqual([runs, await skipped()], [[0, 0, 30], [['missed', 10, 20, 2]]]);
+  }));
+
 test('a run that times out is fenced and retried, and the cron goes on', () =>
   scenario(async ({ until, start, runs, status }) => {
     await assert.rejects(start('first', { timeoutMs: 0 }), /timeoutMs must be/);
