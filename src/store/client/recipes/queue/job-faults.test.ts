@@ -76,6 +76,13 @@ for (const isFull of [false, true]) {
     }));
 }
 
+test('a drain ends while fake timers stand still', async (t) => {
+  t.mock.timers.enable();
+  await using store = await open(':memory:');
+  await store.queue('q').add(1);
+  assert.equal(await store.queue('q').drain(), 1);
+});
+
 test('a job that has left no keys is not called completed', async () => {
   await using first = await open(':memory:');
   await using second = await open(':memory:');

@@ -49,13 +49,19 @@ export async function* drainQueue(
           const jobs = await addedUpTo(store, keys, batch, revision, options);
           removed += await cancelUnclaimed(store, keys, outcomes, jobs, options);
         }
-        await store.clock.wait(0); // an embedded store answers without a turn of the event loop
+        await yieldToEventLoop(store);
         yield { revision, start: toByteString(batch.at(-1)?.key ?? range.from), removed, removedBeforePass };
       }
     }
     if (removed === removedBeforePass) return;
     [start, removedBeforePass] = ['', removed];
   }
+}
+
+/** An embedded store can answer without a turn of the event loop. A test's fake timers must not stop a drain. */
+function yieldToEventLoop({ clock }: KeyValueStore): Promise<void> {
+  const turn = new Promise<void>((resolve) => clock.afterUnfaked?.(1, resolve) ?? clock.after(1, resolve));
+  return turn.finally(clock.keepProcess());
 }
 
 async function* inBatches(kvs: AsyncIterable<KeyValue>): AsyncGenerator<readonly KeyValue[]> {
