@@ -20,6 +20,8 @@ export interface Clock {
   after(ms: number, call: () => void): () => void;
   /** Like `after`, but in real time under a test's fake timers. A simulated clock does not need it. @internal */
   afterUnfaked?(ms: number, call: () => void): () => void;
+  /** Whether a test's fake timers are installed, so that time may stand still. @internal */
+  isFaked?(): boolean;
   /** Keeps the process alive until the returned function is called. A pending promise alone does not. */
   keepProcess(): () => void;
   /** The process in which the client runs. @internal */
@@ -43,6 +45,7 @@ export const localClock: Clock = {
     });
     return stop;
   },
+  isFaked: isTimeFaked,
   keepProcess,
   process: { host: hostname(), pid: process.pid },
 };

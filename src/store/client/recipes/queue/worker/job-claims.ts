@@ -1,5 +1,4 @@
 /** Reads the head of a queue, and builds the operation that claims jobs from it. */
-import { isTimeFaked } from '../../../../../runtimes/host/time.ts';
 import type { Compare, Operation } from '../../../../api/kv_pb.ts';
 import { rankOf } from '../../../../api/queue-keys.ts';
 import type { Clock } from '../../../kv/clock.ts';
@@ -80,7 +79,7 @@ export function toHead(
   const both =
     newer.length === 0 ? waiting : [...waiting, ...newer].sort((a, b) => (position(a) < position(b) ? -1 : 1));
   const nowMs = clock.date().getTime();
-  const due = isQueue ? [] : delayed.filter((kv) => claimableAtMs(keys, kv) <= nowMs);
+  const due = isQueue ? [] : delayed.filter((kv) => claimableAtMs(clock, keys, kv) <= nowMs);
   return {
     revision,
     isPaused: paused.length > 0,
@@ -95,9 +94,9 @@ export function toHead(
 }
 
 /** Returns the wall-clock time from which a worker acts on a delayed key. */
-export function claimableAtMs(keys: JobKeys, kv: KeyValue): number {
+export function claimableAtMs(clock: Clock, keys: JobKeys, kv: KeyValue): number {
   // A test's fake timers may stop during the lead, and `close()` would then wait forever.
-  return dueMs(keys, kv) - (keys.isQueue || isTimeFaked() ? 0 : CRON_LEAD_MS);
+  return dueMs(keys, kv) - (keys.isQueue || clock.isFaked?.() ? 0 : CRON_LEAD_MS);
 }
 
 /** The conditions that no job written after `revision` must start before `job`: by its priority, or because it is due. */

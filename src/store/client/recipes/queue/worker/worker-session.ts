@@ -315,7 +315,7 @@ export class WorkerSession<T> {
       isChanged = outcome === 'lostRace' || outcome === 'admitted';
     }
     const isDue = head.delayed.some(
-      (kv) => claimableAtMs(keys, kv) <= store.clock.date().getTime() && turns.hasCome(kv),
+      (kv) => claimableAtMs(store.clock, keys, kv) <= store.clock.date().getTime() && turns.hasCome(kv),
     );
     for (let page = 0; isDue && page < DUE_PAGES_MAX; page += 1) {
       if (!(await this.#attempt('due', 0, () => requeueDueJobs(store, keys)))) break;

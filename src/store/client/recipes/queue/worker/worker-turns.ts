@@ -8,7 +8,6 @@
  * A busy worker takes the first jobs, whoever's turn it is. After a lost race it keeps to its turns for a while.
  * All this only saves requests: the compares of a transaction decide who gets a job.
  */
-import { isTimeFaked } from '../../../../../runtimes/host/time.ts';
 import { preferredWorker } from '../../../../api/queue-keys.ts';
 import type { Clock } from '../../../kv/clock.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
@@ -95,7 +94,7 @@ export class WorkerTurns {
     const { priority = 0, group, firstWorker } = kind === 'waiting' ? keys.readLeniently(kv).progress : {};
     this.#turns.set(kv.keyText, {
       steps: Math.floor(Math.log2(this.#rank(kv, kind === 'groups' ? kv.valueText : firstWorker) + 1)),
-      dueMs: kind === 'delayed' ? claimableAtMs(keys, kv) : Number.NEGATIVE_INFINITY,
+      dueMs: kind === 'delayed' ? claimableAtMs(this.#clock, keys, kv) : Number.NEGATIVE_INFINITY,
       // Claims under a rate limit conflict with each other, so they go in order like those of a group.
       job: kind === 'waiting' ? { priority, group: this.#isRateLimited ? '' : group } : null,
       sinceMs: null,
@@ -168,7 +167,7 @@ export class WorkerTurns {
 
   /** Under a test's fake timers, a step might never pass. */
   get #stepMs(): number {
-    if (isTimeFaked()) return 0;
+    if (this.#clock.isFaked?.()) return 0;
     return Math.min(Math.max(STEP_MS_MIN, Math.ceil(STEP_ROUND_TRIPS * this.#roundTripMs)), STEP_MS_MAX);
   }
 
