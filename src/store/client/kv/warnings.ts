@@ -4,6 +4,7 @@ import { printable } from '../../../kernel/text/printable.ts';
 export type WarningCode =
   | 'unknownOption'
   | 'outsideTransaction'
+  | 'transactionStarved'
   | 'notAMember'
   | 'cronNeverRuns'
   | 'mostlyHistory'

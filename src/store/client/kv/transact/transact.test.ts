@@ -8,6 +8,7 @@ import { collectWarnings } from '../warnings.fixture.ts';
 
 const calm = (program) => simulate({ seed: 1, faults: [] }, program);
 const times = (length, call) => Promise.all(Array.from({ length }, (_, index) => call(index)));
+const schema = { '~standard': { version: 1, vendor: 'test', validate: async (value) => ({ value }) } };
 const forever = () => new Promise(() => {});
 
 /** Resolves with the number of runs that one increment took. */
@@ -80,6 +81,84 @@ test('a body that hangs delays only transactions on its keys, and a signal or cl
     await Promise.all([store.close(), waiting]);
   }));
 
+test('several bodies that hang delay the others for one turn in all', () =>
+  calm(async ({ connect, store: other }) => {
+    const store = await connect('client');
+    await takeTurn(store, other, forever);
+    void times(5, () => {
+      let runs = 0;
+      return store.transact((tx) => (runs++ === 0 ? tx.increment('k') : forever()));
+    });
+    await store.clock.wait(50);
+    const startMs = store.clock.now();
+    await countRuns(store, 'k');
+    assert.ok(store.clock.now() - startMs < 1_000);
+  }));
+
+/** Updates `stock/own` ten times a second, and resolves with the sorted durations. */
+async function sell(store, count) {
+  const durations = await times(count, async (index) => {
+    await store.clock.wait(100 * index);
+    const startMs = store.clock.now();
+    await store.collection('stock/', schema).update('own', () => index);
+    return store.clock.now() - startMs;
+  });
+  return durations.sort((a, b) => a - b);
+}
+
+for (const [title, count, bodyMs, keyOf] of [
+  ['a slow transaction', 1, 200, () => 'report'],
+  ['a slow transaction that writes their key', 1, 200, () => 'stock/own'],
+  ['slow transactions on one key', 5, 200, () => 'report'],
+  ['slow transactions on several keys', 5, 200, (index) => `report/${index}`],
+  ['a quick transaction that writes their key', 1, 0, () => 'stock/own'],
+]) {
+  test(`others keep their speed beside ${title}, whose losses cause one warning and end with the signal`, (t) =>
+    calm(async ({ connect, store: other }) => {
+      const warnings = collectWarnings(t);
+      const store = await connect('client');
+      const abort = new AbortController();
+      const report = async (tx, index) => {
+        await Array.fromAsync(tx.range({ prefix: 'stock/' }));
+        await Promise.all([tx.get(keyOf(index)), other.put('stock/other', '0'), store.clock.wait(bodyMs)]);
+        tx.put(keyOf(index), '0');
+      };
+      const losing = times(count, (index) =>
+        assert.rejects(
+          store.transact((tx) => report(tx, index), { signal: abort.signal }),
+          /enough/,
+        ),
+      );
+      store.clock.after(bodyMs === 0 ? 3_000 : 30_000, () => abort.abort(new Error('enough')));
+      const durations = await sell(store, 50);
+      assert.ok(durations[40] < 50 && durations[49] < 600, durations.join());
+      await losing;
+      assert.deepEqual(
+        warnings.map(({ code }) => code),
+        ['transactionStarved'],
+      );
+    }));
+}
+
+test('a slow transaction commits among quick ones of its client, also after it has lost a turn', () =>
+  calm(async ({ connect, store: other }) => {
+    const store = await connect('client');
+    const selling = sell(store, 80);
+    const report = async (lostRuns) => {
+      let runs = 0;
+      await store.transact(async (tx) => {
+        await Array.fromAsync(tx.range({ prefix: 'stock/' }));
+        if (runs++ < lostRuns) await other.put('stock/other', '0');
+        await store.clock.wait(200);
+        tx.put('report', '');
+      });
+      return runs;
+    };
+    assert.equal(await report(0), 2);
+    assert.equal(await Promise.race([report(2).then(() => 'committed'), selling]), 'committed');
+    await selling;
+  }));
+
 // A warning is emitted once per process, so this test comes before those that cause one.
 test('tasks that a body only starts or wakes, reads and other stores cause no warning', async (t) => {
   const warnings = collectWarnings(t);
@@ -108,7 +187,6 @@ test('each kind of write outside the transaction gets one warning with the right
   const warnings = collectWarnings(t);
   await using store = await open(':memory:');
   const queue = store.queue('q');
-  const schema = { '~standard': { version: 1, vendor: 'test', validate: async (value) => ({ value }) } };
   const collection = store.collection('c/', schema);
   const claimed = Promise.withResolvers();
   const checked = Promise.withResolvers();

@@ -5,6 +5,11 @@
  * earlier ones that write what it reads, or read what it writes. A turn has a time limit, because a transaction's body
  * may hang, or wait for a transaction that is behind it.
  *
+ * A turn cannot stop other clients, so it may be lost, and the others have then waited in vain. A transaction that keeps
+ * losing goes to the back of the queue. It always holds up its peers, which read what it writes and are not much quicker.
+ * To hold up others it needs priority, and for a while nothing gets priority over the keys of one that has waited in vain.
+ * Priority must return, or the quick transactions of a client would starve a slow one.
+ *
  * Between clients there is backoff with jitter. The backoff window passes from one turn to the next, so that the client
  * that has just won waits too, and a transaction's share of the window shrinks with each conflict that it loses.
  */
@@ -12,6 +17,7 @@ import { includes, type Span } from '../../../api/span.ts';
 import type { Clock } from '../clock.ts';
 import { ClosedError } from '../errors.ts';
 import { untilAborted } from '../until-aborted.ts';
+import { warnOnce } from '../warnings.ts';
 
 /** The keys that one run of a transaction used, as byte strings. */
 export interface ReadWriteSet {
@@ -32,6 +38,16 @@ const TURNS_PER_GAP = 16;
 /** The longest gap, as a multiple of the duration of a run. */
 const GAP_RUNS_MAX = 64;
 const BACKOFF_MS_MAX = 1_000;
+/** A transaction keeps its position until it has lost this many turns, or its lost runs have taken `TURN_MS`. */
+const LOSSES_IN_PLACE_MAX = 6;
+/** The time without priority, as a multiple of the duration of the lost run. */
+const EXEMPTION_RUNS = 20;
+/** A run is much slower than another if it takes this many times as long, plus an allowance for jitter. */
+const SLOWER_FACTOR = 3;
+const JITTER_MS = 20;
+/** The warning needs both, since a quick transaction on a hot key can lose often in a short time. */
+const WARNING_LOSSES = 10;
+const WARNING_MS = 2_000;
 
 interface Backoff {
   readonly window: number;
@@ -41,9 +57,16 @@ interface Backoff {
   readonly runMs: number;
 }
 
-interface Place {
+/** A transaction, as its latest run has shown it. */
+interface Contender {
   readonly arrival: number;
   readonly readWriteSet: ReadWriteSet;
+  readonly runMs: number;
+}
+
+interface Place extends Contender {
+  /** Whether it holds up every later transaction that conflicts with it, or only its peers. False until its turn. */
+  hasPriority: boolean;
   readonly left: PromiseWithResolvers<Backoff>;
 }
 
@@ -51,6 +74,8 @@ interface Place {
 export class TurnQueue {
   /** Sorted by arrival. */
   readonly places: Place[] = [];
+  /** For each recently lost turn, the keys of one transaction that it held up in vain. */
+  exemptions: { readonly readWriteSet: ReadWriteSet; readonly untilMs: number }[] = [];
   lastArrival = 0;
   isClosed = false;
 
@@ -73,20 +98,21 @@ export class Turn {
   /** Number of conflicts in spite of having the turn. */
   #losses = 0;
   #isRunning = true;
+  readonly #createdAtMs: number;
   #startedAtMs: number;
   #stopTimer: (() => void) | null = null;
 
   constructor(queue: TurnQueue, clock: Clock) {
     this.#queue = queue;
     this.#clock = clock;
-    this.#startedAtMs = clock.now();
+    this.#createdAtMs = clock.now();
+    this.#startedAtMs = this.#createdAtMs;
   }
 
   /** Whether a commit would cause a conflict for a transaction that came first. */
   mustYield(readWriteSet: ReadWriteSet): boolean {
-    return this.#queue.places.some(
-      (place) => place.arrival < this.#arrival && invalidates(readWriteSet, place.readWriteSet),
-    );
+    const own = { arrival: this.#arrival, readWriteSet, runMs: this.#clock.now() - this.#startedAtMs };
+    return this.#queue.places.some((place) => holdsUp(place, own) && invalidates(readWriteSet, place.readWriteSet));
   }
 
   /** Call this after a conflict. Resolves when the transaction should run again. */
@@ -94,15 +120,16 @@ export class Turn {
     const runMs = this.#clock.now() - this.#startedAtMs;
     this.#isRunning = false;
     this.#requireOpen();
-    if (this.#place !== null) {
-      this.#losses += 1;
-      const window = Math.min(Math.max(2 * this.#backoff.window, WINDOW_MIN), WINDOW_MAX);
-      this.#backoff = { ...this.#backoff, window, runMs };
-    }
     const previous = this.#place;
-    const place = this.#enter(readWriteSet);
+    if (previous !== null && !this.mustYield(readWriteSet)) {
+      this.#countLoss(runMs);
+      this.#exemptWaiting(previous);
+    }
+    const goesToBack = previous === null || this.#losses >= LOSSES_IN_PLACE_MAX || this.#losses * runMs >= TURN_MS;
+    const place = this.#enter(readWriteSet, runMs, goesToBack);
     this.#stopTimer?.();
-    if (previous !== null) this.#vacate(previous);
+    // Those that move up have not lost, and need no backoff.
+    if (previous !== null) this.#vacate(previous, goesToBack ? { ...this.#backoff, window: 0 } : this.#backoff);
     const releaseProcess = this.#clock.keepProcess();
     try {
       await this.#waitForEarlier(place, signal);
@@ -111,9 +138,10 @@ export class Turn {
       releaseProcess();
     }
     this.#requireOpen();
+    this.#requestPriority(place);
     this.#isRunning = true;
     this.#startedAtMs = this.#clock.now();
-    this.#stopTimer = after(this.#clock, TURN_MS + 2 * runMs, () => this.#vacate(place));
+    this.#stopTimer = after(this.#clock, TURN_MS + 2 * runMs, () => this.#expire(place));
   }
 
   /** Call this when the transaction has ended, in any way. */
@@ -121,35 +149,66 @@ export class Turn {
     if (this.#place === null) return;
     this.#stopTimer?.();
     if (this.#isRunning) this.#backoff = { ...this.#backoff, runMs: this.#clock.now() - this.#startedAtMs };
-    this.#vacate(this.#place);
+    this.#vacate(this.#place, this.#backoff);
   }
 
-  #enter(readWriteSet: ReadWriteSet): Place {
+  #countLoss(runMs: number): void {
+    this.#losses += 1;
+    const window = Math.min(Math.max(2 * this.#backoff.window, WINDOW_MIN), WINDOW_MAX);
+    this.#backoff = { ...this.#backoff, window, runMs };
+    if (this.#losses < WARNING_LOSSES || this.#clock.now() - this.#createdAtMs < WARNING_MS) return;
+    const problem = `a transaction of ${Math.round(runMs)} ms has lost ${this.#losses} conflicts in a row`;
+    const remedy = 'Make its function shorter, read fewer keys that others write, or take a lock';
+    warnOnce('transactionStarved', '', `${problem}, and is retried until it commits or its signal aborts. ${remedy}`);
+  }
+
+  #exemptWaiting(lost: Place): void {
+    const waiting = this.#queue.places.find((other) => holdsUp(lost, other) && !isPeer(lost, other));
+    if (waiting === undefined) return;
+    const nowMs = this.#clock.now();
+    const untilMs = nowMs + EXEMPTION_RUNS * (nowMs - this.#startedAtMs);
+    this.#queue.exemptions.push({ readWriteSet: waiting.readWriteSet, untilMs });
+  }
+
+  #requestPriority(place: Place): void {
     const queue = this.#queue;
-    if (this.#place === null) {
+    queue.exemptions = queue.exemptions.filter(({ untilMs }) => untilMs > this.#clock.now());
+    place.hasPriority ||= !queue.exemptions.some(({ readWriteSet }) => conflicts(readWriteSet, place.readWriteSet));
+  }
+
+  /** Also releases those that wait for `place`. Their bodies may hang too, and would use up one turn after another. */
+  #expire(place: Place): void {
+    this.#exemptWaiting(place);
+    const waiting = this.#queue.places.filter((other) => holdsUp(place, other));
+    for (const each of [place, ...waiting]) this.#vacate(each, NO_BACKOFF);
+  }
+
+  #enter(readWriteSet: ReadWriteSet, runMs: number, goesToBack: boolean): Place {
+    const queue = this.#queue;
+    if (goesToBack) {
       queue.lastArrival += 1;
       this.#arrival = queue.lastArrival;
     }
-    this.#place = { arrival: this.#arrival, readWriteSet, left: Promise.withResolvers() };
+    this.#place = { arrival: this.#arrival, readWriteSet, runMs, hasPriority: false, left: Promise.withResolvers() };
     queue.places.splice(queue.places.findLastIndex(({ arrival }) => arrival < this.#arrival) + 1, 0, this.#place);
     return this.#place;
   }
 
-  #vacate(place: Place): void {
+  #vacate(place: Place, backoff: Backoff): void {
     const index = this.#queue.places.indexOf(place);
     if (index >= 0) this.#queue.places.splice(index, 1);
-    place.left.resolve(this.#backoff);
+    place.left.resolve(backoff);
   }
 
-  async #waitForEarlier({ arrival, readWriteSet }: Place, signal: AbortSignal | undefined): Promise<void> {
-    const isInTheWay = (other: Place): boolean =>
-      other.arrival < arrival &&
-      (invalidates(readWriteSet, other.readWriteSet) || invalidates(other.readWriteSet, readWriteSet));
+  async #waitForEarlier(place: Place, signal: AbortSignal | undefined): Promise<void> {
+    const isInTheWay = (other: Place): boolean => holdsUp(other, place);
     const { places } = this.#queue;
     for (let other = places.findLast(isInTheWay); other !== undefined; other = places.findLast(isInTheWay)) {
       const { window, turns, runMs } = await untilAborted(other.left.promise, signal);
-      this.#backoff = { window: window * WINDOW_DECAY, turns: turns + 1, runMs };
+      if (isPeer(other, place)) this.#backoff = { window: window * WINDOW_DECAY, turns: turns + 1, runMs };
     }
+    // Without a backoff the turn begins now, before the later transactions that were woken together with this one.
+    if (this.#backoff.window === 0) this.#requestPriority(place);
   }
 
   async #backOff(place: Place, signal: AbortSignal | undefined): Promise<void> {
@@ -174,6 +233,20 @@ function gap(turns: number): number {
   const number = turns / TURNS_PER_GAP;
   const largestPowerOfTwo = number & -number;
   return Math.min(1 + largestPowerOfTwo, GAP_RUNS_MAX);
+}
+
+function holdsUp(place: Place, later: Contender): boolean {
+  if (place.arrival >= later.arrival) return false;
+  return place.hasPriority ? conflicts(place.readWriteSet, later.readWriteSet) : isPeer(place, later);
+}
+
+/** Whether `later` itself gains by waiting: the wait is short, and a commit of `place` would make it run again. */
+function isPeer(place: Place, later: Contender): boolean {
+  return place.runMs <= SLOWER_FACTOR * later.runMs + JITTER_MS && invalidates(place.readWriteSet, later.readWriteSet);
+}
+
+function conflicts(a: ReadWriteSet, b: ReadWriteSet): boolean {
+  return invalidates(a, b) || invalidates(b, a);
 }
 
 function invalidates({ writes }: ReadWriteSet, { reads, ranges }: ReadWriteSet): boolean {
