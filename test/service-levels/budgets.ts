@@ -7,11 +7,11 @@ import type { OPERATIONS } from './operations.ts';
 /** operations/timing.md: one heartbeat interval. It stands for "not slowed", since any retry or election takes longer. */
 export const UNNOTICED = 50;
 /** reference/performance.md, "Failover": a leader is replaced within 375 ms, and its lease lasts at most a second. */
-const FAILOVER = 1_375;
+export const FAILOVER = 1_375;
 /** operations/timing.md: placement transfers leadership. A router looks for the successor at its next heartbeat. */
 const HANDOVER = 2 * UNNOTICED;
 /** operations/sharding.md, "Transactions": if a coordinator dies, its keys stay locked for "one or two seconds". */
-const RECOVERY = 2_000;
+export const RECOVERY = 2_000;
 /** operations/sharding.md, "Writes during a split, merge or move": keys "pause for well under a second". */
 const HANDOFF = 500;
 /** The same section: the clients of a node whose link a copy fills are slow, but within their timeout. */

@@ -51,6 +51,8 @@ export interface Instance {
   readonly store: Store;
   /** Returns a new gRPC client, like etcd's. Unlike `store`, it tells the member when it gives a request up. */
   connectOverGrpc(timeoutMs: number): Store;
+  /** Steps the wall clock, and leaves the monotonic clock alone. */
+  stepWallClock(byMs: number): void;
 }
 
 export class Deployment {
@@ -145,8 +147,14 @@ export class Deployment {
     const members = () => this.members.map((_, at, all) => all[(index + at) % all.length].name);
     const addresses = () => members().map(clientAddress);
     const dial = (at: string) => new SimulatedEndpoint(at, at.split(':')[0], incarnation);
+    const { date } = incarnation.clock;
+    let offsetMs = 0;
+    incarnation.clock.date = () => new Date(date().getTime() + offsetMs);
     return {
       name,
+      stepWallClock: (byMs) => {
+        offsetMs += byMs;
+      },
       store: connectFrom(incarnation, NAMES, { addresses: addresses(), discover: true, timeoutMs: 5_000, user: null }),
       connectOverGrpc: (timeoutMs) =>
         new BackedStore(new RemoteBackend(addresses(), dial, timeoutMs, incarnation.clock, null)),

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { IS_WIDE, seedCount } from '../../seeds.ts';
+import { Deployment, TOPOLOGIES, type Topology } from '../deployment.ts';
+import { COST_FACTOR_MAX } from './budgets.ts';
+
+/** A backlog's jobs are added at once. Each handler takes 5 ms. */
+const LOADS = {
+  quiet: { jobs: 10, intervalMs: 300 },
+  busy: { jobs: 100, intervalMs: 20 },
+  backlog: { jobs: 200, intervalMs: 0 },
+};
+
+/** Returns the requests for each job under each load, including its `add`, less what idle workers send anyway. */
+function measure(topology: Topology, seed: number, workers: number, groups: number): Promise<Record<string, number>> {
+  return Deployment.run(topology, seed, async (deployment) => {
+    const { meter, simulation } = deployment;
+    let completed = 0;
+    for (let count = 0; count < workers; count += 1) {
+      const { store } = deployment.addInstance();
+      const worker = store.queue('mail').work(() => store.clock.wait(5), { ttlSeconds: 600 });
+      worker.on('completed', () => {
+        completed += 1;
+      });
+    }
+    const queue = deployment.addInstance().store.queue('mail');
+    await deployment.sleep(2_000);
+    const idlePerMs = (await meter.count(() => deployment.sleep(2_000))).requests / 2_000;
+    const costs = {};
+    for (const [load, { jobs, intervalMs }] of Object.entries(LOADS)) {
+      const startMs = simulation.nowMs;
+      completed = 0;
+      const { requests } = await meter.count(async () => {
+        for (let job = 0; job < jobs; job += 1) {
+          void queue.add(job, { group: groups === 0 ? undefined : `group-${job % groups}` });
+          await deployment.sleep(intervalMs);
+        }
+        await deployment.until('the jobs have completed', () => completed === jobs);
+        await deployment.sleep(1_000); // the turns of the other workers pass
+      });
+      costs[load] = (requests - idlePerMs * (simulation.nowMs - startMs)) / jobs;
+    }
+    return costs;
+  });
+}
+
+for (let seed = 1; seed <= seedCount(1, 2); seed += 1) {
+  for (const topology of TOPOLOGIES) {
+    for (const groups of [0, 10]) {
+      test(`seed ${seed}, ${topology}, ${groups} groups: a job's requests do not grow with the workers`, async (t) => {
+        const costs = [];
+        for (const workers of IS_WIDE ? [1, 10, 50] : [1, 10])
+          costs.push(await measure(topology, seed, workers, groups));
+        const found = Object.keys(LOADS).map(
+          (load) => `${load}: ${costs.map((cost) => cost[load].toFixed(1)).join(', ')}`,
+        );
+        t.diagnostic(found.join('; '));
+        // A busy single worker shares requests among its jobs, so the reference is a job on its own.
+        const allowed = COST_FACTOR_MAX * costs[0].quiet;
+        assert(Math.max(...costs.flatMap(Object.values)) <= allowed, `over ${allowed}: ${found.join('; ')}`);
+      });
+    }
+  }
+}
