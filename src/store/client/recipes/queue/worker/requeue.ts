@@ -79,12 +79,7 @@ export async function requeueStalledJobs(
     // A failure cannot be withdrawn, so it waits for the worker's report.
     const writes =
       isOutage === null && graceMs !== undefined && hasCrashedForGood(progress, attemptsMax)
-        ? keys.putIndexed(
-            'delayed',
-            sortableTimestamp(wallMicros(store.clock) + 1_000 * graceMs),
-            job.id,
-            progress,
-          )
+        ? keys.putIndexed('delayed', sortableTimestamp(wallMicros(store.clock) + 1_000 * graceMs), job.id, progress)
         : putBack(store, keys, job.id, progress);
     moves.push(move(job, writes, isDead));
   }

@@ -194,7 +194,9 @@ export class WorkerSession<T> {
     const readyAtMs = this.#readyAtMs;
     const isChecking = (): boolean => running.size > 0 || this.#registeredRevision === null;
     if (isChecking()) await this.#attempt('check', CHECK_INTERVAL_MS, () => this.#checkClaims());
-    const mayClaim = (): boolean => !closing.aborted && this.#registeredRevision !== null;
+    // A step can outlast the lease, and would then take its own jobs for those of a crashed worker.
+    const mayClaim = (): boolean =>
+      !closing.aborted && !this.#lease.signal.aborted && this.#registeredRevision !== null;
     if (mayClaim()) {
       await this.#attempt('stalled', NEVER, () => this.#requeueStalledJobs());
       await this.#attempt('repair', NEVER, () => this.#groups.repair());
