@@ -54,5 +54,5 @@ test('a late reply does not confirm a membership change of the next incarnation'
   acrossRestart(
     t,
     (member) => member.changeMembers({ type: 'move', node: member.name, to: { peer: null, client: '' } }),
-    async (member) => assert.match(String(await member.changeMembers({ type: 'remove', node: 'nobody' })), /nobody/),
+    async (member) => assert.match(String(await member.changeMembers({ type: 'promote', node: 'nobody' })), /nobody/),
   ));
