@@ -83,7 +83,8 @@ export async function requeueStalledJobs(
         : putBack(store, keys, job.id, progress);
     moves.push(move(job, writes, isDead));
   }
-  await commitEach(store, moves);
+  // The batch may be split, so the last two move together.
+  await commitEach(store, [...moves.slice(0, -2), op.txn({ success: moves.slice(-2) })]);
   return true;
 }
 
