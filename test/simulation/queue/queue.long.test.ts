@@ -39,8 +39,9 @@ test('simulation catches a done() that reports leaseLost for a write with an unk
       throw error.code === 'unknownOutcome' ? new LeaseLostError(0n, 'planted') : error;
     });
   });
-  const losesReplies = ({ requestFaults, requestFaultShare, ttlSeconds }: Plan): boolean =>
-    requestFaults.includes('lostReply') && requestFaultShare > 0.1 && ttlSeconds === 2;
+  // A worker that closes at its deadline ends its lease while a reply is missing.
+  const losesReplies = ({ requestFaults, requestFaultShare, closesWorkers, backlog }: Plan): boolean =>
+    requestFaults.join() === 'lostReply' && requestFaultShare > 0.1 && closesWorkers && backlog > 0;
   await assert.rejects(simulateSeeds(SEARCH_SEEDS, losesReplies), /rejected with leaseLost, but wrote/);
 });
 
