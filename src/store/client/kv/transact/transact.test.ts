@@ -108,6 +108,7 @@ async function sell(store, count) {
 
 for (const [title, count, bodyMs, keyOf] of [
   ['a slow transaction', 1, 200, () => 'report'],
+  ['a very slow transaction', 1, 3_000, () => 'report'],
   ['a slow transaction that writes their key', 1, 200, () => 'stock/own'],
   ['slow transactions on one key', 5, 200, () => 'report'],
   ['slow transactions on several keys', 5, 200, (index) => `report/${index}`],
@@ -140,21 +141,42 @@ for (const [title, count, bodyMs, keyOf] of [
     }));
 }
 
+test('a transaction of similar length does not queue behind many losers, and later losers warn again', (t) =>
+  calm(async ({ connect, store: other }) => {
+    const warnings = collectWarnings(t);
+    const store = await connect('client');
+    const report = async (tx) => {
+      await Promise.all([tx.get('busy'), tx.increment('report')]);
+      await Promise.all([other.put('busy', ''), store.clock.wait(400)]);
+    };
+    for (const round of [1, 2]) {
+      const abort = new AbortController();
+      const losing = times(5, () => assert.rejects(store.transact(report, { signal: abort.signal }), /enough/));
+      await store.clock.wait(12_000);
+      const startMs = store.clock.now();
+      await store.transact((tx) => Promise.all([tx.increment('report'), store.clock.wait(200)]));
+      assert.ok(store.clock.now() - startMs < 1_000);
+      assert.equal(warnings.length, round);
+      abort.abort(new Error('enough'));
+      await losing;
+    }
+  }));
+
 test('a slow transaction commits among quick ones of its client, also after it has lost a turn', () =>
   calm(async ({ connect, store: other }) => {
     const store = await connect('client');
-    const selling = sell(store, 80);
-    const report = async (lostRuns) => {
+    const selling = sell(store, 110);
+    const report = async (lostRuns, bodyMs = 200) => {
       let runs = 0;
       await store.transact(async (tx) => {
         await Array.fromAsync(tx.range({ prefix: 'stock/' }));
         if (runs++ < lostRuns) await other.put('stock/other', '0');
-        await store.clock.wait(200);
+        await store.clock.wait(bodyMs);
         tx.put('report', '');
       });
       return runs;
     };
-    assert.equal(await report(0), 2);
+    assert.equal(await report(0, 1_500), 2);
     assert.equal(await Promise.race([report(2).then(() => 'committed'), selling]), 'committed');
     await selling;
   }));

@@ -75,6 +75,7 @@ export async function retryOnConflict<R>(
   try {
     for (;;) {
       const attempt = new Attempt(store, { signal });
+      turn.limit(async () => commitIf(store, attempt.compares(), [], { signal }));
       try {
         const result = await attempt.run(body);
         if (await tryCommit(attempt, result)) {

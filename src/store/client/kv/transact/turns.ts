@@ -3,10 +3,10 @@
  *
  * Within a client, transactions that have had a conflict take turns, first come, first served. Each waits only for
  * earlier ones that write what it reads, or read what it writes. A turn has a time limit, because a transaction's body
- * may hang, or wait for a transaction that is behind it.
+ * may hang, or wait for a transaction that is behind it. A long turn ends early once its run can no longer commit.
  *
  * A turn cannot stop other clients, so it may be lost, and the others have then waited in vain. A transaction that keeps
- * losing goes to the back of the queue. It always holds up its peers, which read what it writes and are not much quicker.
+ * losing goes to the back of the queue. A transaction always holds up its peers, which gain by waiting for it.
  * To hold up others it needs priority, and for a while nothing gets priority over the keys of one that has waited in vain.
  * Priority must return, or the quick transactions of a client would starve a slow one.
  *
@@ -14,10 +14,10 @@
  * that has just won waits too, and a transaction's share of the window shrinks with each conflict that it loses.
  */
 import { includes, type Span } from '../../../api/span.ts';
-import type { Clock } from '../clock.ts';
+import { afterUnfaked, type Clock } from '../clock.ts';
 import { ClosedError } from '../errors.ts';
 import { untilAborted } from '../until-aborted.ts';
-import { warnOnce } from '../warnings.ts';
+import { warn } from '../warnings.ts';
 
 /** The keys that one run of a transaction used, as byte strings. */
 export interface ReadWriteSet {
@@ -45,9 +45,11 @@ const EXEMPTION_RUNS = 20;
 /** A run is much slower than another if it takes this many times as long, plus an allowance for jitter. */
 const SLOWER_FACTOR = 3;
 const JITTER_MS = 20;
-/** The warning needs both, since a quick transaction on a hot key can lose often in a short time. */
-const WARNING_LOSSES = 10;
-const WARNING_MS = 2_000;
+/** The warning needs both losses and time, since a quick transaction on a hot key can lose often in a short time. */
+const WARNING_THRESHOLDS = [
+  { losses: 10, ms: 2_000 },
+  { losses: 3, ms: 5_000 },
+];
 
 interface Backoff {
   readonly window: number;
@@ -62,6 +64,7 @@ interface Contender {
   readonly arrival: number;
   readonly readWriteSet: ReadWriteSet;
   readonly runMs: number;
+  readonly keepsLosing: boolean;
 }
 
 interface Place extends Contender {
@@ -77,6 +80,8 @@ export class TurnQueue {
   /** For each recently lost turn, the keys of one transaction that it held up in vain. */
   exemptions: { readonly readWriteSet: ReadWriteSet; readonly untilMs: number }[] = [];
   lastArrival = 0;
+  /** The transaction that caused the latest warning. There is no other warning until it ends. */
+  starved: Turn | null = null;
   isClosed = false;
 
   /** Ends every wait. */
@@ -111,7 +116,7 @@ export class Turn {
 
   /** Whether a commit would cause a conflict for a transaction that came first. */
   mustYield(readWriteSet: ReadWriteSet): boolean {
-    const own = { arrival: this.#arrival, readWriteSet, runMs: this.#clock.now() - this.#startedAtMs };
+    const own = this.#contender(readWriteSet, this.#clock.now() - this.#startedAtMs);
     return this.#queue.places.some((place) => holdsUp(place, own) && invalidates(readWriteSet, place.readWriteSet));
   }
 
@@ -125,7 +130,7 @@ export class Turn {
       this.#countLoss(runMs);
       this.#exemptWaiting(previous);
     }
-    const goesToBack = previous === null || this.#losses >= LOSSES_IN_PLACE_MAX || this.#losses * runMs >= TURN_MS;
+    const goesToBack = previous === null || this.#contender(readWriteSet, runMs).keepsLosing;
     const place = this.#enter(readWriteSet, runMs, goesToBack);
     this.#stopTimer?.();
     // Those that move up have not lost, and need no backoff.
@@ -141,29 +146,56 @@ export class Turn {
     this.#requestPriority(place);
     this.#isRunning = true;
     this.#startedAtMs = this.#clock.now();
-    this.#stopTimer = after(this.#clock, TURN_MS + 2 * runMs, () => this.#expire(place));
+  }
+
+  /** Call this when a run starts. `canCommit` asks the store whether all that the run has read so far is unchanged. */
+  limit(canCommit: () => Promise<boolean>): void {
+    const place = this.#place;
+    if (place === null) return;
+    const leftMs = this.#startedAtMs + TURN_MS + 2 * place.runMs - this.#clock.now();
+    this.#stopTimer = afterUnfaked(this.#clock, Math.max(0, Math.min(leftMs, TURN_MS)), async () => {
+      if (leftMs <= TURN_MS) return this.#expire(place);
+      this.limit(canCommit);
+      const isLost = this.#firstHeldUp(place) !== undefined && !(await canCommit().catch(() => false));
+      if (isLost && this.#queue.places.includes(place)) this.#expire(place);
+    });
   }
 
   /** Call this when the transaction has ended, in any way. */
   leave(): void {
     if (this.#place === null) return;
+    if (this.#queue.starved === this) this.#queue.starved = null;
     this.#stopTimer?.();
     if (this.#isRunning) this.#backoff = { ...this.#backoff, runMs: this.#clock.now() - this.#startedAtMs };
     this.#vacate(this.#place, this.#backoff);
+  }
+
+  #contender(readWriteSet: ReadWriteSet, runMs: number): Contender {
+    const keepsLosing = this.#losses >= LOSSES_IN_PLACE_MAX || this.#losses * runMs >= TURN_MS;
+    return { arrival: this.#arrival, readWriteSet, runMs, keepsLosing };
   }
 
   #countLoss(runMs: number): void {
     this.#losses += 1;
     const window = Math.min(Math.max(2 * this.#backoff.window, WINDOW_MIN), WINDOW_MAX);
     this.#backoff = { ...this.#backoff, window, runMs };
-    if (this.#losses < WARNING_LOSSES || this.#clock.now() - this.#createdAtMs < WARNING_MS) return;
+    const ageMs = this.#clock.now() - this.#createdAtMs;
+    const isStarved = WARNING_THRESHOLDS.some(({ losses, ms }) => this.#losses >= losses && ageMs >= ms);
+    if (!isStarved || this.#queue.starved !== null) return;
+    this.#queue.starved = this;
     const problem = `a transaction of ${Math.round(runMs)} ms has lost ${this.#losses} conflicts in a row`;
     const remedy = 'Make its function shorter, read fewer keys that others write, or take a lock';
-    warnOnce('transactionStarved', '', `${problem}, and is retried until it commits or its signal aborts. ${remedy}`);
+    warn('transactionStarved', `${problem}, and is retried until it commits or its signal aborts. ${remedy}`);
+  }
+
+  /** Returns a transaction that waits only because `place` has priority. */
+  #firstHeldUp(place: Place): Place | undefined {
+    if (!this.#queue.places.includes(place)) return undefined;
+    return this.#queue.places.find((other) => holdsUp(place, other) && !isPeer(place, other));
   }
 
   #exemptWaiting(lost: Place): void {
-    const waiting = this.#queue.places.find((other) => holdsUp(lost, other) && !isPeer(lost, other));
+    const waiting = this.#firstHeldUp(lost);
     if (waiting === undefined) return;
     const nowMs = this.#clock.now();
     const untilMs = nowMs + EXEMPTION_RUNS * (nowMs - this.#startedAtMs);
@@ -189,7 +221,7 @@ export class Turn {
       queue.lastArrival += 1;
       this.#arrival = queue.lastArrival;
     }
-    this.#place = { arrival: this.#arrival, readWriteSet, runMs, hasPriority: false, left: Promise.withResolvers() };
+    this.#place = { ...this.#contender(readWriteSet, runMs), hasPriority: false, left: Promise.withResolvers() };
     queue.places.splice(queue.places.findLastIndex(({ arrival }) => arrival < this.#arrival) + 1, 0, this.#place);
     return this.#place;
   }
@@ -217,7 +249,7 @@ export class Turn {
     const delayMs = Math.min(share * Math.max(runMs, 1), BACKOFF_MS_MAX);
     if (delayMs < 1) return;
     const elapsed = Promise.withResolvers<void>();
-    this.#stopTimer = after(this.#clock, delayMs, elapsed.resolve);
+    this.#stopTimer = afterUnfaked(this.#clock, delayMs, elapsed.resolve);
     await untilAborted(Promise.race([elapsed.promise, place.left.promise]), signal);
     this.#stopTimer();
   }
@@ -242,7 +274,13 @@ function holdsUp(place: Place, later: Contender): boolean {
 
 /** Whether `later` itself gains by waiting: the wait is short, and a commit of `place` would make it run again. */
 function isPeer(place: Place, later: Contender): boolean {
+  if (place.keepsLosing && !later.keepsLosing && readsMore(place.readWriteSet, later.readWriteSet)) return false;
   return place.runMs <= SLOWER_FACTOR * later.runMs + JITTER_MS && invalidates(place.readWriteSet, later.readWriteSet);
+}
+
+/** Whether `a` may be losing for a reason that `b` does not share. */
+function readsMore(a: ReadWriteSet, b: ReadWriteSet): boolean {
+  return a.ranges.length > b.ranges.length || [...a.reads].some((name) => !b.reads.has(name));
 }
 
 function conflicts(a: ReadWriteSet, b: ReadWriteSet): boolean {
@@ -251,9 +289,4 @@ function conflicts(a: ReadWriteSet, b: ReadWriteSet): boolean {
 
 function invalidates({ writes }: ReadWriteSet, { reads, ranges }: ReadWriteSet): boolean {
   return writes.some((name) => reads.has(name) || ranges.some((range) => includes(range, name)));
-}
-
-/** No test expects that it must advance its fake timers for a transaction. */
-function after(clock: Clock, ms: number, call: () => void): () => void {
-  return clock.afterUnfaked?.(ms, call) ?? clock.after(ms, call);
 }
