@@ -40,6 +40,8 @@ export class JobChooser {
   #extraJobs = 0;
   /** Null unless the first job has to wait for the running jobs, because it must run alone. */
   #drainsUntilMs: number | null = null;
+  /** This worker leaves the suspects up to a revision to the older workers, until a time. */
+  #passedOver = { revision: 0, untilMs: Number.NEGATIVE_INFINITY };
   /** The state keys whose claim was refused, with the time at which to try again. */
   readonly #skipped: Map<string, number> = new Map();
 
@@ -72,7 +74,8 @@ export class JobChooser {
     // Only the older half of the workers isolates jobs, so that the queue keeps moving.
     const isolates = turns.isSenior;
     const isEmpty = running.size === ending.length;
-    const isolatedUntilMs = isolates ? this.#isolatedUntilMs(ending) : Number.NEGATIVE_INFINITY;
+    const isolatedUntilMs = this.#isolatedUntilMs(ending);
+    const runsSuspect = nowMs < isolatedUntilMs;
     const drainsUntilMs = Math.max(this.#drainsUntilMs ?? nowMs + ISOLATION_MS, isolatedUntilMs);
     this.#drainsUntilMs = null;
     this.#extraJobs = Math.floor(this.#extraJobs * EXTRA_JOBS_DECAY);
@@ -81,21 +84,27 @@ export class JobChooser {
     const chosen: StateKey[] = [];
     /** For each group so far, whether its next job may start. */
     const groups = new Map<string | undefined, boolean>();
-    let priorityMin = Math.max(...head.first.map((kv) => keys.readLeniently(kv).progress.priority ?? 0));
+    /** For each priority so far, the revision of its first job that is left to another worker. */
+    const left = new Map<number, number>();
+    const priorityMin = Math.max(...head.first.map((kv) => keys.readLeniently(kv).progress.priority ?? 0));
     let suspect: StateKey | undefined;
     let bytes = 0;
     for (const [index, kv] of head.waiting.entries()) {
       const job = keys.readLeniently(kv);
       const { priority = 0, group, attempts, firstWorker } = job.progress;
       if (chosen.length >= count || priority < priorityMin) return chosen;
+      for (const [urgent, revision] of left)
+        if (priority < urgent && !turns.arrivedBefore(kv.keyText, revision)) return chosen;
       const isTurn =
         groups.get(group) ?? ((!keepsTurns && firstWorker === undefined) || turns.hasCome(kv, firstWorker));
+      if (!isTurn && turns.isRateLimited && firstWorker === undefined) return chosen;
       const isSkipped = this.#skipped.size > 0 && this.#skipped.has(toByteString(kv.key));
       const mayTake = isTurn && !running.has(job.id) && isAllowed(job.id) && !isSkipped;
       if (group !== undefined && attempts === 0) groups.set(group, mayTake);
-      if (!isTurn && group === undefined) priorityMin = priority;
+      if (!isTurn && group === undefined && !left.has(priority)) left.set(priority, job.revision);
       const mustRunAlone = this.#mustRunAlone(job.progress);
       if (!mayTake || (mustRunAlone && !isolates)) {
+        if (mayTake && !runsSuspect && this.#isOverdue(job, head, nowMs)) return [...chosen, job];
         if (mayTake) suspect ??= job;
         this.#extraJobs = Math.max(this.#extraJobs, 2 * (index + 1 - chosen.length));
         continue;
@@ -106,13 +115,21 @@ export class JobChooser {
       }
       // The value counts too, because it is in the response.
       bytes += 4 * kv.key.length + kv.value.length + (job.progress.bodyBytes ?? 0);
-      if (mustRunAlone || nowMs < isolatedUntilMs || (chosen.length > 0 && bytes > LIMITS.batchBytes)) return chosen;
+      if (mustRunAlone || (isolates && runsSuspect) || (chosen.length > 0 && bytes > LIMITS.batchBytes)) return chosen;
       chosen.push(job);
     }
     if (chosen.length > 0) return chosen;
     if (head.hasMore) return null;
     // The older workers may all be full. The job starts alone here, but does not keep others out.
     return suspect !== undefined && isEmpty ? [suspect] : [];
+  }
+
+  /** Whether the older workers have had ample time for a suspect. They may be full, closing or of an earlier release. */
+  #isOverdue(suspect: StateKey, head: QueueHead, nowMs: number): boolean {
+    if (nowMs < this.#passedOver.untilMs) return false;
+    if (suspect.revision <= this.#passedOver.revision) return true;
+    this.#passedOver = { revision: head.revision, untilMs: nowMs + 2 * ISOLATION_MS };
+    return false;
   }
 
   #isolatedUntilMs(ending: readonly string[]): number {

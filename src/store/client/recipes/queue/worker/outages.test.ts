@@ -126,3 +126,36 @@ test('one of two workers keeps taking new jobs while hundreds of suspects wait',
     assert.equal((await queue.counts()).active, 2);
     await Promise.all(workers.map((worker) => worker.close({ timeoutMs: 0 })));
   }));
+
+test('a newer worker that is never empty takes the suspects while the older one stays full', () =>
+  run([], async ({ store, connect }) => {
+    const [queue, forever] = [store.queue('q'), () => new Promise(() => {})];
+    const handler = ({ value }) => value ?? forever();
+    await queue.add(null);
+    const older = queue.work(handler, QUIET);
+    await store.clock.wait(500);
+    await queue.addMany(jobs([1, 2, 3]));
+    for (const own of ['first', 'second'].map(connect)) {
+      own.queue('q').work(forever, { ...QUIET, concurrency: 3, ttlSeconds: 2 });
+      await store.clock.wait(4_000);
+      await own.close();
+    }
+    await queue.add(null, { priority: 1 });
+    const newer = queue.work(handler, { ...QUIET, concurrency: 10 });
+    await store.clock.wait(50_000);
+    assert.equal((await queue.counts()).waiting, 3);
+    await store.clock.wait(20_000);
+    assert.equal((await queue.counts()).waiting, 0);
+    await Promise.all([older, newer].map((worker) => worker.close({ timeoutMs: 0 })));
+  }));
+
+test('close() waits for one unanswered request in an outage', () =>
+  run([{ ...cut(1_000, 'one'), forMs: 100_000 }], async ({ store, connect }) => {
+    const worker = connect('one')
+      .queue('q')
+      .work(() => {}, QUIET);
+    await store.clock.wait(11_000);
+    const startMs = store.clock.now();
+    await worker.close();
+    assert.ok(store.clock.now() - startMs <= 7_000);
+  }));

@@ -336,7 +336,10 @@ export class WorkerSession<T> {
     const { groupConcurrency, limiter } = this.#options;
     const share =
       isForShare && this.#keys.isQueue && groupConcurrency === 1 && limiter === null ? this.#turns.share : null;
-    return { share, limit: this.#chooser.limit(count) + (share === null ? this.#turns.jobsAhead : 0) };
+    return {
+      share,
+      limit: this.#chooser.limit(count) + (share === null && limiter === null ? this.#turns.jobsAhead : 0),
+    };
   }
 
   async #readHead(): Promise<QueueHead> {

@@ -104,3 +104,86 @@ test('the jobs of a group with several slots are claimed in order, by workers wh
     );
     await closeAll(workers);
   }));
+
+/** Adds jobs at a fixed rate, and returns the longest time that one of them waited to start. */
+async function longestWaitMs({ store, connect }, { workers, concurrency, runMs, intervalMs, jobs, options }) {
+  const waitsMs = [];
+  const handler = ({ value }) => waitsMs.push(store.clock.now() - value) && store.clock.wait(runMs);
+  const started = numbers(workers).map((index) =>
+    connect(`w${index}`).queue('q', options).work(handler, { concurrency }),
+  );
+  await store.clock.wait(1_000);
+  for (const job of jobs) {
+    void store.queue('q').add(store.clock.now(), job);
+    await store.clock.wait(intervalMs);
+  }
+  await store.clock.wait(5_000);
+  await closeAll(started);
+  assert.equal(waitsMs.length, jobs.length);
+  return Math.max(...waitsMs);
+}
+
+test('the delays for full workers do not add up under a rate limit', () =>
+  calm(async (world) => {
+    const options = { rateLimit: { limit: 1_000, windowMs: 1_000 } };
+    const load = { workers: 16, concurrency: 1, runMs: 1_000, intervalMs: 10, jobs: Array(14).fill({}), options };
+    const waitMs = await longestWaitMs(world, load);
+    assert.ok(waitMs < 400, `${waitMs} ms`);
+  }));
+
+test('a stream of urgent jobs does not delay another job while workers are idle', () =>
+  calm(async (world) => {
+    const jobs = numbers(500).map((index) => ({ priority: index === 30 ? 0 : 5 }));
+    const waitMs = await longestWaitMs(world, { workers: 8, concurrency: 100, runMs: 0, intervalMs: 1, jobs });
+    assert.ok(waitMs < 200, `${waitMs} ms`);
+  }));
+
+test('the only free worker takes jobs by priority after a pause, whatever their turns', () =>
+  calm(async ({ store }) => {
+    const [queue, seen] = [store.queue('q'), []];
+    const workers = numbers(4).map(() => queue.work(({ value }) => (value === null ? forever() : seen.push(value))));
+    await queue.addMany(numbers(3).map(() => ({ value: null })));
+    for (const _round of numbers(5)) {
+      await store.clock.wait(1_000);
+      await queue.pause();
+      for (const priority of numbers(6)) await queue.add(priority, { priority });
+      await queue.resume();
+      await store.clock.wait(1_000);
+      assert.deepEqual(seen.splice(0), numbers(6).toReversed());
+    }
+    await closeAll(workers);
+  }));
+
+test('workers under a rate limit take a backlog in order, without reading all of it', (t) =>
+  calm(async ({ store, connect }) => {
+    const [own, tokens] = [connect('worker'), []];
+    const commit = t.mock.method(own, 'commit');
+    const handler = ({ value, token }) => {
+      tokens[value] = token;
+      return own.clock.wait(200);
+    };
+    const workers = numbers(10).map(() => own.queue('q', { rateLimit: { limit: 20, windowMs: 1_000 } }).work(handler));
+    await store.queue('q').addMany(numbers(500).map((value) => ({ value })));
+    await store.clock.wait(2_500);
+    await closeAll(workers);
+    assert.ok(tokens.length >= 40);
+    assert.deepEqual(
+      tokens,
+      tokens.toSorted((a, b) => a - b),
+    );
+    const limits = commit.mock.calls.flatMap(({ arguments: [{ success }] }) => success.map(({ limit = 0 }) => limit));
+    assert.ok(Math.max(...limits) <= 200, `a read of ${Math.max(...limits)} keys`);
+  }));
+
+test('workers that have lost a race finish a backlog under fake timers', { timeout: 60_000 }, async (t) => {
+  t.mock.timers.enable();
+  await using store = await open(':memory:');
+  const queue = store.queue('q');
+  const { promise: held, resolve } = Promise.withResolvers();
+  const workers = numbers(3).map(() => queue.work(({ value }) => value || held));
+  await queue.result(await queue.add(1));
+  const [, ...ids] = await queue.addMany(numbers(40).map((value) => ({ value })));
+  assert.deepEqual(await Promise.all(ids.map((id) => queue.result(id))), numbers(40).slice(1));
+  resolve();
+  await Promise.all(workers.map((worker) => worker.close()));
+});

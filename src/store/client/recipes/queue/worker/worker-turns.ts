@@ -5,7 +5,7 @@
  * the next four after two steps, and so on. An idle worker watches these keys, and sends no request unless one of them
  * still exists at its turn. So dead or full workers delay a job by at most log2(workers) steps.
  *
- * A busy worker takes the first jobs, whoever's turn it is. After a lost race it keeps to its turns for a while.
+ * A busy worker takes the first jobs, regardless of their turns. After a lost race it keeps to its turns for a while.
  * All this only saves requests: the compares of a transaction decide who gets a job.
  */
 import { preferredWorker } from '../../../../api/queue-keys.ts';
@@ -28,22 +28,25 @@ interface Turn {
   /** The wall-clock time at which a delayed job is due, or -Infinity. */
   readonly dueMs: number;
   /** Null unless the key is a waiting job. */
-  readonly job: { readonly priority: number; readonly group: string | undefined } | null;
+  readonly job: { readonly priority: number; readonly group: string | undefined; readonly revision: number } | null;
   /** The monotonic time from which the steps count. Null while the job waits for one that must start before it. */
   sinceMs: number | null;
   state: 'ahead' | 'come' | 'taken';
 }
 
 export class WorkerTurns {
+  /** Claims under a rate limit conflict with each other, so all jobs rank the workers alike. */
+  readonly isRateLimited: boolean;
   readonly #clock: Clock;
   readonly #keys: JobKeys;
   readonly #worker: string;
-  readonly #isRateLimited: boolean;
   /** The names of the workers that take the same jobs, this one included: sorted, and oldest first. */
   #sorted: readonly string[];
   #byAge: readonly string[];
   /** By key. Empty while the worker does not watch the queue. */
   readonly #turns: Map<string, Turn> = new Map();
+  /** The newest job at the last restart. Jobs up to this revision count as having arrived together. */
+  #restartRevision = 0;
   #roundTripMs = 0;
   #sharesUntilMs = Number.NEGATIVE_INFINITY;
   #retry = { atMs: 0, delayMs: STEP_MS_MIN };
@@ -52,7 +55,7 @@ export class WorkerTurns {
     this.#clock = clock;
     this.#keys = keys;
     this.#worker = worker;
-    this.#isRateLimited = isRateLimited;
+    this.isRateLimited = isRateLimited;
     this.#sorted = [worker];
     this.#byAge = [worker];
   }
@@ -74,7 +77,7 @@ export class WorkerTurns {
   }
 
   get isSharing(): boolean {
-    return this.#clock.now() < this.#sharesUntilMs;
+    return this.#clock.now() < this.#sharesUntilMs && this.#stepMs > 0;
   }
 
   get size(): number {
@@ -95,8 +98,7 @@ export class WorkerTurns {
     this.#turns.set(kv.keyText, {
       steps: Math.floor(Math.log2(this.#rank(kv, kind === 'groups' ? kv.valueText : firstWorker) + 1)),
       dueMs: kind === 'delayed' ? claimableAtMs(this.#clock, keys, kv) : Number.NEGATIVE_INFINITY,
-      // Claims under a rate limit conflict with each other, so they go in order like those of a group.
-      job: kind === 'waiting' ? { priority, group: this.#isRateLimited ? '' : group } : null,
+      job: kind === 'waiting' ? { priority, group, revision: kv.modRevision } : null,
       sinceMs: null,
       state: 'ahead',
     });
@@ -112,7 +114,18 @@ export class WorkerTurns {
 
   /** Waits for each turn again. */
   restart(): void {
-    for (const turn of this.#turns.values()) Object.assign(turn, { sinceMs: null, state: 'ahead' });
+    for (const turn of this.#turns.values()) {
+      Object.assign(turn, { sinceMs: null, state: 'ahead' });
+      this.#restartRevision = Math.max(this.#restartRevision, turn.job?.revision ?? 0);
+    }
+  }
+
+  /**
+   * Whether this worker saw the job before `revision`. A job does not wait for the turn of a more urgent job that arrived
+   * later, or a stream of those would hold it back beside idle workers.
+   */
+  arrivedBefore(key: string, revision: number): boolean {
+    return this.#restartRevision < revision && (this.#turns.get(key)?.job?.revision ?? revision) < revision;
   }
 
   onWrite(roundTripMs: number): void {
@@ -138,12 +151,14 @@ export class WorkerTurns {
     if (this.#turns.size === 0) return waitMs;
     const [nowMs, wallMs, stepMs] = [this.#clock.now(), this.#clock.date().getTime(), this.#stepMs];
     const groupsAhead = new Set<string | undefined>();
-    let priorityAhead = Number.NEGATIVE_INFINITY;
+    let urgent = { priority: Number.NEGATIVE_INFINITY, revision: 0 };
     for (const { job, state } of this.#turns.values())
-      if (job !== null && state === 'ahead') priorityAhead = Math.max(priorityAhead, job.priority);
-    for (const turn of this.#turns.values()) {
+      if (job !== null && state === 'ahead' && job.priority > urgent.priority) urgent = job;
+    for (const [key, turn] of this.#turns) {
       const { job, steps, dueMs } = turn;
-      if (job === null || (job.priority >= priorityAhead && !groupsAhead.has(job.group))) turn.sinceMs ??= nowMs;
+      const isBehindUrgent =
+        job !== null && job.priority < urgent.priority && !this.arrivedBefore(key, urgent.revision);
+      if (!isBehindUrgent && !groupsAhead.has(job?.group)) turn.sinceMs ??= nowMs;
       if (turn.sinceMs === null) continue;
       const leftMs = Math.max(turn.sinceMs - nowMs, dueMs - wallMs) + steps * stepMs;
       if (leftMs > 0) turn.state = 'ahead';
@@ -182,7 +197,7 @@ export class WorkerTurns {
 
   #hashed(key: string): string {
     // Only a worker that claims often knows the age of the permits, so the same one always goes first.
-    if (this.#isRateLimited) return this.#keys.rateLimit;
+    if (this.isRateLimited) return this.#keys.rateLimit;
     // The store's `workerFilter` hashes what follows the fourth slash. For a request, that begins with its group.
     const rest = key.split('/').slice(4);
     return (key.startsWith(this.#keys.groupRequests()) ? rest.slice(0, 1) : rest).join('/');

@@ -116,6 +116,7 @@ export class WorkerWatches {
       onRead: ([paused = [], ...pages]) => {
         this.#isPaused = paused.length > 0;
         for (const kv of pages.flat()) turns.add(kv);
+        turns.restart();
         lastKeys = pages.map((page) => page[limit - 1]?.keyText);
         sizeMax = turns.size + ADDED_PAGES_MAX * LIMITS.pageKeys;
         wake('turnsChanged');

@@ -226,8 +226,11 @@ export class QueueWorker<T> implements Worker<T> {
     } finally {
       // The report comes first, because other workers requeue the jobs as soon as the lease is revoked.
       const report = () => reportOutage(this.#store, this.#keys, session.name, session.failedIds);
-      if (session.hadOutage) await retryTransient(this.#store.clock, closing, report).catch(() => {});
-      await lease.close();
+      const reported = session.hadOutage ? retryTransient(this.#store.clock, closing, report) : Promise.resolve();
+      await reported.then(
+        () => lease.close(),
+        () => {}, // the lease is no longer renewed, so it expires
+      );
     }
   }
 
