@@ -38,11 +38,14 @@ export type { SchemaIssue } from '../store/client/kv/errors.ts';
 export {
   AnswerGoneError,
   ClosedError,
+  ConditionFailedError,
   CronError,
   type CronErrorCode,
   DirectoryError,
   type DirectoryErrorCode,
   type ErrorCode,
+  IndexError,
+  type IndexErrorCode,
   InUseError,
   InvalidArgumentError,
   InvalidValueError,
@@ -78,7 +81,7 @@ export type {
 } from '../store/client/kv/options/call-options.ts';
 export type { DeleteResult, OperationResult, PutResult, TxnResult } from '../store/client/kv/results.ts';
 export type { Selection } from '../store/client/kv/selection.ts';
-export type { Transaction, TransactionRangeOptions } from '../store/client/kv/transact/transaction.ts';
+export type { Transaction, TransactionRangeOptions, TransactOptions } from '../store/client/kv/transact/transaction.ts';
 export type { TxnBuilder } from '../store/client/kv/txn-builder.ts';
 export { type OpenOptions, open } from '../store/client/open.ts';
 export type {
@@ -91,6 +94,19 @@ export type {
   InvalidEntryOptions,
   UpdateOptions,
 } from '../store/client/recipes/collection/collection.ts';
+export type {
+  CollectionIndex,
+  CollectionOptions,
+  FieldPath,
+  IndexBuildOptions,
+  IndexDefinition,
+  IndexLookup,
+  IndexProblem,
+  IndexQuery,
+  IndexReader,
+} from '../store/client/recipes/collection/indexes/types.ts';
+export type { Page, PageOptions } from '../store/client/recipes/collection/queries.ts';
+export type { Bounds } from '../store/client/recipes/collection/query-range.ts';
 export type { CronOptions, Run } from '../store/client/recipes/cron/cron.ts';
 export type { CronStatus } from '../store/client/recipes/cron/cron-admin.ts';
 export type { LastRun } from '../store/client/recipes/cron/cron-keys.ts';

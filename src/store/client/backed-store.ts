@@ -7,6 +7,7 @@ import { warnOfUnknownOptions } from './kv/options/unknown-options.ts';
 import { backgroundIterator, traced } from './kv/traces.ts';
 import { warnOnce } from './kv/warnings.ts';
 import { type Collection, StoredCollection } from './recipes/collection/collection.ts';
+import type { CollectionOptions, IndexDefinition } from './recipes/collection/indexes/types.ts';
 import { type CronOptions, cron, type Run } from './recipes/cron/cron.ts';
 import { type CronStatus, removeCron, triggerCron } from './recipes/cron/cron-admin.ts';
 import { type ListOptions, listCrons, listQueues } from './recipes/listing.ts';
@@ -109,7 +110,15 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     return new StoredTopic(this, name, options);
   }
 
-  collection<Input, Output>(prefix: string, schema: StandardSchema<Input, Output>): Collection<Input, Output> {
-    return new StoredCollection(this, prefix, schema);
+  collection<
+    Input,
+    Output,
+    const Indexes extends Readonly<Record<string, IndexDefinition<Output>>> = Record<never, never>,
+  >(
+    prefix: string,
+    schema: StandardSchema<Input, Output>,
+    options?: CollectionOptions<Indexes>,
+  ): Collection<Input, Output, Indexes> {
+    return new StoredCollection(this, prefix, schema, options);
   }
 }

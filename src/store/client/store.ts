@@ -4,6 +4,7 @@ import type { KeyValue } from './kv/key-value.ts';
 import type { KeyValueStore } from './kv/key-value-store.ts';
 import type { CallOptions } from './kv/options/call-options.ts';
 import type { Collection } from './recipes/collection/collection.ts';
+import type { CollectionOptions, IndexDefinition } from './recipes/collection/indexes/types.ts';
 import type { CronOptions, Run } from './recipes/cron/cron.ts';
 import type { CronStatus } from './recipes/cron/cron-admin.ts';
 import type { ListOptions } from './recipes/listing.ts';
@@ -209,7 +210,7 @@ export interface Store extends KeyValueStore, AsyncDisposable {
 
   /**
    * Returns a typed collection of JSON values under a key prefix. Values are validated on every read and write by a
-   * Standard Schema, such as one from Zod, Valibot or ArkType.
+   * Standard Schema, such as one from Zod, Valibot or ArkType. The option `indexes` declares secondary indexes.
    *
    * @example
    * ```ts
@@ -221,7 +222,15 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * console.log((await flags.get('dark'))?.value); // on
    * ```
    */
-  collection<Input, Output>(prefix: string, schema: StandardSchema<Input, Output>): Collection<Input, Output>;
+  collection<
+    Input,
+    Output,
+    const Indexes extends Readonly<Record<string, IndexDefinition<Output>>> = Record<never, never>,
+  >(
+    prefix: string,
+    schema: StandardSchema<Input, Output>,
+    options?: CollectionOptions<Indexes>,
+  ): Collection<Input, Output, Indexes>;
 
   /**
    * Discards history older than `revision`. Reads and watches at earlier revisions then fail with `compacted`. Current

@@ -64,8 +64,8 @@ import { type DeleteResult, type PutResult, type TxnResult, toKeyValue, toKeyVal
 import { type Selection, toKeyRange } from './selection.ts';
 import { traced } from './traces.ts';
 import { asWrite, nestingDepth, warnIfInBody } from './transact/outside-writes.ts';
-import { closeTransactions, transact } from './transact/transact.ts';
-import type { Transaction } from './transact/transaction.ts';
+import { closeTransactions, TRANSACT_OPTIONS, transact } from './transact/transact.ts';
+import type { Transaction, TransactOptions } from './transact/transaction.ts';
 import { hasTtl, SharedLeases } from './ttl.ts';
 import { TxnBuilder } from './txn-builder.ts';
 import { warnOnce } from './warnings.ts';
@@ -217,9 +217,9 @@ export class BackedKeyValueStore implements KeyValueStore {
     }
   }
 
-  transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, options: CallOptions = {}): Promise<R> {
-    checkWriteOptions('transact', options, CALL_OPTIONS);
-    return traced('transact', 'internal', () => transact(this, body, { signal: options.signal }));
+  transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, options: TransactOptions = {}): Promise<R> {
+    checkWriteOptions('transact', options, TRANSACT_OPTIONS);
+    return traced('transact', 'internal', () => transact(this, body, { signal: options.signal, if: options.if }));
   }
 
   async lease(ttlSeconds: number, options: LeaseOptions = {}): Promise<Lease> {

@@ -18,6 +18,8 @@ export { AnswerGoneError, UnavailableError, UnknownOutcomeError } from '../../ap
  * - `inUse`: the data directory is already open
  * - `leaseLost`: a lease was closed or revoked, or may have expired; this is the reason on its `signal`
  * - `invalidValue`: a value that a collection reads or writes does not match its schema
+ * - an `IndexErrorCode`: an index of a collection refuses a write, or cannot be used
+ * - `conditionFailed`: the `if` condition of `transact` does not hold, and nothing was written
  * - `invalidArgument`: an argument is invalid, regardless of the store's contents
  * - `badCertificate`: the given `ca`, `cert`, `key` or `crl` is invalid
  * - `bundled` (`open` only): a bundler inlined this package, which needs its own files; the message names the setting
@@ -40,6 +42,8 @@ export type ErrorCode =
   | 'inUse'
   | 'leaseLost'
   | 'invalidValue'
+  | IndexErrorCode
+  | 'conditionFailed'
   | 'invalidArgument'
   | 'badCertificate'
   | 'bundled'
@@ -49,6 +53,22 @@ export type ErrorCode =
   | JobErrorCode
   | DirectoryErrorCode
   | MemberErrorCode;
+
+/**
+ * Why an index refuses a write, or cannot be used:
+ *
+ * - `uniqueViolation`: another entry has the same value in a unique index
+ * - `indexNotReady`: the index has not been built yet
+ * - `indexBuildFailed`: the build found entries that must be corrected
+ * - `indexMismatch`: the store has another definition under this name
+ * - `indexDropped`: the index was dropped
+ */
+export type IndexErrorCode =
+  | 'uniqueViolation'
+  | 'indexNotReady'
+  | 'indexBuildFailed'
+  | 'indexMismatch'
+  | 'indexDropped';
 
 /**
  * Why a cron cannot be triggered or removed:
@@ -172,8 +192,8 @@ export class InvalidValueError extends Error {
   readonly key: string;
   readonly issues: readonly SchemaIssue[];
 
-  constructor(key: string, issues: readonly SchemaIssue[]) {
-    super(printable(`${key}: ${issues.map(describeIssue).join('; ')}`));
+  constructor(key: string, issues: readonly SchemaIssue[], advice?: string) {
+    super(printable(`${key}: ${issues.map(describeIssue).join('; ')}${advice === undefined ? '' : `. ${advice}`}`));
     this.key = key;
     this.issues = issues;
   }
@@ -182,6 +202,30 @@ export class InvalidValueError extends Error {
 function describeIssue({ path = [], message }: SchemaIssue): string {
   const fields = path.map((field) => String(typeof field === 'object' ? field.key : field));
   return fields.length === 0 ? message : `${fields.join('.')}: ${message}`;
+}
+
+/** An index of a collection refuses a write, or cannot be used, for the reason in `code`. */
+export class IndexError extends Error {
+  override readonly name = 'IndexError';
+  readonly code: IndexErrorCode;
+  /** The name of the index. */
+  readonly index: string;
+  /** For `uniqueViolation`, the key of the entry that has the value. */
+  readonly otherKey: string | undefined;
+
+  constructor(code: IndexErrorCode, index: string, message: string, otherKey?: string) {
+    super(printable(message));
+    this.code = code;
+    this.index = index;
+    this.otherKey = otherKey;
+    withCallerStack(this);
+  }
+}
+
+/** The `if` condition of `transact` does not hold. Nothing was written. */
+export class ConditionFailedError extends Error {
+  override readonly name = 'ConditionFailedError';
+  readonly code = 'conditionFailed';
 }
 
 /** A cron cannot be triggered or removed, for the reason in `code`. Nothing was changed. */
@@ -241,6 +285,8 @@ brandErrors(
   JobError,
   NonRetryableError,
   InvalidValueError,
+  IndexError,
+  ConditionFailedError,
   CronError,
   InUseError,
   DirectoryError,

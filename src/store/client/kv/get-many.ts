@@ -78,7 +78,7 @@ async function readAt(
 }
 
 /** Returns at least one batch, so that a call without keys still notices a closed store or an aborted signal. */
-function inBatches(keys: readonly Uint8Array[]): Uint8Array[][] {
+export function inBatches(keys: readonly Uint8Array[]): Uint8Array[][] {
   let batch: Uint8Array[] = [];
   const batches = [batch];
   let bytes = 0;

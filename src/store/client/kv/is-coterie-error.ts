@@ -3,9 +3,11 @@ import type { CertificateError } from '../../../runtimes/host/tls/certificates.t
 import type {
   AnswerGoneError,
   ClosedError,
+  ConditionFailedError,
   CronError,
   DirectoryError,
   ErrorCode,
+  IndexError,
   InUseError,
   InvalidArgumentError,
   InvalidValueError,
@@ -24,8 +26,10 @@ export type CoterieError<Code extends ErrorCode = ErrorCode> = Code extends unkn
         | AnswerGoneError
         | CertificateError
         | ClosedError
+        | ConditionFailedError
         | CronError
         | DirectoryError
+        | IndexError
         | InUseError
         | InvalidArgumentError
         | InvalidValueError

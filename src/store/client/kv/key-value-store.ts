@@ -5,10 +5,10 @@ import type { ConditionResult, DeleteOptions, PutOptions } from './conditional-w
 import type { KeyValue } from './key-value.ts';
 import type { Lease, LeaseOptions } from './lease.ts';
 import type { RangeOptions, Txn } from './operations.ts';
-import type { CallOptions, CountOptions, GetOptions, IncrementOptions, ReadOptions } from './options/call-options.ts';
+import type { CountOptions, GetOptions, IncrementOptions, ReadOptions } from './options/call-options.ts';
 import type { DeleteResult, PutResult, TxnResult } from './results.ts';
 import type { Selection } from './selection.ts';
-import type { Transaction } from './transact/transaction.ts';
+import type { Transaction, TransactOptions } from './transact/transaction.ts';
 import type { TxnBuilder } from './txn-builder.ts';
 
 /** The part of `Store` that recipes are written against: keys, transactions, watches and leases. */
@@ -161,7 +161,7 @@ export interface KeyValueStore {
    * });
    * ```
    */
-  transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, options?: CallOptions): Promise<R>;
+  transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, options?: TransactOptions): Promise<R>;
 
   /**
    * Grants a lease with a TTL of `ttlSeconds`, raised to the minimum of 2. The client renews the lease in the

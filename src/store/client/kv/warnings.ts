@@ -16,6 +16,9 @@ export type WarningCode =
   | 'workerFailed'
   | 'possibleGap'
   | 'lossyUpdate'
+  | 'defaultNotStored'
+  | 'strippedField'
+  | 'suspiciousKey'
   | 'unusableProxy'
   | 'sharedAdapter';
 

@@ -5,6 +5,7 @@ import { InvalidValueError, op, type Run, type StandardSchema, type Store } from
 import { consoleTests } from '../console/console.suite.ts';
 import { consoleKeyTests } from '../console/keys-and-locks.suite.ts';
 import { collectionTests } from './collection/collection.suite.ts';
+import { indexTests } from './collection/indexes/indexes.suite.ts';
 import { listingTests } from './listing.suite.ts';
 import type { LockFixture } from './lock/lock.suite.ts';
 import { topicTests } from './topic/topic.suite.ts';
@@ -32,6 +33,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
     consoleTests(() => store);
     consoleKeyTests(() => store);
     collectionTests(() => store);
+    indexTests(() => store);
     topicTests(() => store);
 
     it('each run of a cron is begun by one instance, at its time', async () => {

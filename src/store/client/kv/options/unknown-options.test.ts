@@ -17,7 +17,7 @@ const MISTAKES = [
   [(store) => store.range({ prefix: 'a/', to: '2' }), /selects no key.*whole keys/],
   [(store) => store.watch('k', { prefix: true }), /\{ prefix: '…' \} in place of the key/],
   [(store) => store.commit({ compare: [] }), /did you mean "compares"/],
-  [(store) => store.transact((tx) => tx.get('k'), { retries: 3 }), /^transact\(\).*"retries": it takes signal/],
+  [(store) => store.transact((tx) => tx.get('k'), { retries: 3 }), /^transact\(\).*"retries": it takes if, signal/],
   [(store) => closed(store.lease(5, { keepalive: false })), /did you mean "keepAlive"/],
   [(store) => store.lock('l', { ttl: 5 }, work), /did you mean "ttlSeconds"/],
   [(store) => store.lock('l', work, { ttlSeconds: 5 }), /lock\(name, options, work\)/],

@@ -32,6 +32,7 @@ const SYNONYMS: ReadonlyMap<string, readonly string[]> = new Map([
   ['abortsignal', ['signal']],
   ['username', ['user']],
   ['ssl', ['tls']],
+  ['start', ['from']],
   ['end', ['to']],
   ['lt', ['to']],
   ['if', ['compares']],
@@ -93,7 +94,7 @@ export function intendedOption(name: string, known: Readonly<Record<string, true
   );
 }
 
-function adviceFor(name: string, known: Readonly<Record<string, true>>): string {
+export function adviceFor(name: string, known: Readonly<Record<string, true>>): string {
   if ('ttlMs' in known && EXPIRY_NAMES.includes(name.toLowerCase())) return EXPIRY;
   if (name === 'prefix') return "select keys by passing { prefix: '…' } in place of the key";
   const intended = intendedOption(name, known);

@@ -1,6 +1,6 @@
 /** One run of a transaction's body: its snapshot, its read set and its buffered writes. */
 
-import { toByteString } from '../../../api/byte-string.ts';
+import { compareBytes, toByteString } from '../../../api/byte-string.ts';
 import type { Compare, DeleteRequest, Operation, PutRequest } from '../../../api/kv_pb.ts';
 import { includes, type KeyRange, type Span, spanOf } from '../../../api/span.ts';
 import { NO_BYTES } from '../../../api/wire.ts';
@@ -9,13 +9,14 @@ import { type Bytes, toBytes, toKey } from '../bytes.ts';
 import { rejectForCaller } from '../caller-stack.ts';
 import { incremented, validateIncrement } from '../counter.ts';
 import { InvalidArgumentError, RefusedError } from '../errors.ts';
+import { inBatches } from '../get-many.ts';
 import { KeyValue } from '../key-value.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
 import { compare, op, PUT_OPTIONS, type PutShape, wholeNumber } from '../operations.ts';
 import type { CallOptions, IncrementOptions } from '../options/call-options.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../options/unknown-options.ts';
 import { checkWriteOptions } from '../options/unsafe-options.ts';
-import type { TxnResult } from '../results.ts';
+import { keysRead, type TxnResult } from '../results.ts';
 import { type Selection, toKeyRange } from '../selection.ts';
 import { commitIf } from './commit-if.ts';
 import { PendingWork } from './pending-work.ts';
@@ -34,6 +35,10 @@ const RANGE_OPTIONS: OptionNames<TransactionRangeOptions> = {
 export interface OpenTransaction extends Transaction {
   /** @throws InvalidArgumentError if the transaction has ended. All reads and writes check this themselves. */
   checkOpen(): void;
+  /** Like `get` for each key, in as few requests as possible. */
+  getMany(keys: readonly Bytes[]): Promise<(KeyValue | null)[]>;
+  /** Deletes a key if it has this value. The store decides that during the commit, which saves a read. */
+  deleteIfValue(key: Uint8Array, value: Uint8Array): void;
   /**
    * Makes the commit wait for `work`, which may go on using the transaction. Give the returned promise to the user. If
    * `work` rejects, the transaction fails, unless the body has awaited that promise and caught the error.
@@ -53,7 +58,14 @@ interface TrackedRead {
   readonly kv: KeyValue | null;
 }
 
-type BufferedWrite = PutRequest | DeleteRequest;
+/** Deletes the key if it has one of the values. */
+interface ConditionalDelete {
+  readonly type: 'deleteIf';
+  readonly key: Uint8Array;
+  readonly values: readonly Uint8Array[];
+}
+
+type BufferedWrite = PutRequest | DeleteRequest | ConditionalDelete;
 
 export class Attempt implements OpenTransaction {
   readonly #store: Pick<KeyValueStore, 'commit' | 'range'>;
@@ -83,13 +95,20 @@ export class Attempt implements OpenTransaction {
   }
 
   async get(key: Bytes): Promise<KeyValue | null> {
+    const [kv = null] = await this.getMany([key]);
+    return kv;
+  }
+
+  async getMany(given: readonly Bytes[]): Promise<(KeyValue | null)[]> {
     this.checkOpen();
-    const bytes = toKey(key);
-    const name = toByteString(bytes);
-    if (this.#increments.has(name)) await this.#increments.get(name);
-    const stored = await this.#stored(bytes);
-    const write = this.#writes.get(name);
-    return write === undefined ? stored : afterWrite(stored, write);
+    const keys = given.map((key) => toKey(key));
+    const names = keys.map(toByteString);
+    for (const name of names) if (this.#increments.has(name)) await this.#increments.get(name);
+    const stored = await this.#stored(keys);
+    return names.map((name, at) => {
+      const [kv, write] = [stored[at] ?? null, this.#writes.get(name)];
+      return write === undefined ? kv : afterWrite(kv, write);
+    });
   }
 
   range(keys: Selection, options: TransactionRangeOptions = {}): AsyncIterable<KeyValue> {
@@ -108,6 +127,13 @@ export class Attempt implements OpenTransaction {
   delete(key: Bytes, options?: unknown): void {
     checkWriteOptions('tx.delete', options, {});
     this.#write(op.delete(toKey(key)));
+  }
+
+  deleteIfValue(key: Uint8Array, value: Uint8Array): void {
+    const earlier = this.#writes.get(toByteString(key));
+    if (earlier === undefined || earlier.type === 'deleteIf')
+      this.#write({ type: 'deleteIf', key, values: [...(earlier?.values ?? []), value] });
+    else if (earlier.type === 'put' && compareBytes(earlier.value, value) === 0) this.delete(key);
   }
 
   increment(key: Bytes, by = 1, options: Pick<IncrementOptions, 'ttlMs'> = {}): Promise<number> {
@@ -154,7 +180,10 @@ export class Attempt implements OpenTransaction {
   }
 
   writes(): Operation[] {
-    return [...this.#writes.values(), ...Array.from(this.#appended.values(), (build) => build())];
+    return [
+      ...Array.from(this.#writes.values(), toOperation),
+      ...Array.from(this.#appended.values(), (build) => build()),
+    ];
   }
 
   readWriteSet(): ReadWriteSet {
@@ -176,7 +205,7 @@ export class Attempt implements OpenTransaction {
     this.#increments.set(name, latest.promise);
     let write = await earlier;
     try {
-      const stored = write === undefined ? await this.#stored(key) : null;
+      const [stored = null] = write === undefined ? await this.#stored([key]) : [];
       const sum = incremented(key, write?.type === 'put' ? write.value : stored?.value, by);
       if (write?.type === 'put') write = { ...write, value: toBytes(String(sum), 'a value') };
       else if (stored === null) write = op.put(key, String(sum), { ttlMs: options.ttlMs });
@@ -191,14 +220,19 @@ export class Attempt implements OpenTransaction {
     }
   }
 
-  /** Reads a key from the snapshot, and adds it to the read set. */
-  async #stored(key: Uint8Array): Promise<KeyValue | null> {
-    const name = toByteString(key);
-    const read = this.#reads.get(name) ?? { key, kv: await this.#read(key) };
-    this.#reads.set(name, read);
+  /** Reads keys from the snapshot, and adds them to the read set. */
+  async #stored(keys: readonly Uint8Array[]): Promise<(KeyValue | null)[]> {
+    const unread = keys.filter((key) => !this.#reads.has(toByteString(key)));
+    for (const batch of unread.length === 0 ? [] : inBatches(unread)) {
+      const { results } = await this.#read(batch);
+      for (const [at, key] of batch.entries()) {
+        const name = toByteString(key);
+        if (!this.#reads.has(name)) this.#reads.set(name, { key, kv: keysRead(results[at])[0] ?? null });
+      }
+    }
     const compacted = this.#compacted;
     if (compacted !== null && !(await this.#areReadsCurrent())) throw compacted;
-    return read.kv;
+    return keys.map((key) => this.#reads.get(toByteString(key))?.kv ?? null);
   }
 
   /** Returns false also if the reads are too many to check after each one. */
@@ -243,20 +277,19 @@ export class Attempt implements OpenTransaction {
     }
   }
 
-  async #read(key: Uint8Array): Promise<KeyValue | null> {
+  async #read(keys: readonly Uint8Array[]): Promise<TxnResult> {
     const revision =
       this.#first === null || this.#compacted !== null ? 0 : (await this.#forCaller(this.#first)).revision;
-    const reading = this.#store.commit({ success: [op.get(key, { revision })] }, this.#options);
+    const reading = this.#store.commit({ success: keys.map((key) => op.get(key, { revision })) }, this.#options);
     this.#first ??= reading;
     try {
-      const [found] = (await this.#forCaller(reading)).results;
-      return found?.type === 'get' ? (found.kvs[0] ?? null) : null;
+      return await this.#forCaller(reading);
     } catch (error) {
       // A range may still be reading the snapshot, so an attempt with ranges cannot leave it.
       const isOvertaken = error instanceof RefusedError && error.code === 'compacted' && revision > 0;
       if (!isOvertaken || this.#ranges.length > 0) throw error;
       this.#compacted = error;
-      return this.#read(key);
+      return this.#read(keys);
     }
   }
 
@@ -280,8 +313,16 @@ export class Attempt implements OpenTransaction {
   }
 }
 
+function toOperation(write: BufferedWrite): Operation {
+  if (write.type !== 'deleteIf') return write;
+  const compares = write.values.map((value) => compare.value(write.key).notEquals(value));
+  return op.txn({ compares, failure: [op.delete(write.key)] });
+}
+
 function afterWrite(before: KeyValue | null, write: BufferedWrite): KeyValue | null {
   if (write.type === 'delete') return null;
+  if (write.type === 'deleteIf')
+    return before !== null && write.values.some((value) => compareBytes(value, before.value) === 0) ? null : before;
   const { key, value } = write;
   const lease = write.ignoreLease ? (before?.lease ?? 0n) : write.lease;
   const { createRevision = 0, version = 0 } = before ?? {};

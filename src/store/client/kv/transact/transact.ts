@@ -6,18 +6,20 @@
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { describe } from '../bytes.ts';
 import { withCallerStack } from '../caller-stack.ts';
-import { InvalidArgumentError, RefusedError, UnavailableError } from '../errors.ts';
+import { ConditionFailedError, InvalidArgumentError, RefusedError, UnavailableError } from '../errors.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
-import type { CallOptions } from '../options/call-options.ts';
+import type { OptionNames } from '../options/unknown-options.ts';
 import { commitIf, WRITES_MAX } from './commit-if.ts';
 import { asBody, asWrite, isCalledByBody, nestingDepth, warnOfOutsideWrite } from './outside-writes.ts';
 import { Attempt, type OpenTransaction } from './transact-attempt.ts';
-import type { Transaction } from './transaction.ts';
+import type { Transaction, TransactOptions } from './transaction.ts';
 import { Turn, TurnQueue } from './turns.ts';
 
 export type { OpenTransaction } from './transact-attempt.ts';
 
-export interface TransactOptions<R> extends CallOptions {
+export const TRANSACT_OPTIONS: OptionNames<TransactOptions> = { if: true, signal: true };
+
+interface RunOptions<R> extends TransactOptions {
   /**
    * Replaces the commit, and is also called if the body has written nothing. It must apply `writes` only if all
    * `compares` hold, and resolve with whether it did.
@@ -32,7 +34,7 @@ const queues = new WeakMap<KeyValueStore, TurnQueue[]>();
 export async function transact<R>(
   store: KeyValueStore,
   body: (transaction: Transaction) => R | PromiseLike<R>,
-  options: TransactOptions<R>,
+  options: RunOptions<R>,
 ): Promise<R> {
   if (typeof body !== 'function')
     throw new InvalidArgumentError(`transact() takes a function such as async (tx) => …: got ${describe(body)}`);
@@ -52,14 +54,15 @@ export async function transact<R>(
 export async function retryOnConflict<R>(
   store: KeyValueStore,
   body: (transaction: Attempt) => Promise<R>,
-  { signal, commit }: TransactOptions<R>,
+  { signal, commit, if: condition = [] }: RunOptions<R>,
 ): Promise<R> {
+  const conditions = [condition].flat().map(validCondition);
   const queue = queueOf(store);
   const turn = new Turn(queue, store.clock);
   const tryCommit = async (attempt: Attempt, result: R): Promise<boolean> => {
     // A read-only transaction needs no validation, because it read one snapshot.
-    if (!attempt.hasWrites && commit === undefined) return true;
-    const compares = attempt.compares();
+    if (!attempt.hasWrites && commit === undefined && conditions.length === 0) return true;
+    const compares = [...conditions, ...attempt.compares()];
     if (compares.length > 0 && turn.mustYield(attempt.readWriteSet())) return false;
     const writes = attempt.writes();
     try {
@@ -81,6 +84,11 @@ export async function retryOnConflict<R>(
         if (await tryCommit(attempt, result)) {
           attempt.onCommitted();
           return result;
+        }
+        if (conditions.length > 0 && !(await commitIf(store, conditions, [], { signal }))) {
+          const message =
+            'the condition of transact() does not hold, so nothing was written: if it is a lock, that lock is lost';
+          throw withCallerStack(new ConditionFailedError(message));
         }
       } catch (error) {
         // Without this, the transactions in the queue would wait for the timeout one after another.
@@ -121,6 +129,12 @@ export function closeTransactions(store: KeyValueStore): void {
   });
 }
 
+function validCondition(condition: Compare): Compare {
+  if (typeof condition?.relation === 'string' && ArrayBuffer.isView(condition.key)) return condition;
+  const expected = 'a condition such as lock.holds or compare.value(key).equals(value), or an array of them';
+  throw new InvalidArgumentError(`"if" of transact() must be ${expected}: got ${describe(condition)}`);
+}
+
 function queueOf(store: KeyValueStore): TurnQueue {
   const byDepth = queues.get(store) ?? [];
   queues.set(store, byDepth);
@@ -132,7 +146,8 @@ function queueOf(store: KeyValueStore): TurnQueue {
 function explainLimit(error: unknown, reads: number, writes: number): unknown {
   if (!(error instanceof RefusedError && (error.code === 'tooManyOperations' || error.code === 'requestTooLarge')))
     return error;
-  const limits = `by default, a transaction can have ${WRITES_MAX} writes (keys, jobs and messages) and 1.5 MiB`;
+  const limits = `a transaction can have ${WRITES_MAX} writes (keys, index keys, jobs and messages) and 1.5 MiB`;
+  const excess = error.code === 'requestTooLarge' ? 'is too large' : 'has too many operations';
   const size = `this one has ${writes} writes and ${reads} reads. Nothing was written; split it`;
-  return withCallerStack(new RefusedError(error.code, `${error.message}: ${limits}, and ${size}`));
+  return withCallerStack(new RefusedError(error.code, `the transaction ${excess}: ${limits}, and ${size}`));
 }

@@ -1,9 +1,18 @@
 /** What the body of `transact` sees. `transact-attempt.ts` implements it. */
+import type { Compare } from '../../../api/kv_pb.ts';
 import type { Bytes } from '../bytes.ts';
 import type { KeyValue } from '../key-value.ts';
 import type { PutShape, RangeOptions } from '../operations.ts';
-import type { IncrementOptions } from '../options/call-options.ts';
+import type { CallOptions, IncrementOptions } from '../options/call-options.ts';
 import type { Selection } from '../selection.ts';
+
+export interface TransactOptions extends CallOptions {
+  /**
+   * Commits only if these conditions hold, as in `{ if: lock.holds }`. Otherwise the call rejects with `conditionFailed`,
+   * and is not retried. Default: unconditional.
+   */
+  readonly if?: Compare | readonly Compare[] | undefined;
+}
 
 export type TransactionRangeOptions = Pick<RangeOptions, 'limit' | 'order' | 'keysOnly' | 'pageSize'>;
 

@@ -2,25 +2,34 @@
  * A collection as part of a transaction. Validation is asynchronous, so a write reaches the transaction some time after
  * the call. Each call therefore waits for the earlier writes, and takes effect in order even if it is not awaited.
  */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expectedRead } from '../../kv/conditional-writes.ts';
-import type { KeyValue } from '../../kv/key-value.ts';
 import { wholeNumber } from '../../kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
 import type { OpenTransaction } from '../../kv/transact/transact.ts';
 import type { TransactionRangeOptions } from '../../kv/transact/transaction.ts';
-import type { Entry, EntryCodec, InvalidEntryOptions } from './entry-codec.ts';
+import type { Entry, EntryCodec } from './entry-codec.ts';
+import { entryKey, storeKeys } from './entry-key.ts';
+import { type EntryWriter, writeIf } from './entry-writer.ts';
+import type { IndexDefinitions } from './indexes/definitions.ts';
+import { indexReader } from './indexes/lookups.ts';
+import type { IndexReader } from './indexes/types.ts';
+import { BOUNDS, PAGE_OPTIONS, type Page, type PageOptions, Queries } from './queries.ts';
+import { type Bounds, rangeByKey } from './query-range.ts';
+import type { ReadScope } from './snapshot.ts';
 import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
 
-type ListOptions = Omit<TransactionRangeOptions, 'keysOnly'> & InvalidEntryOptions;
+type ListOptions = Bounds & PageOptions & Pick<TransactionRangeOptions, 'pageSize'>;
 
 /**
  * A collection as part of a transaction. The calls are those of `Collection`, and see the transaction's own writes. An
  * entry that is not committed yet has revision 0. A call that rejects fails the transaction, unless it is caught.
  */
-export interface CollectionInTransaction<Input, Output = Input> {
+export interface CollectionInTransaction<Input, Output = Input, Indexes = unknown> {
   get(key: string): Promise<Entry<Output> | null>;
+  getMany(keys: readonly string[]): Promise<(Entry<Output> | null)[]>;
   put(key: string, value: Input, options?: Omit<EntryPutOptions, 'signal'>): Promise<boolean>;
   delete(key: string, options?: Omit<ConditionOptions, 'signal'>): Promise<boolean>;
   update(
@@ -29,7 +38,12 @@ export interface CollectionInTransaction<Input, Output = Input> {
     options?: Omit<UpdateOptions, 'signal'>,
   ): Promise<void>;
   /** Iterates over the entries in key order. A concurrent change to the part that was read is a conflict. */
-  list(options?: Omit<TransactionRangeOptions, 'keysOnly'> & InvalidEntryOptions): AsyncIterable<Entry<Output>>;
+  list(options?: Bounds & PageOptions & Pick<TransactionRangeOptions, 'pageSize'>): AsyncIterable<Entry<Output>>;
+  page(options?: Bounds & PageOptions): Promise<Page<Output>>;
+  /** Counts entries by reading them. */
+  count(options?: Bounds): Promise<number>;
+  /** A concurrent write that would change the result of a lookup is a conflict. */
+  index<Name extends keyof Indexes & string>(name: Name): IndexReader<Output, Indexes[Name]>;
 }
 
 interface WriteOrder {
@@ -46,64 +60,93 @@ const PUT_OPTIONS: OptionNames<Omit<EntryPutOptions, 'signal'>> = {
   ifAbsent: true,
 };
 const UPDATE_OPTIONS: OptionNames<Omit<UpdateOptions, 'signal'>> = { ttlMs: true, lease: true, repair: true };
-const LIST_OPTIONS: OptionNames<ListOptions> = { limit: true, order: true, pageSize: true, onInvalid: true };
+const LIST_OPTIONS: OptionNames<ListOptions> = { ...BOUNDS, ...PAGE_OPTIONS, pageSize: true };
 
 const orders = new WeakMap<OpenTransaction, WriteOrder>();
 /** Calls that the function of an `update` makes have their own order, or they would wait for that `update` forever. */
 const orderInUpdate = new AsyncLocalStorage<WriteOrder>();
 
-export class JoinedCollection<Input, Output> implements CollectionInTransaction<Input, Output> {
+export class JoinedCollection<Input, Output, Indexes> implements CollectionInTransaction<Input, Output, Indexes> {
   readonly #transaction: OpenTransaction;
   readonly #codec: EntryCodec<Input, Output>;
+  readonly #writer: EntryWriter;
+  readonly #definitions: IndexDefinitions;
+  readonly #scope: ReadScope = {
+    optionNames: {},
+    open: () => this.#order().last.then(() => this.#transaction),
+    run: (_, query) => this.#read(() => query(this.#transaction)),
+  };
 
-  constructor(transaction: OpenTransaction, codec: EntryCodec<Input, Output>) {
+  constructor(
+    transaction: OpenTransaction,
+    codec: EntryCodec<Input, Output>,
+    writer: EntryWriter,
+    definitions: IndexDefinitions,
+  ) {
     this.#transaction = transaction;
     this.#codec = codec;
+    this.#writer = writer;
+    this.#definitions = definitions;
   }
 
   get(key: string): Promise<Entry<Output> | null> {
-    const read = this.#order().last.then(async () => {
-      const kv = await this.#stored(key);
+    const { prefix } = this.#codec;
+    return this.#read(async () => {
+      const kv = await this.#transaction.get(prefix + entryKey(prefix, key, 'read'));
       return kv && this.#codec.read(kv);
     });
-    return this.#transaction.waitFor(read);
   }
 
-  put(key: string, value: Input, options: Omit<EntryPutOptions, 'signal'> = {}): Promise<boolean> {
+  getMany(keys: readonly string[]): Promise<(Entry<Output> | null)[]> {
+    const wanted = storeKeys(this.#codec.prefix, keys);
+    return this.#read(async () => this.#codec.readMany(await this.#transaction.getMany(wanted)));
+  }
+
+  page(options?: Bounds & PageOptions): Promise<Page<Output>> {
+    return new Queries(this.#scope, this.#codec).page(options);
+  }
+
+  count(options?: Bounds): Promise<number> {
+    return new Queries(this.#scope, this.#codec).count(options);
+  }
+
+  index<Name extends keyof Indexes & string>(name: Name): IndexReader<Output, Indexes[Name]> {
+    return indexReader<Output, Indexes[Name]>(this.#scope, this.#codec, this.#definitions, name);
+  }
+
+  put(given: string, value: Input, options: Omit<EntryPutOptions, 'signal'> = {}): Promise<boolean> {
     checkWriteOptions('collection.in(tx).put', options, PUT_OPTIONS);
     const { lease = 0n, ttlMs } = options;
     const entry = expectedRead(options);
-    return this.#write(this.#codec.encode(key, value), async (text) => {
-      if (entry !== undefined && !isUnchanged(await this.#stored(key), entry)) return false;
-      this.#transaction.put(this.#codec.prefix + key, text, { lease, ttlMs });
-      return true;
-    });
+    const key = entryKey(this.#codec.prefix, given, 'write');
+    return this.#write(this.#codec.encode(key, value), (encoded) =>
+      writeIf(this.#writer, this.#transaction, key, { ...encoded, expiry: { lease, ttlMs } }, entry),
+    );
   }
 
-  delete(key: string, options: Omit<ConditionOptions, 'signal'> = {}): Promise<boolean> {
+  delete(given: string, options: Omit<ConditionOptions, 'signal'> = {}): Promise<boolean> {
     checkWriteOptions('collection.in(tx).delete', options, DELETE_OPTIONS);
-    return this.#write(this.#stored(key), async () => {
-      const kv = await this.#stored(key);
-      if (kv === null || (options.if !== undefined && !isUnchanged(kv, options.if))) return false;
-      this.#transaction.delete(kv.key);
-      return true;
-    });
+    const key = entryKey(this.#codec.prefix, given, 'write');
+    const fetched = this.#writer.read(this.#transaction, key, null);
+    return this.#write(fetched, () => writeIf(this.#writer, this.#transaction, key, null, options.if));
   }
 
   update(
-    key: string,
+    given: string,
     change: (value: Output | null) => Input | Promise<Input>,
     options: Omit<UpdateOptions, 'signal'> = {},
   ): Promise<void> {
     checkWriteOptions('collection.in(tx).update', options, UPDATE_OPTIONS);
     const { lease = 0n, ttlMs, repair } = options;
     const transaction = this.#transaction;
-    return this.#write(this.#stored(key), async () => {
-      const kv = await this.#stored(key);
+    const key = entryKey(this.#codec.prefix, given, 'write');
+    const read = () => this.#writer.read(transaction, key, null);
+    return this.#write(read(), async () => {
+      const kv = await read();
       const inner: WriteOrder = { transaction, last: Promise.resolve() };
-      const text = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, change, repair));
+      const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, change, repair));
       await inner.last;
-      transaction.put(this.#codec.prefix + key, text, { lease, ttlMs });
+      await this.#writer.write(transaction, key, { ...encoded, expiry: { lease, ttlMs } });
     });
   }
 
@@ -113,12 +156,19 @@ export class JoinedCollection<Input, Output> implements CollectionInTransaction<
     return { [Symbol.asyncIterator]: () => this.#list(options) };
   }
 
-  async *#list({ limit, order = 'ascend', pageSize, onInvalid }: ListOptions): AsyncGenerator<Entry<Output>> {
+  async *#list(options: ListOptions): AsyncGenerator<Entry<Output>> {
+    const { limit, order = 'ascend', pageSize, onInvalid } = options;
+    const { keys } = rangeByKey(this.#codec.prefix, options);
+    if (keys === null) return;
     await this.#order().last;
     // The range has no limit, because some keys may be skipped. Only the part that is read can cause a conflict.
     const shape = { order, ...(pageSize !== undefined && { pageSize }) };
-    const kvs = this.#transaction.range({ prefix: this.#codec.prefix }, shape);
+    const kvs = this.#transaction.range(keys, shape);
     yield* this.#codec.entries(kvs, wholeNumber(limit, 'limit'), onInvalid);
+  }
+
+  #read<R>(read: () => Promise<R>): Promise<R> {
+    return this.#transaction.waitFor(this.#order().last.then(read));
   }
 
   /** @param prepared  work that need not wait for earlier writes, such as fetching the key into the transaction's cache */
@@ -137,12 +187,4 @@ export class JoinedCollection<Input, Output> implements CollectionInTransaction<
     orders.set(transaction, order);
     return order;
   }
-
-  #stored(key: string): Promise<KeyValue | null> {
-    return this.#transaction.get(this.#codec.prefix + key);
-  }
-}
-
-function isUnchanged(kv: KeyValue | null, entry: Entry<unknown> | null): boolean {
-  return kv?.modRevision === entry?.revision;
 }

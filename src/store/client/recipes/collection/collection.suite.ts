@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { StandardSchema, Store } from '../../../../exports/coterie.ts';
+import type { Page, StandardSchema, Store } from '../../../../exports/coterie.ts';
 
 interface Count {
   readonly count: number;
@@ -35,6 +35,38 @@ export function collectionTests(current: () => Store): void {
     });
     assert.deepEqual(listed, ['a 3', 'b 1']);
     assert.deepEqual(await Array.fromAsync(counts.list(), ({ key, value }) => `${key} ${value.count}`), listed);
+  });
+
+  it('pages, counts and getMany agree with list, and leave out locks', async () => {
+    const counts = current().collection('paged/', schema);
+    for (const key of ['', 'a', 'b1', 'b2', 'c', 'é']) await counts.put(key, { count: 1 });
+    assert.equal(await counts.count({ from: 'a', to: 'c' }), 3);
+    await using _ = await current().lock('paged/b2');
+    assert.equal(await counts.count(), 6);
+    const keysOf = ({ entries }: Page<Count>): string => entries.map(({ key }) => key).join();
+    const first = await counts.page({ order: 'descend', limit: 3 });
+    await counts.delete('b2');
+    const last = await counts.page({ order: 'descend', limit: 3, cursor: first.cursor });
+    assert.deepEqual([keysOf(first), keysOf(last), last.cursor], ['é,c,b2', 'b1,a,', null]);
+    assert.equal(keysOf(await counts.page({ prefix: 'b' })), 'b1');
+    assert.deepEqual(await Array.fromAsync(counts.list({ cursor: first.cursor, to: 'd' }), ({ key }) => key), ['c']);
+    assert.deepEqual(
+      (await counts.getMany(['c', 'b2', 'c'])).map((entry) => entry?.key),
+      ['c', undefined, 'c'],
+    );
+  });
+
+  it('a transaction that is conditional on a lock retries conflicts, and fails once the lock is lost', async () => {
+    const lock = await current().lock('fence');
+    const add = () => current().transact((tx) => tx.increment('fenced'), { if: lock.holds });
+    assert.deepEqual((await Promise.all([add(), add(), add()])).sort(), [1, 2, 3]);
+    await lock[Symbol.asyncDispose]();
+    await assert.rejects(add(), { code: 'conditionFailed' });
+    await assert.rejects(
+      current().transact((tx) => tx.get('fenced'), { if: [lock.holds] }),
+      { code: 'conditionFailed' },
+    );
+    assert.equal((await current().get('fenced'))?.valueText, '3');
   });
 
   it('an invalid value fails the transaction even if it is not awaited', async () => {

@@ -1,20 +1,31 @@
-import type { Operation } from '../../../api/kv_pb.ts';
 import { isWaiter } from '../../../api/lock-keys.ts';
 import type { WatchOptions } from '../../kv/change.ts';
 import { expectedRead } from '../../kv/conditional-writes.ts';
+import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op, type RangeOptions, wholeNumber } from '../../kv/operations.ts';
-import type { GetOptions } from '../../kv/options/call-options.ts';
-import type { OptionNames } from '../../kv/options/unknown-options.ts';
+import { CALL_OPTIONS, type CallOptions, type GetOptions } from '../../kv/options/call-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
-import type { TxnResult } from '../../kv/results.ts';
+import type { Selection } from '../../kv/selection.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
-import { joinTransaction, retryOnConflict } from '../../kv/transact/transact.ts';
+import { joinTransaction, type OpenTransaction, retryOnConflict } from '../../kv/transact/transact.ts';
 import type { Transaction } from '../../kv/transact/transaction.ts';
 import type { StandardSchema } from '../standard-schema.ts';
 import { type CollectionInTransaction, JoinedCollection } from './collection-in-transaction.ts';
 import { type Entry, EntryCodec, type InvalidEntryOptions } from './entry-codec.ts';
+import { entryKey, storeKeys } from './entry-key.ts';
+import { type EntryPut, type EntryWriter, plainWriter, writeIf } from './entry-writer.ts';
+import { IndexBuild } from './indexes/build.ts';
+import { IndexDefinitions } from './indexes/definitions.ts';
+import { dropIndex } from './indexes/drop.ts';
+import { indexReader } from './indexes/lookups.ts';
+import type { CollectionIndex, CollectionOptions, IndexBuildOptions } from './indexes/types.ts';
+import { IndexedWriter } from './indexes/writer.ts';
+import { PAGE_SIZE, type Page, type PageOptions, Queries } from './queries.ts';
+import { type Bounds, rangeByKey } from './query-range.ts';
+import { snapshotsOf } from './snapshot.ts';
 import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
 
 export type { CollectionInTransaction, ConditionOptions, Entry, EntryPutOptions, InvalidEntryOptions, UpdateOptions };
@@ -26,10 +37,16 @@ export type EntryChange<T> = Entry<T> | { readonly key: string; readonly value: 
  * JSON values under a key prefix, validated against a schema on every read and write.
  * @throws InvalidValueError if a value does not match the schema; the message names the key and the field
  */
-export interface Collection<Input, Output = Input> {
+export interface Collection<Input, Output = Input, Indexes = unknown> {
   /** Reads one entry. Resolves with null if the key does not exist. */
   get(key: string, options?: GetOptions): Promise<Entry<Output> | null>;
-  /** Writes a value. Resolves with false if the `if` or `ifAbsent` condition did not hold. */
+  /** Reads any number of entries at one revision. The result has an entry or null for each key. */
+  getMany(keys: readonly string[], options?: GetOptions): Promise<(Entry<Output> | null)[]>;
+  /**
+   * Writes a value, with the defaults that the schema fills in. Resolves with false if the `if` or `ifAbsent` condition
+   * did not hold.
+   * @throws IndexError `uniqueViolation`
+   */
   put(key: string, value: Input, options?: EntryPutOptions): Promise<boolean>;
   /** Deletes a key. Resolves with false if the key did not exist or the `if` condition did not hold. */
   delete(key: string, options?: ConditionOptions): Promise<boolean>;
@@ -40,69 +57,130 @@ export interface Collection<Input, Output = Input> {
    */
   update(key: string, change: (value: Output | null) => Input | Promise<Input>, options?: UpdateOptions): Promise<void>;
   /** Iterates over a consistent snapshot of the entries, by default in key order. */
-  list(options?: RangeOptions & InvalidEntryOptions): AsyncIterable<Entry<Output>>;
+  list(options?: RangeOptions & Bounds & PageOptions): AsyncIterable<Entry<Output>>;
+  /** Reads one page of entries in key order, and returns the cursor for the next. */
+  page(options?: Bounds & PageOptions & GetOptions): Promise<Page<Output>>;
+  /** Counts the entries, including those that fail the schema. */
+  count(options?: Bounds & GetOptions): Promise<number>;
+  /** Returns one of the declared indexes: `await users.index('email').get('ada@example.com')`. */
+  index<Name extends keyof Indexes & string>(name: Name): CollectionIndex<Output, Indexes[Name]>;
+  /**
+   * Drops an index for all instances, and deletes its keys. Its name cannot be used again. Resolves with false if the
+   * store has no such index. After an interruption, call it again.
+   */
+  dropIndex(name: string, options?: CallOptions): Promise<boolean>;
   /** Streams changes to the collection, with the same guarantees as `Store.watch`. */
   watch(options?: WatchOptions & InvalidEntryOptions): AsyncIterable<EntryChange<Output>>;
   /** Returns the collection as part of a transaction of the same store: `await orders.in(tx).put(key, value)`. */
-  in(transaction: Transaction): CollectionInTransaction<Input, Output>;
+  in(transaction: Transaction): CollectionInTransaction<Input, Output, Indexes>;
 }
 
-const PAGE_SIZE = 512;
+const COLLECTION_OPTIONS: OptionNames<CollectionOptions<unknown>> = { indexes: true };
+const BUILD_OPTIONS: OptionNames<IndexBuildOptions> = { onProblem: true, signal: true };
 const DELETE_OPTIONS: OptionNames<ConditionOptions> = { if: true, signal: true };
 const PUT_OPTIONS: OptionNames<EntryPutOptions> = { ttlMs: true, lease: true, ifAbsent: true, ...DELETE_OPTIONS };
 const UPDATE_OPTIONS: OptionNames<UpdateOptions> = { lease: true, ttlMs: true, repair: true, signal: true };
 
-export class StoredCollection<Input, Output> implements Collection<Input, Output> {
+export class StoredCollection<Input, Output, Indexes> implements Collection<Input, Output, Indexes> {
   readonly #store: KeyValueStore;
   readonly #prefix: string;
   readonly #codec: EntryCodec<Input, Output>;
+  readonly #definitions: IndexDefinitions;
+  readonly #writer: EntryWriter;
+  readonly #byKey: Queries<Output>;
 
-  constructor(store: KeyValueStore, prefix: string, schema: StandardSchema<Input, Output>) {
+  constructor(
+    store: KeyValueStore,
+    prefix: string,
+    schema: StandardSchema<Input, Output>,
+    options?: CollectionOptions<Indexes>,
+  ) {
+    warnOfUnknownOptions('collection', options, COLLECTION_OPTIONS);
     this.#store = store;
     this.#prefix = prefix;
     this.#codec = new EntryCodec(prefix, schema);
+    this.#definitions = new IndexDefinitions(this.#codec, options?.indexes);
+    this.#writer = options?.indexes === undefined ? plainWriter(prefix) : new IndexedWriter(prefix, this.#definitions);
+    this.#byKey = new Queries(snapshotsOf(store), this.#codec);
   }
 
   async get(key: string, options: GetOptions = {}): Promise<Entry<Output> | null> {
-    const kv = await this.#store.get(this.#prefix + key, options);
+    const kv = await this.#store.get(this.#prefix + entryKey(this.#prefix, key, 'read'), options);
     return kv && this.#codec.read(kv);
   }
 
-  async put(key: string, value: Input, options: EntryPutOptions = {}): Promise<boolean> {
+  async getMany(keys: readonly string[], options: GetOptions = {}): Promise<(Entry<Output> | null)[]> {
+    return this.#codec.readMany(await this.#store.getMany(storeKeys(this.#prefix, keys), options));
+  }
+
+  async put(given: string, value: Input, options: EntryPutOptions = {}): Promise<boolean> {
     checkWriteOptions('collection.put', options, PUT_OPTIONS);
+    const key = entryKey(this.#prefix, given, 'write');
     const { lease = 0n, ttlMs } = options;
     return await asWrite(this.#store, 'collection.put()', async () => {
-      const put = op.put(this.#prefix + key, await this.#codec.encode(key, value), { lease, ttlMs });
-      return (await this.#write(key, put, options)).succeeded;
+      const encoded = await this.#codec.encode(key, value);
+      return await this.#write(key, { ...encoded, expiry: { lease, ttlMs } }, options);
     });
   }
 
-  async delete(key: string, options: ConditionOptions = {}): Promise<boolean> {
+  async delete(given: string, options: ConditionOptions = {}): Promise<boolean> {
     checkWriteOptions('collection.delete', options, DELETE_OPTIONS);
-    const write = () => this.#write(key, op.delete(this.#prefix + key), options);
-    const { results } = await asWrite(this.#store, 'collection.delete()', write);
-    return results.some((result) => result.type === 'delete' && result.deleted > 0);
+    const key = entryKey(this.#prefix, given, 'write');
+    return await asWrite(this.#store, 'collection.delete()', () => this.#write(key, null, options));
   }
 
   async update(
-    key: string,
+    given: string,
     change: (value: Output | null) => Input | Promise<Input>,
     options: UpdateOptions = {},
   ): Promise<void> {
     checkWriteOptions('collection.update', options, UPDATE_OPTIONS);
     const { signal, lease = 0n, ttlMs, repair } = options;
-    const body = async (tx: Transaction): Promise<void> => {
-      const text = await this.#codec.updated(key, await tx.get(this.#prefix + key), change, repair);
-      tx.put(this.#prefix + key, text, { lease, ttlMs });
+    const key = entryKey(this.#prefix, given, 'write');
+    const body = async (tx: OpenTransaction): Promise<void> => {
+      const encoded = await this.#codec.updated(key, await this.#writer.read(tx, key, null), change, repair);
+      await this.#writer.write(tx, key, { ...encoded, expiry: { lease, ttlMs } });
     };
     await asWrite(this.#store, 'collection.update()', () => retryOnConflict(this.#store, body, { signal }));
   }
 
-  in(transaction: Transaction): CollectionInTransaction<Input, Output> {
-    return new JoinedCollection(joinTransaction(this.#store, transaction, `collection "${this.#prefix}"`), this.#codec);
+  in(transaction: Transaction): CollectionInTransaction<Input, Output, Indexes> {
+    const joined = joinTransaction(this.#store, transaction, `collection "${this.#prefix}"`);
+    return new JoinedCollection(joined, this.#codec, this.#writer, this.#definitions);
   }
 
-  list(options: RangeOptions & InvalidEntryOptions = {}): AsyncIterable<Entry<Output>> {
+  index<Name extends keyof Indexes & string>(name: Name): CollectionIndex<Output, Indexes[Name]> {
+    return {
+      ...indexReader<Output, Indexes[Name]>(snapshotsOf(this.#store), this.#codec, this.#definitions, name),
+      build: async (options = {}) => {
+        checkWriteOptions('index.build', options, BUILD_OPTIONS);
+        await new IndexBuild(this.#store, this.#codec, this.#definitions, name, options).run();
+      },
+    };
+  }
+
+  async dropIndex(name: string, options: CallOptions = {}): Promise<boolean> {
+    checkWriteOptions('collection.dropIndex', options, CALL_OPTIONS);
+    return await dropIndex(this.#store, this.#definitions, name, options);
+  }
+
+  page(options?: Bounds & PageOptions & GetOptions): Promise<Page<Output>> {
+    return this.#byKey.page(options);
+  }
+
+  async count(options: Bounds & GetOptions = {}): Promise<number> {
+    const { keys } = this.#byKey.rangeOf('count', options);
+    const { revision, consistency = 'linearizable', signal } = options;
+    if (keys !== null && revision === undefined) {
+      // If no key has a lease, none belongs to a lock, and the store's count is right.
+      const txn = { compares: [compare.lease(keys).equals(0n)], success: [op.count(keys)] };
+      const [counted] = (await this.#store.commit(txn, { consistency, signal })).results;
+      if (counted?.type === 'get') return counted.count;
+    }
+    return this.#byKey.count(options);
+  }
+
+  list(options: RangeOptions & Bounds & PageOptions = {}): AsyncIterable<Entry<Output>> {
     return { [Symbol.asyncIterator]: () => this.#list(options) };
   }
 
@@ -110,17 +188,32 @@ export class StoredCollection<Input, Output> implements Collection<Input, Output
     return { [Symbol.asyncIterator]: () => this.#changes(options) };
   }
 
-  async *#list({ onInvalid, ...options }: RangeOptions & InvalidEntryOptions): AsyncGenerator<Entry<Output>> {
+  async *#list(query: RangeOptions & Bounds & PageOptions): AsyncGenerator<Entry<Output>> {
+    const { onInvalid, from, to, prefix, cursor, ...options } = query;
+    const { keysOnly, order, sortBy = 'key' } = options;
+    if (keysOnly && onInvalid === undefined) {
+      const remedy = `leave it out and use each entry's key, or call store.range({ prefix: '${this.#prefix}' }, { keysOnly: true })`;
+      throw new InvalidArgumentError(`a collection's list() validates values, so it cannot take keysOnly: ${remedy}`);
+    }
+    if (cursor && sortBy !== 'key')
+      throw new InvalidArgumentError(
+        'list options "cursor" and "sortBy" cannot be combined: use an index for another order',
+      );
     const limit = wholeNumber(options.limit, 'limit');
-    yield* this.#codec.entries(await this.#keysForList(options, onInvalid !== undefined), limit, onInvalid);
+    const { keys } = rangeByKey(this.#prefix, { from, to, prefix, cursor, order });
+    if (keys === null) return;
+    yield* this.#codec.entries(await this.#keysForList(keys, options, onInvalid !== undefined), limit, onInvalid);
   }
 
   /**
    * Reads enough keys to return `limit` entries, although some keys under the prefix may belong to locks or be invalid,
    * and are skipped.
    */
-  async #keysForList(options: RangeOptions, skipsInvalid: boolean): Promise<AsyncIterable<KeyValue> | KeyValue[]> {
-    const keys = { prefix: this.#prefix };
+  async #keysForList(
+    keys: Selection,
+    options: RangeOptions,
+    skipsInvalid: boolean,
+  ): Promise<AsyncIterable<KeyValue> | KeyValue[]> {
     const { limit = 0, sortBy = 'key', pageSize = Math.min(limit, PAGE_SIZE) } = options;
     if (limit === 0) return this.#store.range(keys, options);
     if (sortBy === 'key') return this.#store.range(keys, { ...options, limit: 0, pageSize });
@@ -142,19 +235,22 @@ export class StoredCollection<Input, Output> implements Collection<Input, Output
       if (kv !== null) {
         const entry = await this.#codec.readListed(kv, onInvalid);
         if (entry !== null) yield entry;
-      } else if (
-        previous === null ||
-        !isWaiter(previous) ||
-        (await this.#codec.readListed(previous, undefined)) !== null
-      ) {
+      } else if (previous === null || !(await this.#codec.isLock(previous))) {
         yield { key: keyText.slice(this.#prefix.length), value: null, revision };
       }
     }
   }
 
-  #write(key: string, operation: Operation, options: EntryPutOptions): Promise<TxnResult> {
-    const entry = expectedRead(options);
-    const compares = entry === undefined ? [] : [compare.modRevision(this.#prefix + key).equals(entry?.revision ?? 0)];
-    return this.#store.commit({ compares: compares, success: [operation] }, { signal: options.signal });
+  async #write(key: string, put: EntryPut | null, options: EntryPutOptions): Promise<boolean> {
+    const { signal } = options;
+    const expected = expectedRead(options);
+    if (this.#writer instanceof IndexedWriter)
+      return await retryOnConflict(this.#store, (tx) => writeIf(this.#writer, tx, key, put, expected), { signal });
+    // Without indexes, nothing has to be read first.
+    const stored = this.#prefix + key;
+    const compares = expected === undefined ? [] : [compare.modRevision(stored).equals(expected?.revision ?? 0)];
+    const write = put === null ? op.delete(stored) : op.put(stored, put.text, put.expiry);
+    const { results } = await this.#store.commit({ compares, success: [write] }, { signal });
+    return results.some((result) => result.type !== 'delete' || result.deleted > 0);
   }
 }

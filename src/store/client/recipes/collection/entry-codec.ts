@@ -1,13 +1,16 @@
 /** Converts between a collection's values and its stored keys, and validates in both directions. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { isWaiter } from '../../../api/lock-keys.ts';
 import { describe } from '../../kv/bytes.ts';
 import { InvalidArgumentError, InvalidValueError } from '../../kv/errors.ts';
 import { toJson, toLossyJson } from '../../kv/json-value.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
-import { warnOnce } from '../../kv/warnings.ts';
+import { warnOnce, wouldWarn } from '../../kv/warnings.ts';
 import type { StandardSchema } from '../standard-schema.ts';
-import { type MergeHooks, mergeUpdate } from './merge-update.ts';
+import { checkPrefix } from './entry-key.ts';
+import { type MergeHooks, mergeUpdate, type Parse } from './merge-update.ts';
+import { parsesTo, strippedField, withDefaults } from './stored-form.ts';
 
 /** A value in a collection. `key` does not include the collection's prefix. */
 export interface Entry<T> {
@@ -25,15 +28,29 @@ export interface InvalidEntryOptions {
   readonly onInvalid?: (error: InvalidValueError, entry: Entry<unknown>) => unknown;
 }
 
+/** A value that is ready to be stored. */
+export interface EncodedValue {
+  readonly text: string;
+  /** `text`, parsed. */
+  readonly json: unknown;
+  /** What the schema makes of `json`. */
+  readonly output: unknown;
+}
+
+const JSON_ADVICE =
+  'Values are stored as JSON, where a Date is a string, and the schema must accept that form: in Zod, use z.coerce.date() in place of z.date()';
+/** How Zod, Valibot and ArkType refuse a string in place of a `Date`. */
+const EXPECTED_DATE = /expected date, received string|Expected Date but received "|must be a Date \(was (a )?string/i;
+
 type OnInvalid = InvalidEntryOptions['onInvalid'];
 
 export class EntryCodec<Input, Output> {
   readonly prefix: string;
   readonly #schema: StandardSchema<Input, Output>;
+  readonly #parse: Parse = async (json) => this.#schema['~standard'].validate(json);
 
   constructor(prefix: string, schema: StandardSchema<Input, Output>) {
-    if (typeof prefix !== 'string')
-      throw new InvalidArgumentError(`a collection's prefix must be a string: got ${describe(prefix)}`);
+    checkPrefix(prefix);
     if (typeof schema?.['~standard']?.validate !== 'function') {
       throw new InvalidArgumentError(
         `schema must be a Standard Schema, such as one from Zod, Valibot or ArkType: got ${describe(schema)}`,
@@ -43,17 +60,49 @@ export class EntryCodec<Input, Output> {
     this.#schema = schema;
   }
 
-  /** Returns the text to store for a value. */
-  async encode(key: string, value: unknown): Promise<string> {
+  /**
+   * Validates a value, and adds the fields that the schema fills in, so that every read gets the same generated ones.
+   * @param earlier  in an update, the stored JSON
+   */
+  async encode(key: string, value: unknown, earlier?: unknown): Promise<EncodedValue> {
     const { text, damage } = toLossyJson(value, 'a value');
-    const asRead = await this.#check(this.prefix + key, JSON.parse(text));
+    const output = await this.#check(this.prefix + key, JSON.parse(text), value);
     if (damage !== null) {
       // Serializing to JSON would alter part of the value, such as a Map. Allow that only if the schema produces the
       // same result from the JSON round trip as from the original value.
       const asGiven = await this.#schema['~standard'].validate(value);
-      if (asGiven.issues !== undefined || !isDeepStrictEqual(asGiven.value, asRead)) throw damage;
+      if (asGiven.issues !== undefined || !isDeepStrictEqual(asGiven.value, output)) throw damage;
     }
-    return text;
+    const given: EncodedValue = { text, json: JSON.parse(text), output };
+    if (isDeepStrictEqual(given.json, output)) return given;
+    const encoded = await this.#withDefaults(given);
+    await this.#warnOfStrippedField(encoded, earlier);
+    return encoded;
+  }
+
+  async #withDefaults(given: EncodedValue): Promise<EncodedValue> {
+    const filled = await withDefaults(this.#parse, given.json, given.output);
+    if (await parsesTo(this.#parse, filled, given.output)) {
+      const text = JSON.stringify(filled);
+      return { text, json: JSON.parse(text), output: given.output };
+    }
+    const problem = `the collection '${this.prefix}' cannot store what its schema fills in, because the schema would read that back differently`;
+    const remedy = 'Pass such fields yourself, or make the schema accept its own output as JSON';
+    warnOnce('defaultNotStored', this.prefix, `${problem}. So a generated default changes with each read. ${remedy}`);
+    return given;
+  }
+
+  async #warnOfStrippedField({ json, output }: EncodedValue, earlier: unknown): Promise<void> {
+    if (!wouldWarn('strippedField', this.prefix)) return;
+    const path = await strippedField(this.#parse, json, output, earlier);
+    if (path === null) return;
+    const problem = `the collection '${this.prefix}' stores ${path}, which its schema strips. The field takes effect if a later schema adds it`;
+    const remedy = 'To drop such fields, write put(key, schema.parse(value)). To refuse them, use a strict schema';
+    warnOnce('strippedField', this.prefix, `${problem}. ${remedy}`);
+  }
+
+  readMany(kvs: readonly (KeyValue | null)[]): Promise<(Entry<Output> | null)[]> {
+    return Promise.all(kvs.map((kv) => kv && this.read(kv)));
   }
 
   async read(kv: KeyValue): Promise<Entry<Output>> {
@@ -83,6 +132,10 @@ export class EntryCodec<Input, Output> {
     }
   }
 
+  async isLock(kv: KeyValue): Promise<boolean> {
+    return isWaiter(kv) && (await this.readListed(kv, undefined)) === null;
+  }
+
   /** @param limit  maximum number of entries, or 0 for all */
   async *entries(
     kvs: AsyncIterable<KeyValue> | KeyValue[],
@@ -99,13 +152,13 @@ export class EntryCodec<Input, Output> {
     }
   }
 
-  /** Runs the function of an `update` on the stored key, and returns the text to store. */
+  /** Runs the function of an `update` on the stored key, and returns what to store. */
   async updated(
     key: string,
     kv: KeyValue | null,
     change: (value: Output | null) => Input | Promise<Input>,
     repair: ((stored: unknown) => unknown) | undefined,
-  ): Promise<string> {
+  ): Promise<EncodedValue> {
     if (kv === null) return this.encode(key, await change(null));
     let stored = (): unknown => kv.json();
     let value: Output;
@@ -117,8 +170,8 @@ export class EntryCodec<Input, Output> {
       stored = () => JSON.parse(text);
       value = await this.#check(kv.keyText, stored());
     }
-    const parse = async (json: unknown) => this.#schema['~standard'].validate(json);
-    return this.encode(key, await mergeUpdate(stored, value, (old) => change(old ?? null), parse, this.#warnings()));
+    const merged = await mergeUpdate(stored, value, (old) => change(old ?? null), this.#parse, this.#warnings());
+    return this.encode(key, merged, stored());
   }
 
   #warnings(): MergeHooks {
@@ -136,10 +189,15 @@ export class EntryCodec<Input, Output> {
     };
   }
 
-  async #check(key: string, value: unknown): Promise<Output> {
+  /** @param original  in a write, the value before it was converted to JSON */
+  async #check(key: string, value: unknown, original?: unknown): Promise<Output> {
     const result = await this.#schema['~standard'].validate(value);
     if (result.issues === undefined) return result.value;
-    throw new InvalidValueError(key, result.issues);
+    const asGiven = original === undefined ? null : await this.#parse(original).catch(() => null);
+    const isDueToJson =
+      (asGiven !== null && asGiven.issues === undefined) ||
+      result.issues.some(({ message }) => EXPECTED_DATE.test(message));
+    throw new InvalidValueError(key, result.issues, isDueToJson ? JSON_ADVICE : undefined);
   }
 
   #entry<T>(kv: KeyValue, value: T): Entry<T> {
@@ -147,7 +205,7 @@ export class EntryCodec<Input, Output> {
   }
 }
 
-function jsonOrText(kv: KeyValue): unknown {
+export function jsonOrText(kv: KeyValue): unknown {
   try {
     return kv.json();
   } catch {

@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { SchemaResult } from '../standard-schema.ts';
 
 type Fields = Record<PropertyKey, unknown>;
-type Parse = (json: unknown) => Promise<SchemaResult<unknown>>;
+export type Parse = (json: unknown) => Promise<SchemaResult<unknown>>;
 
 /** Marks an array element with its `Origin`. Spreading the element copies the mark, and JSON omits it. */
 const ORIGIN = Symbol('origin');
@@ -80,7 +80,7 @@ export async function mergeUpdate<Output>(
 }
 
 /** Returns what a reader would get if `value` were stored, or null. A transform may throw when given its own output. */
-async function tryParse(parse: Parse, value: unknown): Promise<{ readonly value: unknown } | null> {
+export async function tryParse(parse: Parse, value: unknown): Promise<{ readonly value: unknown } | null> {
   try {
     const result = await parse(JSON.parse(JSON.stringify(value)));
     return result.issues === undefined ? { value: result.value } : null;
@@ -220,6 +220,6 @@ function isPrimitive(value: unknown): boolean {
 }
 
 /** Whether JSON stores a value as an object with the value's own fields. */
-function isFields(value: unknown): value is Fields {
+export function isFields(value: unknown): value is Fields {
   return Object.prototype.toString.call(value) === '[object Object]' && typeof Object(value).toJSON !== 'function';
 }

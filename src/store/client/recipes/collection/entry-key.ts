@@ -1,0 +1,37 @@
+/** Checks the keys that callers pass to a collection. JavaScript would turn any value into a string without complaint. */
+import { describe } from '../../kv/bytes.ts';
+import { InvalidArgumentError } from '../../kv/errors.ts';
+import { warnOnce } from '../../kv/warnings.ts';
+
+/** Returns the key as a string. A value that names no particular entry is refused in a write, and else causes a warning. */
+export function entryKey(prefix: string, key: unknown, use: 'read' | 'write'): string {
+  if (typeof key === 'string') return key;
+  const problem = `a key of the collection '${prefix}' must be a string: got ${describe(key)}`;
+  let text: string;
+  try {
+    // Unlike `String(key)`, concatenation prefers `valueOf`. Stored keys depend on that.
+    text = (prefix + key).slice(prefix.length);
+  } catch (cause) {
+    throw new InvalidArgumentError(problem, { cause });
+  }
+  const isShared = key === undefined || /\[object \w+\]/.test(text);
+  const message = `${problem}, which becomes the key "${text}". Pass the entry's id`;
+  if (isShared && use === 'write') throw new InvalidArgumentError(message);
+  if (isShared || key === null || Number.isNaN(key)) warnOnce('suspiciousKey', `${prefix} ${text}`, message);
+  return text;
+}
+
+/** Returns the store's keys for the argument of `getMany`. */
+export function storeKeys(prefix: string, keys: readonly string[]): string[] {
+  if (!Array.isArray(keys)) throw new InvalidArgumentError(`keys must be an array of keys: got ${describe(keys)}`);
+  return Array.from(keys, (key) => prefix + entryKey(prefix, key, 'read'));
+}
+
+export function checkPrefix(prefix: string): void {
+  if (typeof prefix !== 'string')
+    throw new InvalidArgumentError(`a collection's prefix must be a string: got ${describe(prefix)}`);
+  if (!/[\p{L}\p{N}]$/u.test(prefix)) return;
+  const problem = `the collection '${prefix}' also contains the keys of any longer name, such as '${prefix}Archive'`;
+  const remedy = `end its prefix with a separator, as in '${prefix}/', and copy existing entries there`;
+  warnOnce('suspiciousKey', prefix, `${problem}: ${remedy}`);
+}

@@ -1,0 +1,41 @@
+import type { KeyValue } from '../../kv/key-value.ts';
+import type { PutShape } from '../../kv/operations.ts';
+import type { OpenTransaction } from '../../kv/transact/transact.ts';
+import type { EncodedValue, Entry } from './entry-codec.ts';
+
+export type EntryPut = EncodedValue & { readonly expiry: Pick<PutShape, 'lease' | 'ttlMs'> };
+
+/** Writes a collection's entries in a transaction, with or without indexes. */
+export interface EntryWriter {
+  /** Reads an entry that is about to be written. The same request fetches what `write` will need. */
+  read(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<KeyValue | null>;
+  /** Puts the entry, or deletes it for null. If this rejects, the entry is unchanged. */
+  write(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<void>;
+}
+
+export function plainWriter(prefix: string): EntryWriter {
+  return {
+    read: (transaction, key) => transaction.get(prefix + key),
+    async write(transaction, key, put) {
+      if (put === null) transaction.delete(prefix + key);
+      else transaction.put(prefix + key, put.text, put.expiry);
+    },
+  };
+}
+
+/** Resolves with false if the entry is not the `expected` one, or if there is nothing to delete. */
+export async function writeIf(
+  writer: EntryWriter,
+  transaction: OpenTransaction,
+  key: string,
+  put: EntryPut | null,
+  expected: Entry<unknown> | null | undefined,
+): Promise<boolean> {
+  if (expected !== undefined || put === null) {
+    const kv = await writer.read(transaction, key, put);
+    if (expected !== undefined && kv?.modRevision !== expected?.revision) return false;
+    if (kv === null && put === null) return false;
+  }
+  await writer.write(transaction, key, put);
+  return true;
+}

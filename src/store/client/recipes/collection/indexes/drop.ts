@@ -1,0 +1,30 @@
+import { successor } from '../../../../api/span.ts';
+import { type Bytes, describe } from '../../../kv/bytes.ts';
+import { InvalidArgumentError } from '../../../kv/errors.ts';
+import type { KeyValueStore } from '../../../kv/key-value-store.ts';
+import type { CallOptions } from '../../../kv/options/call-options.ts';
+import { retryOnConflict } from '../../../kv/transact/transact.ts';
+import { lastKeyRead } from '../snapshot.ts';
+import type { IndexDefinitions } from './definitions.ts';
+
+/** Other writes wait for a delete. */
+const ROWS_PER_DELETE = 1_000;
+
+/** Marks an index as dropped, which stops its writers and builders, and then deletes its rows. */
+export async function dropIndex(
+  store: KeyValueStore,
+  definitions: IndexDefinitions,
+  name: string,
+  { signal }: CallOptions,
+): Promise<boolean> {
+  if (typeof name !== 'string') throw new InvalidArgumentError(`an index name must be a string: got ${describe(name)}`);
+  const index = await retryOnConflict(store, (tx) => definitions.setState(tx, name, 'dropped'), { signal });
+  if (index === null) return false;
+  await store.delete(index.progressKey, { signal });
+  for (let from: Bytes = index.rowPrefix; ; ) {
+    const last = await lastKeyRead(store, { prefix: index.rowPrefix, from }, { limit: ROWS_PER_DELETE, signal });
+    if (last === null) return index.definition.state !== 'dropped';
+    await store.delete({ from, to: successor(last) }, { signal });
+    from = successor(last);
+  }
+}

@@ -1,0 +1,205 @@
+/** What does not depend on the backend. `indexes.suite.ts` has the rest. */
+import assert from 'node:assert/strict';
+import { after, beforeEach, test } from 'node:test';
+import fc from 'fast-check';
+import { z } from 'zod';
+import { BackedStore } from '../../../backed-store.ts';
+import { EmbeddedBackend } from '../../../backends/embedded.ts';
+import { outliving } from '../../embedded.fixture.ts';
+import { QueryRange } from '../query-range.ts';
+import { encodeValue } from './encoding.ts';
+
+const backend = await EmbeddedBackend.start(null, 'a');
+const other = new BackedStore(backend);
+/** Runs before each request of `store`. */
+let onRequest = (_) => {};
+const store = new BackedStore({
+  ...outliving(backend),
+  async call(request, signal) {
+    await onRequest(request);
+    return backend.call(request, signal);
+  },
+});
+after(() => other.close());
+beforeEach(() => {
+  onRequest = () => {};
+  return other.delete({ prefix: '' });
+});
+
+const User = z.object({ email: z.string(), age: z.number().optional() });
+const indexes = { email: { fields: ['email'], unique: true }, age: { fields: ['age', 'email'] } };
+const users = store.collection('u/', User, { indexes });
+const otherUsers = other.collection('u/', User, { indexes });
+const plain = other.collection('u/', User);
+const fill = (length) => Promise.all(Array.from({ length }, (_, at) => plain.put(1_000 + at, { email: `${at}` })));
+const writes = (request) => request.type === 'put' || (request.success?.some(writes) ?? false);
+
+async function requestsOf(work) {
+  const requests = [];
+  onRequest = (request) => requests.push(request);
+  await work();
+  return requests;
+}
+
+test('encoded tuples sort as their values do', () => {
+  const text = fc.string({ unit: fc.constantFrom('\0', '\x01', '\x02', 'a', '/', '\uffff', '😀'), maxLength: 3 });
+  const tuple = fc.tuple(text, fc.boolean(), fc.oneof(fc.double({ noNaN: true }), fc.constantFrom(0, -0)));
+  const byBytes = (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b));
+  const property = fc.property(tuple, tuple, (a, b) => {
+    for (const start of [0, 1, 2]) {
+      const orders = [byBytes(a[0], b[0]), a[1] - b[1], (a[2] > b[2]) - (a[2] < b[2])].slice(start);
+      const [left, right] = [a, b].map((values) => values.slice(start).map(encodeValue).join(''));
+      assert.equal(byBytes(left, right), orders.find((order) => order !== 0) ?? 0);
+    }
+  });
+  fc.assert(property, { numRuns: 1_000 });
+});
+
+test('the stored keys and the cursor keep their format', async () => {
+  await users.put('k', { email: 'a\0', age: -2 });
+  const stored = await Array.fromAsync(store.range({ prefix: '_' }), (kv) => [kv.keyText, kv.valueText]);
+  const definitions = [
+    { name: 'email', fields: ['email'], unique: true, state: 'ready' },
+    { name: 'age', fields: ['age', 'email'], unique: false, state: 'ready' },
+  ];
+  assert.deepEqual(stored, [
+    ['_coterie/index/u%2F/definitions', JSON.stringify({ version: 1, indexes: definitions })],
+    ['_coterie/index/u%2F/v1/age/n3fffffffffffffff\0sa\x01\x01\0k', 'k'],
+    ['_coterie/index/u%2F/v1/email/sa\x01\x01\0', 'k'],
+  ]);
+  await users.put('l', { email: 'b' });
+  assert.equal((await users.page({ limit: 1 })).cursor, 'ZC8jGGs');
+});
+
+test('a write takes two requests with indexes and one without, and a lookup never writes', async () => {
+  assert.ok(!(await requestsOf(() => users.index('email').get('a'))).some(writes));
+  await users.put('first', { email: 'first' });
+  for (const value of [
+    { email: 'a', age: 1 },
+    { email: 'b', age: 2 },
+  ])
+    assert.equal((await requestsOf(() => store.collection('u/', User, { indexes }).put('k', value))).length, 2);
+  assert.equal((await requestsOf(() => users.delete('k'))).length, 2);
+  assert.equal((await requestsOf(() => store.collection('u/', User).put('k', { email: 'a' }))).length, 1);
+});
+
+test('a page never makes the store count its range, and outlasts a compaction', async () => {
+  await fill(60);
+  await users.index('email').build();
+  for (const ordered of [users, users.index('email')]) {
+    const requests = await requestsOf(() => ordered.page({ limit: 50 }));
+    assert.ok(requests.every(({ type, uncounted }) => type !== 'range' || uncounted));
+    const { cursor } = await ordered.page({ limit: 50 });
+    onRequest = async ({ type }) => {
+      if (type !== 'range') return;
+      onRequest = () => {};
+      await other.compact((await other.put('x', '')).revision);
+    };
+    assert.equal((await ordered.page({ cursor })).entries.length, 10);
+  }
+});
+
+test('a forged cursor cannot leave the range, and a damaged or foreign one is refused', async () => {
+  for (const key of ['a', 'b', 'c']) await users.put(key, { email: key, age: 1 });
+  for (const [order, key] of [
+    ['ascend', 'u/'],
+    ['descend', 'u/z'],
+  ]) {
+    const cursor = new QueryRange('u/', {}, {}).cursorAt(Buffer.from(key));
+    assert.deepEqual((await users.page({ from: 'b', to: 'c', order, cursor })).entries, [await users.get('b')]);
+  }
+  const { cursor } = await users.index('age').page({ where: { age: 1 }, limit: 1 });
+  for (const [age, bad] of [
+    [2, cursor],
+    [1, cursor.slice(0, -2)],
+    [1, '%'],
+    [1, [cursor]],
+  ])
+    await assert.rejects(users.index('age').page({ where: { age }, cursor: bad }), { code: 'invalidArgument' });
+});
+
+test('a query or declaration that would be misread is refused', async () => {
+  const wheres = [{ email: 'a' }, { age: undefined }, { age: null }, { age: { gt: 1 } }, [1], null];
+  const queries = [{ age: 1 }, { reverse: true }, { order: 'desc' }, { limit: 0 }, { limit: '5' }, 'a', null];
+  for (const query of [...queries, ...wheres.map((where) => ({ where })), { where: { age: 1, email: 'a' }, to: 'b' }])
+    await assert.rejects(users.index('age').page(query), { code: 'invalidArgument' });
+  await assert.rejects(users.index('age').get(1), /not unique/);
+  await assert.rejects(users.index('email').get({}), /needs all/);
+  assert.throws(() => users.index('mail'), /has email, age/);
+  for (const email of ['primary', { fields: 'email' }, { fields: [] }, { fields: ['email'], uniq: true }])
+    assert.throws(() => store.collection('u/', User, { indexes: { email } }), { code: 'invalidArgument' });
+  assert.throws(() => store.collection('', User, { indexes }), /overlap/);
+});
+
+test('a changed definition under an old name is an error', async () => {
+  await users.put('a', { email: 'a' });
+  const changed = store.collection('u/', User, { indexes: { email: { fields: ['email'] } } });
+  await assert.rejects(changed.put('b', { email: 'a' }), { code: 'indexMismatch' });
+  await assert.rejects(changed.index('email').page(), { code: 'indexMismatch' });
+});
+
+test('defaults, dates and nested fields are indexed, also by an instance whose schema lacks them', async () => {
+  const Event = z.object({ state: z.string().default('open'), when: z.object({ at: z.coerce.date() }) });
+  const events = store.collection('e/', Event, { indexes: { due: { fields: ['state', 'when.at'] } } });
+  for (const ms of [5, 50]) await events.put(ms, { when: { at: new Date(ms) } });
+  await store.collection('e/', z.object({}), { indexes: {} }).update(50, (event) => event);
+  assert.equal(await events.index('due').count({ where: { state: 'open' }, from: new Date(6) }), 1);
+});
+
+test('a build reports each problem, and finishes once they are corrected', async () => {
+  const stored = { a: 'x', b: 'x', c: 'Y', d: undefined, e: 'e'.repeat(3_000) };
+  for (const [key, email] of Object.entries(stored)) await store.put(`u/${key}`, JSON.stringify({ email }));
+  const lower = store.collection('u/', User.extend({ email: z.string().toLowerCase().default('none') }), { indexes });
+  const [email, problems] = [lower.index('email'), []];
+  const building = email.build({ onProblem: ({ key, type }) => problems.push(`${key} ${type}`) });
+  await assert.rejects(building, { code: 'indexBuildFailed', message: /'b': duplicate of the email of 'a'/ });
+  assert.deepEqual(problems.sort(), ['b duplicate', 'c changedBySchema', 'd changedBySchema', 'e notIndexable']);
+  await assert.rejects(email.get('x'), { code: 'indexNotReady' });
+  for (const key of ['b', 'c']) await lower.update(key, (user) => ({ ...user, age: 1 }));
+  await email.build({ onProblem: ({ key }) => lower.put(key, { email: key }) });
+  assert.equal(await email.count(), 5);
+  await assert.rejects(lower.put('f', { email: 'X' }), { code: 'invalidValue', message: /normalize the value first/ });
+});
+
+test('an interrupted build resumes, but never past a problem', async () => {
+  await fill(400);
+  await plain.put(1_130, { email: '0' });
+  let commits = 0;
+  onRequest = (request) => assert.ok(!writes(request) || ++commits < 5, 'crash');
+  await assert.rejects(users.index('email').build(), /crash/);
+  const requests = await requestsOf(() => assert.rejects(users.index('email').build(), /'1130': duplicate/));
+  assert.ok(!requests.some(({ key, order }) => order === 'none' && String(Buffer.from(key)) === 'u/'));
+});
+
+test('a build ends although every request meets a changed entry and a new one', async () => {
+  await fill(130);
+  let serial = 0;
+  onRequest = async () => {
+    serial += 1;
+    await otherUsers.put(1_001, { email: `hot ${serial}` });
+    await otherUsers.put(5_000 + serial, { email: `new ${serial}` });
+  };
+  await users.index('email').build();
+  assert.equal(await other.count({ prefix: '_coterie/index/u%2F/v1/' }), 130 + serial);
+});
+
+test('a write does not take over a stale row that becomes current before the commit', async () => {
+  await users.put('a', { email: 'x' });
+  await plain.delete('a');
+  onRequest = (request) => writes(request) && plain.put('a', { email: 'x' });
+  await assert.rejects(users.put('b', { email: 'x' }), { code: 'uniqueViolation' });
+});
+
+test('a write maintains an index that is built between its read and its commit', async () => {
+  onRequest = (request) => writes(request) && otherUsers.index('email').build();
+  await store.collection('u/', User, { indexes: {} }).put('a', { email: 'x' });
+  assert.equal((await users.index('email').get('x')).key, 'a');
+});
+
+test('a build that meets a drop leaves no row', async () => {
+  await fill(3);
+  await users.put('a', { email: 'a' });
+  onRequest = (request) => writes(request) && otherUsers.dropIndex('email');
+  await assert.rejects(users.index('email').build(), { code: 'indexDropped' });
+  assert.equal(await other.count({ prefix: '_' }), 1);
+});

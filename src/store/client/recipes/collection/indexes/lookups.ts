@@ -1,0 +1,118 @@
+/** Finds entries through an index. Each entry is checked against its row, so a stale row never gives a wrong result. */
+import { describe } from '../../../kv/bytes.ts';
+import { InvalidArgumentError } from '../../../kv/errors.ts';
+import type { KeyValue } from '../../../kv/key-value.ts';
+import type { GetOptions } from '../../../kv/options/call-options.ts';
+import { warnOfUnknownOptions } from '../../../kv/options/unknown-options.ts';
+import type { Entry, EntryCodec } from '../entry-codec.ts';
+import { isFields } from '../merge-update.ts';
+import { BOUNDS, type Match, type Ordering, Queries } from '../queries.ts';
+import { QueryRange, type UncheckedQuery } from '../query-range.ts';
+import type { Reader, ReadScope } from '../snapshot.ts';
+import type { IndexDefinitions } from './definitions.ts';
+import { asStored, encodePrefix, encodeValue, type IndexValue, isIndexable } from './encoding.ts';
+import type { IndexLayout } from './layout.ts';
+import type { IndexReader } from './types.ts';
+
+/** Entries per request. Their size is unknown until they are read. */
+const BATCH_MAX = 128;
+
+export function indexReader<Output, Definition>(
+  scope: ReadScope,
+  codec: EntryCodec<unknown, Output>,
+  definitions: IndexDefinitions,
+  name: string,
+): IndexReader<Output, Definition, GetOptions> {
+  const index = definitions.named(name);
+  const queries = new Queries(scope, codec, indexOrdering(definitions, index));
+  const get = async (reader: Reader, value: unknown): Promise<Entry<Output> | null> => {
+    const [stored = null, row] = await reader.getMany([definitions.key, uniqueRowKey(index, value)]);
+    await definitions.requireReady(reader, index, stored);
+    const [match] = await matchesOf(reader, index, row ? [row] : []);
+    return match === undefined ? null : codec.read(match.kv);
+  };
+  return {
+    get(value, options = {}) {
+      warnOfUnknownOptions('index.get', options, scope.optionNames);
+      return scope.run(options, (reader) => get(reader, value));
+    },
+    page: (query) => queries.page(query),
+    list: (query) => ({ [Symbol.asyncIterator]: () => queries.list(query) }),
+    count: (query) => queries.count(query),
+  };
+}
+
+function indexOrdering(definitions: IndexDefinitions, index: IndexLayout): Ordering {
+  return {
+    optionNames: { where: true, ...BOUNDS },
+    rangeOf: (query) => rangeOf(index, query),
+    async *scan(reader, keys, { order, pageSize }) {
+      const [stored = null] = await reader.getMany([definitions.key]);
+      await definitions.requireReady(reader, index, stored);
+      const rows: KeyValue[] = [];
+      let batchSize = pageSize;
+      for await (const row of reader.range(keys, { order, pageSize: Math.max(pageSize, BATCH_MAX / 2) })) {
+        rows.push(row);
+        if (rows.length < Math.min(batchSize, BATCH_MAX)) continue;
+        yield* await matchesOf(reader, index, rows.splice(0));
+        batchSize *= 2; // to get past many stale rows
+      }
+      yield* await matchesOf(reader, index, rows);
+    },
+  };
+}
+
+async function matchesOf(reader: Reader, index: IndexLayout, rows: readonly KeyValue[]): Promise<Match[]> {
+  const resolved = await index.resolve(reader, rows);
+  return resolved.flatMap(({ row, entry, isStale }) => (isStale ? [] : [{ sortKey: row.key, kv: entry }]));
+}
+
+function uniqueRowKey(index: IndexLayout, value: unknown): string {
+  const { fields, unique } = index.definition;
+  if (!unique) throw new InvalidArgumentError(`${index.title} is not unique: use page({ where }) in place of get()`);
+  const values = encodeWhere(index, isFields(value) ? value : { [String(fields[0])]: value });
+  if (values.length === fields.length) return index.rowPrefix + values.join('');
+  throw new InvalidArgumentError(
+    `get() of ${index.title} needs all of { ${fields.join(', ')} }: for fewer, use page({ where })`,
+  );
+}
+
+function rangeOf(index: IndexLayout, query: UncheckedQuery): QueryRange {
+  const { where = {} } = query;
+  const values = encodeWhere(index, where);
+  const bound = (name: keyof typeof BOUNDS): string | undefined => {
+    if (query[name] === undefined || query[name] === null) return undefined;
+    if (values.length === index.definition.fields.length)
+      throw new InvalidArgumentError(
+        `"${name}" applies to the field after those in "where", but ${index.title} has no more`,
+      );
+    const value = lookupValue(index, name, query[name]);
+    if (name !== 'prefix') return encodeValue(value);
+    if (typeof value === 'string') return encodePrefix(value);
+    throw new InvalidArgumentError(`"prefix" must be a string: got ${describe(value)}`);
+  };
+  const bounds = { from: bound('from'), to: bound('to'), prefix: bound('prefix') };
+  return new QueryRange(index.rowPrefix + values.join(''), bounds, query);
+}
+
+function encodeWhere(index: IndexLayout, where: unknown): string[] {
+  const { fields } = index.definition;
+  const invalid = (got: string) =>
+    new InvalidArgumentError(
+      `a lookup in ${index.title} must give the first fields of { ${fields.join(', ')} }: got ${got}`,
+    );
+  if (!isFields(where)) throw invalid(describe(where));
+  const names = Object.keys(where);
+  const leading = fields.slice(0, names.length);
+  if (!names.every((name) => leading.includes(name))) throw invalid(`{ ${names.join(', ')} }`);
+  return leading.map((field) => encodeValue(lookupValue(index, field, where[field])));
+}
+
+function lookupValue(index: IndexLayout, name: string, given: unknown): IndexValue {
+  const value = asStored(given);
+  if (typeof value === 'string' || isIndexable(value)) return value;
+  const advice = isFields(value) ? 'For a range, pass "from" and "to" beside "where"' : 'No other value is indexed';
+  throw new InvalidArgumentError(
+    `in a lookup in ${index.title}, "${name}" must be a string, a number or a boolean: got ${describe(given)}. ${advice}`,
+  );
+}

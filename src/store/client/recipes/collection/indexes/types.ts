@@ -1,0 +1,114 @@
+/** The public types of indexes. Names, fields and lookup values are inferred from the schema's output. */
+import type { CallOptions, GetOptions } from '../../../kv/options/call-options.ts';
+import type { Entry } from '../entry-codec.ts';
+import type { Page, PageOptions } from '../queries.ts';
+import type { Bounds } from '../query-range.ts';
+
+type Indexable = string | number | boolean | Date;
+
+/** The paths of the indexable fields, such as `address.city`. The depth is limited, because a type may be recursive. */
+export type FieldPath<T, Depth extends unknown[] = []> = unknown extends T
+  ? string
+  : Depth['length'] extends 5
+    ? never
+    : T extends Indexable | readonly unknown[] | null | undefined
+      ? never
+      : {
+          [Name in keyof T & string]:
+            | ([IndexableOf<T[Name]>] extends [never] ? never : Name)
+            | `${Name}.${FieldPath<T[Name], [...Depth, Name]>}`;
+        }[keyof T & string];
+
+type IndexableOf<T> = unknown extends T ? Indexable : Extract<T, Indexable>;
+
+type FieldValue<T, Path> = unknown extends T
+  ? Indexable
+  : T extends unknown
+    ? Path extends `${infer Name}.${infer Rest}`
+      ? FieldValue<T[Name & keyof T], Rest>
+      : IndexableOf<T[Path & keyof T]>
+    : never;
+
+type FieldValues<T, Paths extends string> = { readonly [Path in Paths]: FieldValue<T, Path> };
+
+export interface IndexDefinition<T = unknown> {
+  /**
+   * The fields to order by, with dots for nested fields. Each holds a string, a number or a boolean. An entry is left
+   * out if one of them is missing or null.
+   */
+  readonly fields: readonly [FieldPath<T>, ...FieldPath<T>[]];
+  /** Refuses a write with `uniqueViolation` if another entry has the same values in all fields. Default: false. */
+  readonly unique?: boolean;
+}
+
+export interface CollectionOptions<Indexes> {
+  /**
+   * An `IndexDefinition` for each name. With this option, even if it is empty, every write also maintains the indexes
+   * that other instances have declared. Without it, writes bypass all indexes.
+   */
+  readonly indexes?: Indexes;
+}
+
+type FieldsOf<Definition> = Definition extends { readonly fields: infer Fields extends readonly string[] }
+  ? Fields
+  : never;
+
+/** `where` gives the values of the index's first fields, and the bounds apply to the next field. */
+export type IndexQuery<T, Definition> = QueryOn<T, FieldsOf<Definition>>;
+
+type QueryOn<T, Fields extends readonly string[], Given extends string = never> =
+  | (Bounds<Fields extends readonly [] ? never : FieldValue<T, Fields[0]>> &
+      ([Given] extends [never]
+        ? { readonly where?: Readonly<Record<string, never>> }
+        : { readonly where: FieldValues<T, Given> & { readonly [Path in Fields[number]]?: never } }))
+  | (Fields extends readonly [infer Next extends string, ...infer Rest extends readonly string[]]
+      ? QueryOn<T, Rest, Given | Next>
+      : never);
+
+/** The values of all fields of a unique index. */
+export type IndexLookup<T, Definition> = Definition extends { readonly unique: true }
+  ?
+      | FieldValues<T, FieldsOf<Definition>[number]>
+      | (FieldsOf<Definition> extends readonly [infer Only] ? FieldValue<T, Only> : never)
+  : never;
+
+/**
+ * Finds entries by their fields. Entries with equal fields are ordered by key.
+ * @throws IndexError `indexNotReady`, `indexDropped` or `indexMismatch`
+ */
+export interface IndexReader<T, Definition, Options = unknown> {
+  /** Looks up one entry of a unique index: `get({ team, email })`, or `get(email)` if it has one field. */
+  get(value: IndexLookup<T, Definition>, options?: Options): Promise<Entry<T> | null>;
+  page(query?: IndexQuery<T, Definition> & PageOptions & Options): Promise<Page<T>>;
+  /** Iterates over a consistent snapshot of the matching entries. */
+  list(query?: IndexQuery<T, Definition> & PageOptions & Options): AsyncIterable<Entry<T>>;
+  /** Counts the matching entries, by reading them. */
+  count(query?: IndexQuery<T, Definition> & Options): Promise<number>;
+}
+
+export interface CollectionIndex<T, Definition> extends IndexReader<T, Definition, GetOptions> {
+  /**
+   * Indexes the existing entries while other writes go on. After an interruption, the next call resumes. On a finished
+   * index, it reads everything again and repairs what writes without the `indexes` option have left.
+   * @throws IndexError `indexBuildFailed` if entries have problems. A new index then stays unusable.
+   */
+  build(options?: IndexBuildOptions): Promise<void>;
+}
+
+export interface IndexBuildOptions extends CallOptions {
+  /** Called, and awaited, for each problem. If it corrects or deletes the entry, the problem does not fail the build. */
+  readonly onProblem?: (problem: IndexProblem) => unknown;
+}
+
+/** Why the entry `key` cannot be indexed as it is stored. */
+export interface IndexProblem {
+  /**
+   * - `duplicate`: the entry `otherKey` has the same unique value
+   * - `changedBySchema`: the schema changes or fills in an indexed field
+   * - `notIndexable`: an indexed field is an object, an array, or a string that is too long or malformed
+   */
+  readonly type: 'duplicate' | 'changedBySchema' | 'notIndexable';
+  readonly key: string;
+  readonly otherKey?: string;
+  readonly message: string;
+}

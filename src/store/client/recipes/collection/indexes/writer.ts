@@ -1,0 +1,97 @@
+/**
+ * Changes an entry and its index rows in one transaction. A put normally takes two requests:
+ *
+ *   1. Read the definitions, the entry, and the unique rows that the new value needs.
+ *   2. If none of these has changed, write the entry and its new rows, and delete its old rows.
+ *
+ * If a unique row names another entry, that entry is read too. The write is refused if the row is current. If the row is
+ * stale, the write takes it over, and the commit compares the other entry's revision.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { toKey } from '../../../kv/bytes.ts';
+import { InvalidValueError } from '../../../kv/errors.ts';
+import type { KeyValue } from '../../../kv/key-value.ts';
+import type { OpenTransaction } from '../../../kv/transact/transact.ts';
+import { jsonOrText } from '../entry-codec.ts';
+import type { EntryPut, EntryWriter } from '../entry-writer.ts';
+import type { IndexDefinitions } from './definitions.ts';
+import { fieldOf, type IndexLayout, isSameKey } from './layout.ts';
+
+export class IndexedWriter implements EntryWriter {
+  readonly #prefix: string;
+  readonly #definitions: IndexDefinitions;
+  /** The indexes of the latest write. They only decide which rows are fetched early. */
+  #expected: readonly IndexLayout[];
+
+  constructor(prefix: string, definitions: IndexDefinitions) {
+    this.#prefix = prefix;
+    this.#definitions = definitions;
+    this.#expected = [...definitions.declared.values()];
+  }
+
+  async read(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<KeyValue | null> {
+    const entryKey = toKey(this.#prefix + key);
+    const rowKeys = this.#expected
+      .filter(({ definition }) => definition.unique)
+      .map((index) => index.rowKey(entryKey, put?.json))
+      .filter((rowKey) => rowKey !== null);
+    const [entry = null] = await transaction.getMany([entryKey, this.#definitions.key, ...rowKeys]);
+    return entry;
+  }
+
+  async write(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<void> {
+    const entryKey = toKey(this.#prefix + key);
+    const entry = await this.read(transaction, key, put);
+    const before = entry && jsonOrText(entry);
+    const indexes = await this.#definitions.register(transaction);
+    this.#expected = indexes;
+    const changes = [];
+    for (const index of indexes) {
+      if (put !== null) this.#checkFields(index, key, before, put);
+      const [oldRow, newRow] = [index.rowKey(entryKey, before), index.rowKey(entryKey, put?.json)];
+      const otherKey = newRow && (await otherHolder(transaction, index, newRow, entryKey));
+      if (otherKey === null) {
+        changes.push({ index, oldRow, newRow });
+      } else if (index.definition.state === 'ready' || !isSameKey(oldRow, newRow)) {
+        // A duplicate that is older than the index stays writable, and the build reports it.
+        const problem = `'${key}' would have the same ${index.definition.fields.join(' and ')} as '${otherKey}'`;
+        throw index.error('uniqueViolation', `is unique, but ${problem}`, otherKey);
+      }
+    }
+
+    // All checks come first, because the transaction's body may catch an error and still commit.
+    if (put === null) transaction.delete(entryKey);
+    else transaction.put(entryKey, put.text, put.expiry);
+    for (const { index, oldRow, newRow } of changes) {
+      // The old unique row may belong to a duplicate.
+      if (oldRow !== null && index.definition.unique) transaction.deleteIfValue(oldRow, index.rowValue(entryKey));
+      else if (oldRow !== null) transaction.delete(oldRow);
+      if (newRow !== null) transaction.put(newRow, index.rowValue(entryKey), put?.expiry);
+    }
+  }
+
+  #checkFields(index: IndexLayout, key: string, before: unknown, { json, output }: EntryPut): void {
+    const { name, state } = index.definition;
+    const isDeclared = this.#definitions.declared.has(name);
+    for (const { type, field, message } of index.fieldProblems(json, output)) {
+      // An older schema may not know the field, or its value. And the build reports values that are older than the index.
+      const isUnknown = !isDeclared && type === 'changedBySchema' && fieldOf(output, field) === undefined;
+      const isKept = before !== null && isDeepStrictEqual(fieldOf(before, field), fieldOf(json, field));
+      if (isUnknown || (isKept && (!isDeclared || state === 'building'))) continue;
+      throw new InvalidValueError(this.#prefix + key, [{ path: field.split('.'), message }]);
+    }
+  }
+}
+
+/** Returns the key of another entry that has the unique value of `rowKey`, or null. */
+async function otherHolder(
+  transaction: OpenTransaction,
+  index: IndexLayout,
+  rowKey: Uint8Array,
+  entryKey: Uint8Array,
+): Promise<string | null> {
+  const row = index.definition.unique ? await transaction.get(rowKey) : null;
+  if (row === null || isSameKey(row.value, index.rowValue(entryKey))) return null;
+  const [holder] = await index.resolve(transaction, [row]);
+  return holder?.isStale ? null : row.valueText;
+}

@@ -1,0 +1,82 @@
+/** Reads at one revision, with the calls of a transaction, so that each query is written once for both. */
+import type { Bytes } from '../../kv/bytes.ts';
+import { RefusedError } from '../../kv/errors.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
+import { op, wholeNumber } from '../../kv/operations.ts';
+import { type CallOptions, GET_OPTIONS, type GetOptions, type ReadOptions } from '../../kv/options/call-options.ts';
+import { keysRead } from '../../kv/results.ts';
+import { type Selection, toKeyRange } from '../../kv/selection.ts';
+import type { OpenTransaction } from '../../kv/transact/transact.ts';
+import type { TransactionRangeOptions } from '../../kv/transact/transaction.ts';
+
+export type Reader = Pick<OpenTransaction, 'getMany' | 'range'>;
+
+/** Where queries run: on snapshots of a store, or in one transaction. */
+export interface ReadScope {
+  /** The options that it takes besides those of the query. */
+  readonly optionNames: Readonly<Record<string, true>>;
+  /** Returns a reader for an iteration. */
+  open(options: GetOptions): Promise<Reader>;
+  /** Runs a query, possibly more than once. */
+  run<R>(options: GetOptions, query: (reader: Reader) => Promise<R>): Promise<R>;
+}
+
+export function snapshotsOf(store: KeyValueStore): ReadScope {
+  return {
+    optionNames: GET_OPTIONS,
+    open: async (options) => new Snapshot(store, options),
+    async run(options, query) {
+      for (;;) {
+        try {
+          return await query(new Snapshot(store, options));
+        } catch (error) {
+          if (options.revision || !(error instanceof RefusedError)) throw error;
+          const isMemberBehind = error.code === 'futureRevision' && options.consistency === 'stale';
+          if (error.code !== 'compacted' && !isMemberBehind) throw error;
+        }
+      }
+    },
+  };
+}
+
+/** Returns the last key that a range read yields, or null if it yields none. */
+export function lastKeyRead(
+  store: KeyValueStore,
+  keys: Selection,
+  { signal, ...shape }: TransactionRangeOptions & CallOptions,
+): Promise<Uint8Array | null> {
+  return snapshotsOf(store).run({ signal }, async (reader) => {
+    let last: Uint8Array | null = null;
+    for await (const { key } of reader.range(keys, { ...shape, keysOnly: true })) last = key;
+    return last;
+  });
+}
+
+/** The first read chooses the revision. It must fit one request, and end before the next read starts. */
+class Snapshot implements Reader {
+  readonly #store: KeyValueStore;
+  readonly #options: ReadOptions;
+  /** 0 until it is chosen. */
+  #revision: number;
+
+  constructor(store: KeyValueStore, { revision, consistency = 'linearizable', signal }: GetOptions) {
+    this.#store = store;
+    this.#options = { consistency, signal };
+    this.#revision = wholeNumber(revision, 'revision');
+  }
+
+  async getMany(keys: readonly Bytes[]): Promise<(KeyValue | null)[]> {
+    if (keys.length === 0) return [];
+    if (this.#revision > 0) return this.#store.getMany(keys, { ...this.#options, revision: this.#revision });
+    const { revision, results } = await this.#store.commit({ success: keys.map((key) => op.get(key)) }, this.#options);
+    this.#revision = revision;
+    return results.map((result) => keysRead(result)[0] ?? null);
+  }
+
+  async *range(keys: Selection, options: TransactionRangeOptions = {}): AsyncGenerator<KeyValue> {
+    // Without a revision, `store.range` would count the whole range.
+    if (this.#revision === 0) await this.getMany([toKeyRange(keys).key]);
+    yield* this.#store.range(keys, { ...options, ...this.#options, revision: this.#revision });
+  }
+}

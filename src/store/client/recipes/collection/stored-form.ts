@@ -1,0 +1,78 @@
+/** Compares a value with what its schema makes of it, to find the fields that the schema fills in or strips. */
+import { isDeepStrictEqual } from 'node:util';
+import { isFields, type Parse, tryParse } from './merge-update.ts';
+
+/** Each candidate costs one run of the schema. */
+const STRIPPED_CANDIDATES_MAX = 8;
+
+/**
+ * Returns `json` with the fields that the schema fills in, at any depth. No field of `json` changes. A field that the
+ * schema computes whatever is stored there is no default, and is left out: it may be large, or a decrypted secret.
+ */
+export async function withDefaults(parse: Parse, json: unknown, output: unknown): Promise<unknown> {
+  const names = new Set<string>();
+  filled(json, output, (name) => names.add(name));
+  for (const probed of names) {
+    const probe = filled(json, output, (name, value) => (name === probed ? anotherValue(value) : value));
+    if (await parsesTo(parse, probe, output)) names.delete(probed);
+  }
+  return filled(json, output, (name, value) => (names.has(name) ? value : undefined));
+}
+
+/** Copies `json`, and adds what `fill` returns for each field that only `output` has. */
+function filled(json: unknown, output: unknown, fill: (name: string, value: unknown) => unknown): unknown {
+  if (Array.isArray(json) && Array.isArray(output) && json.length === output.length)
+    return json.map((element, at) => filled(element, output[at], fill));
+  if (!isFields(json) || !isFields(output)) return json;
+  const given = Object.entries(json).map(([name, part]) => [name, filled(part, output[name], fill)]);
+  const added = Object.entries(output).filter(([name, part]) => part !== undefined && !Object.hasOwn(json, name));
+  return Object.fromEntries([...given, ...added.map(([name, part]) => [name, fill(name, part)])]);
+}
+
+function anotherValue(value: unknown): unknown {
+  if (typeof value === 'number') return value + 1;
+  return typeof value === 'string' ? `${value}?` : !value;
+}
+
+export async function parsesTo(parse: Parse, json: unknown, output: unknown): Promise<boolean> {
+  return isDeepStrictEqual(await tryParse(parse, json), { value: output });
+}
+
+/**
+ * Returns the path of a field that the schema ignores, or null. A field that the schema renames is not ignored.
+ * @param earlier  the stored value that an update started from, whose unknown fields are kept on purpose
+ */
+export async function strippedField(
+  parse: Parse,
+  json: unknown,
+  output: unknown,
+  earlier: unknown,
+): Promise<string | null> {
+  const missing = new Map(missingFields(json, output, 'value'));
+  if (missing.size === 0) return null;
+  // Only names are compared, because an update can move an element with its unknown fields.
+  const earlierText = JSON.stringify(earlier ?? null);
+  const candidates = [...missing].filter(([, { name }]) => !earlierText.includes(`${JSON.stringify(name)}:`));
+  for (const [path, { parent, name }] of candidates.slice(0, STRIPPED_CANDIDATES_MAX)) {
+    const without = JSON.stringify(json, function (this: unknown, key: string, part: unknown) {
+      return this === parent && key === name ? undefined : part;
+    });
+    if (await parsesTo(parse, JSON.parse(without), output)) return path;
+  }
+  return null;
+}
+
+function* missingFields(
+  json: unknown,
+  output: unknown,
+  path: string,
+): Generator<[path: string, field: { readonly parent: object; readonly name: string }]> {
+  if (Array.isArray(json) && Array.isArray(output)) {
+    for (const [at, element] of json.entries()) yield* missingFields(element, output[at], `${path}[]`);
+  } else if (isFields(json) && isFields(output)) {
+    for (const [name, part] of Object.entries(json)) {
+      if (Object.hasOwn(output, name)) yield* missingFields(part, output[name], `${path}.${name}`);
+      else yield [`${path}.${name}`, { parent: json, name }];
+    }
+  }
+}
