@@ -22,3 +22,13 @@ test('the timeout that grew during an outage shrinks once heartbeats arrive agai
   timeout.onExpired(true, DEFAULT_TIMING);
   assert.equal(timeout.lengthMs(DEFAULT_TIMING), 1_000);
 });
+
+test('a response that a pause has delayed does not prolong the timeout for every later loss', () => {
+  const timeout = new FetchTimeout();
+  timeout.onRequest(0);
+  timeout.onPage(2_500, DEFAULT_TIMING);
+  timeout.onExpired(false, DEFAULT_TIMING);
+  assert.equal(timeout.lengthMs(DEFAULT_TIMING), 8_000);
+  timeout.onExpired(true, DEFAULT_TIMING);
+  assert.ok(timeout.lengthMs(DEFAULT_TIMING) <= 1_000);
+});

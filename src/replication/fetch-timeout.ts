@@ -57,6 +57,8 @@ export class FetchTimeout {
   onExpired(isLinkIdle: boolean, timing: Timing): void {
     this.hasExpired = true;
     this.isResent = true;
+    // One pause of a node inflates the estimate, and only pages make it fade. RFC 6298, section 5, also clears it.
+    if (isLinkIdle && this.responseMs !== null && this.responseMs > timing.retryMs) this.responseMs = null;
     if (isLinkIdle) this.backoff = Math.min(this.backoff * BACKOFF.idle, IDLE_BACKOFF_MAX);
     else if (this.lengthMs(timing) < timing.retryMs * RETRIES_MAX) this.backoff *= BACKOFF.busy;
   }
