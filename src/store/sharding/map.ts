@@ -108,6 +108,15 @@ export function isRetired(map: StoreMap, group: GroupId): boolean {
   return group !== CORE && !map.groups.has(group) && group <= lastGroup(map);
 }
 
+/** Returns the epoch of each group's shard. It is infinite for a group that has handed off all its keys in a merge. */
+export function currentEpochs({ shards, merges = [] }: StoreMap): Map<GroupId, number> {
+  const epochs = new Map<GroupId, number>();
+  for (const { group } of merges.flatMap(({ left, right }) => [left, right]))
+    epochs.set(group, Number.POSITIVE_INFINITY);
+  for (const { group, epoch } of shards) epochs.set(group, epoch);
+  return epochs;
+}
+
 /** Returns the groups that a merge still occupies. */
 export function groupsInMerge({ left, right, merged, isWidened }: Merge): GroupId[] {
   return isWidened ? [left.group, right.group] : [left.group, right.group, merged.group];

@@ -14,7 +14,7 @@ import { hashPage, pageAt } from '../server/consistency/page.ts';
 import { ByHand, keysIn } from './by-hand.fixture.ts';
 import { NODES } from './cluster.fixture.ts';
 import { CoreReplica } from './core/replica.ts';
-import { CORE, replicaName } from './map.ts';
+import { CORE, ROUTER, replicaName } from './map.ts';
 import type { SequencerReply } from './messages.ts';
 import { GroupReplica } from './shard/replica.ts';
 import { ShardedWatches } from './watch/watches.ts';
@@ -73,6 +73,28 @@ function watch(store: ByHand, key: string): () => string[] {
   const opened = watches.open(WatchCreate.of({ key: bytes(key) }), wake, now);
   wake();
   return () => delivered;
+}
+
+for (const [change, at] of [
+  ['split', 't'],
+  ['merge', 'm'],
+]) {
+  test(`a watch follows a ${change} although the old group dies before it has replied`, () => {
+    const store = new ByHand({});
+    store.call(put(bytes('a'), new Uint8Array(1_000)));
+    const delivered = watch(store, 'x');
+    store.wait(500);
+    const hasMoved = () => store.map.shards.at(-1).group !== HIGH;
+    store.holdAll(({ from }) => processOf(from) === replicaName(HIGH) && hasMoved());
+    const { links } = store.simulation.process(address('a', ROUTER));
+    const [[poll]] = links.calls;
+    store.holdAll(({ message }) => message.type === 'readReply' && message.id === poll);
+    store[change](at);
+    store.until(hasMoved);
+    store.call(set('x'));
+    store.wait(1_000);
+    assert.deepEqual(delivered(), ['x']);
+  });
 }
 
 describe('while a transaction is in doubt', () => {

@@ -12,7 +12,7 @@ import { Auth } from '../../machine/auth/auth.ts';
 import type { StoreMachineOptions } from '../../machine/machine.ts';
 import { readBatchReply } from '../formats/command-batch.ts';
 import { resolveShardingLimits, type ShardingLimits, type ShardingOptions } from '../limits.ts';
-import { CORE, isRetired, NO_MAP, replicaName, type StoreMap } from '../map.ts';
+import { CORE, currentEpochs, isRetired, NO_MAP, replicaName, type StoreMap } from '../map.ts';
 import {
   type CommandResult,
   type Coordinating,
@@ -262,7 +262,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     this.renewMaps();
     for (const [id, { deadlineMs }] of this.roots) if (this.now() >= deadlineMs) this.giveUp(id);
     this.queuedFetches = this.queuedFetches.filter(({ id, group }) => group !== null || this.waiters.has(id));
-    this.settleRetiredCalls();
+    this.settleOutdatedCalls();
     this.health.onTick(this);
     this.reviewBlockedRequests();
     this.failThrottledWrites();
@@ -309,7 +309,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     const driven = transferTasks(leader === this.node ? map : NO_MAP);
     for (const name of before.keys()) if (!driven.has(name)) this.stop(name);
     for (const [name, task] of driven) this.start(name, task, Number.POSITIVE_INFINITY);
-    this.settleRetiredCalls();
+    this.settleOutdatedCalls();
     this.links.onMap(this);
     for (const group of this.credits.keys())
       if (!isBeingCopied(map, group, this.clusterFormat)) this.credits.delete(group);
@@ -325,10 +325,16 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     }
   }
 
-  /** Completes the calls to groups that a merge has deleted. */
-  private settleRetiredCalls(): void {
-    for (const [id, { group, retiredReply }] of this.links.calls) {
-      if (retiredReply === null || !isRetired(this.map, group)) continue;
+  /**
+   * Completes the calls to groups that a merge has deleted, and the queries for shards that have since split or merged.
+   * Their group may have died after handing off the keys, and would then never reply `outdated`.
+   */
+  private settleOutdatedCalls(): void {
+    const epochs = currentEpochs(this.map);
+    for (const [id, { group, content, retiredReply }] of this.links.calls) {
+      const epoch = content.type === 'question' && 'epoch' in content.query ? content.query.epoch : null;
+      const isOutdated = epoch !== null && epoch < (epochs.get(group) ?? 0);
+      if (retiredReply === null || !(isOutdated || isRetired(this.map, group))) continue;
       const waiting = this.findWaiter(id);
       if (waiting !== null && this.links.isSentCommand(id)) this.rootTask(waiting.frame.root).hasCommandResult = true;
       this.links.calls.delete(id);
