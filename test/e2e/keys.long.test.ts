@@ -58,21 +58,6 @@ for (const version of ['this version', '0.2']) {
       },
     );
 
-    await t.test('a busy client lists the leases only as root', async (t) => {
-      for (const user of [ROOT, ANN]) {
-        const backend = connectBackend(endpoints, { ...AS_ANN, ...user });
-        const [calls, checks] = [t.mock.method(backend, 'call').mock, t.mock.method(backend, 'requireRoot').mock];
-        await using store = new BackedStore(backend);
-        const success = Array.from({ length: 100 }, (_, n) => op.put(`shop/t/${n}`, '', TTL));
-        while (checks.callCount() === 0) await store.commit({ success });
-        await Promise.allSettled([checks.calls[0].result]);
-        assert.equal(
-          calls.calls.some((call) => call.arguments[0].type === 'leases'),
-          user === ROOT,
-        );
-      }
-    });
-
     await t.test('two clients share a rate limit', async () => {
       const limiters = [native, grpc].map((store) => store.rateLimiter('api', { limit: 5, windowMs: TTL.ttlMs }));
       const results = await Promise.all(limiters.flatMap((limiter) => [1, 2, 3, 4].map(() => limiter.take())));

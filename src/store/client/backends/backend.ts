@@ -32,8 +32,6 @@ export interface Backend {
    */
   watch(request: WatchCreate, signal: AbortSignal): AsyncIterable<WatchResponse>;
   status(signal: AbortSignal | undefined): Promise<StoreStatus>;
-  /** @throws RefusedError  if authentication is on and the user lacks the root role */
-  requireRoot?(): Promise<void>;
   /** Reads the permissions of the user who logged in with a password. Resolves with null if no restriction is known. */
   permissions?(signal: AbortSignal): Promise<readonly Permission[] | null>;
   close(): Promise<void>;

@@ -177,10 +177,6 @@ export class NativeBackend implements Backend {
     return this.#grpc.status(signal);
   }
 
-  requireRoot(): Promise<void> {
-    return this.#grpc.requireRoot();
-  }
-
   permissions(signal: AbortSignal): Promise<readonly Permission[] | null> {
     return this.#grpc.permissions(signal);
   }

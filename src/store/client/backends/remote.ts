@@ -238,11 +238,6 @@ export class RemoteBackend implements Backend {
     return granted.flatMap(({ permissions }) => permissions);
   }
 
-  /** Only root may list the users. A client with a certificate does not know its user, so it cannot read its roles. */
-  async requireRoot(): Promise<void> {
-    await this.#attempt(encodeCall(authService.userList, {}), READ_ATTEMPT_MS, undefined);
-  }
-
   async close(): Promise<void> {
     for (const endpoint of this.#endpoints) endpoint.close();
   }

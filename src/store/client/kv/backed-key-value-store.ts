@@ -9,7 +9,7 @@ import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
   LeaseRevokeRequest,
-  LeasesRequest,
+  type LeasesRequest,
   LeaseTimeToLiveRequest,
 } from '../../api/lease_pb.ts';
 import { isRefused } from '../../api/refusal.ts';
@@ -96,7 +96,6 @@ export class BackedKeyValueStore implements KeyValueStore {
       grant: async (ttlSeconds) => (await this.#send(LeaseGrantRequest.of({ ttlSeconds }), {})).id,
       renew: async (id) => (await this.#send(LeaseKeepAliveRequest.of({ id }), {})).ttlSeconds > 0,
       secondsLeft: (id) => this.secondsLeft(id),
-      countLeases: () => this.#countLeases(),
     });
   }
 
@@ -251,12 +250,6 @@ export class BackedKeyValueStore implements KeyValueStore {
   /** Resolves with the whole seconds that a lease has left. The request is not traced. */
   protected async secondsLeft(id: bigint): Promise<number> {
     return (await this.#send(LeaseTimeToLiveRequest.of({ id }), {})).ttlSeconds;
-  }
-
-  /** A user with restricted permissions does not ask, because the store would check them against every leased key. */
-  async #countLeases(): Promise<number> {
-    await this.#backend.requireRoot?.();
-    return (await this.#send(LeasesRequest.of({}), {})).leases.length;
   }
 
   async compact(revision: number, options: CallOptions = {}): Promise<void> {

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from '../../../exports/testing.ts';
 import { LEASES_MAX } from '../../machine/lease/leases.ts';
-import { RefusedError } from './errors.ts';
 import { op } from './operations.ts';
 import { SharedLeases, trustingClocks } from './ttl.ts';
 
@@ -11,7 +10,7 @@ const calm = (program) => simulate({ seed: 1, members: 1, faults: [], shrink: fa
 const puts = (length, ttlMs) => Array.from({ length }, (_, n) => op.put(`k/${n}`, '', { ttlMs }));
 
 /** A store that has only leases, and a clock that the test sets. */
-function leaseTable(countOthers = () => 0) {
+function leaseTable() {
   let draws = 0;
   const table = { nowMs: 0, sleptMs: 0, leases: [], queries: 0, connect };
   const clock = {
@@ -23,7 +22,6 @@ function leaseTable(countOthers = () => 0) {
     const shared = new SharedLeases(clock, {
       grant: async (seconds) => BigInt(table.leases.push({ endMs: table.nowMs + seconds * 1_000, keys: 0 }) - 1),
       renew: async () => true,
-      countLeases: async () => table.leases.length + countOthers(),
       async secondsLeft(id) {
         table.queries += 1;
         return Math.floor((table.leases[id].endMs - table.nowMs) / 1_000);
@@ -66,21 +64,18 @@ test('a busy client keeps the bounds of TTLs that differ, and fills its leases',
   }
 });
 
-for (const [what, countOthers] of [
-  ['has a quarter of its leases', () => LEASES_MAX / 4],
-  ['refuses to list its leases', () => assert.fail(new RefusedError('permissionDenied', 'denied'))],
-]) {
-  test(`if the store ${what}, only short TTLs get further ones`, async () => {
-    const counts = [];
-    for (const ttlMs of [720 * HOUR_MS, HOUR_MS, 60_000]) {
-      const { connect, leases } = leaseTable(countOthers);
-      const [write, batch] = [connect(), puts(100, ttlMs)];
-      for (let n = 0; n < 200; n += 1) await write(batch);
-      counts.push(leases.length);
-    }
-    assert.deepEqual(counts, [1, 3, 20]);
-  });
-}
+test('fifty busy instances that restart daily stay far from the limit on leases, and still cap their keys', async () => {
+  for (const [days, keysMax] of [
+    [1, 1_000],
+    [30, 16_000],
+  ]) {
+    const { connect, leases } = leaseTable();
+    const [write, batch] = [connect(), puts(100, days * 24 * HOUR_MS)];
+    for (let n = 0; n < 900; n += 1) await write(batch);
+    assert.ok(50 * days * leases.length < LEASES_MAX / 3, `${leases.length} leases`);
+    assert.equal(Math.max(...leases.map(({ keys }) => keys)), keysMax);
+  }
+});
 
 test('a put that trusts the clocks asks the store if the write was slow, also by one clock only', async () => {
   const table = leaseTable();

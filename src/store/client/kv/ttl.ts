@@ -43,10 +43,13 @@ const ROUNDING_MS = 1_000;
 const STEP_SHARE = 1 / 16;
 const STEP_MS_MIN = 500;
 const MAGNITUDE_MS_MIN = 1_024;
-/** A lease is full after this many puts, while the store has few leases. */
+/** A lease is full after this many puts, while the client has few leases. */
 const PUTS_PER_LEASE = 1_000;
-/** That number doubles for each this many leases in the store, which allows 100,000. */
-const LEASES_PER_DOUBLING = 2_500;
+/** That number doubles for each this many further leases of the client. The store allows 100,000 for all clients. */
+const LEASES_PER_DOUBLING = 100;
+/** A lease counts once for each day of its TTL, up to this many, because earlier processes have left such leases too. */
+const LEASE_WEIGHT_MAX = 50;
+const DAY_MS = 86_400_000;
 /** It grows only up to this many for each second of the TTL. Then N puts a second keep N / 2 full leases alive. */
 const PUTS_PER_TTL_SECOND = 2;
 /** How often a write is sent before giving up, if its lease turns out to be unusable each time. */
@@ -65,8 +68,6 @@ export interface TtlCalls {
   renew(id: bigint): Promise<boolean>;
   /** Resolves with the whole seconds that a lease has left, or a negative number if it no longer exists. */
   secondsLeft(id: bigint): Promise<number>;
-  /** Resolves with the number of leases in the store, of all clients. The store may refuse this. */
-  countLeases(): Promise<number>;
 }
 
 interface SharedLease {
@@ -78,6 +79,7 @@ interface SharedLease {
   hasKeys: boolean;
   /** Number of puts that were given this lease: an upper bound on its keys. */
   puts: number;
+  readonly putsMax: number;
   /** The latest query for the remaining time, and whether it has yet to be sent. */
   query: { readonly secondsLeft: Promise<number | null>; isQueued: boolean } | null;
 }
@@ -122,9 +124,8 @@ export class SharedLeases {
   readonly #leases = new Map<string, SharedLease>();
   /** Shifts this client's deadlines by a share of a step, so that clients that start together have different ones. */
   #phase: number | null = null;
-  /** Number of leases in the store when they were last counted, or Infinity if the store refuses to tell. */
-  #leasesInStore = 0;
-  #isCounting = false;
+  /** The live leases that were granted because another was full. */
+  #further: SharedLease[] = [];
 
   constructor(clock: Clock, calls: TtlCalls) {
     this.#clock = clock;
@@ -176,21 +177,8 @@ export class SharedLeases {
 
   #reserve(ttlMs: number, puts: number): SharedLease {
     const lease = this.#leaseFor(ttlMs);
-    const becomesHalfFull = lease.puts < PUTS_PER_LEASE / 2 && lease.puts + puts >= PUTS_PER_LEASE / 2;
-    if (becomesHalfFull && capacity(lease, Number.POSITIVE_INFINITY) > PUTS_PER_LEASE) void this.#countLeases();
     lease.puts += puts;
     return lease;
-  }
-
-  async #countLeases(): Promise<void> {
-    if (this.#isCounting) return;
-    this.#isCounting = true;
-    try {
-      this.#leasesInStore = await this.#calls.countLeases();
-    } catch (error) {
-      if (!(error instanceof UnavailableError)) this.#leasesInStore = Number.POSITIVE_INFINITY;
-    }
-    this.#isCounting = false;
   }
 
   /** Returns a lease that is not full, and that ends at most one step later than the TTL needs. */
@@ -202,19 +190,21 @@ export class SharedLeases {
     this.#phase ??= this.#clock.random();
     const [earliestMs, shiftMs] = [this.#clock.now() + neededMs, Math.floor(this.#phase * stepMs)];
     const roundedUp = (unitMs: number): number => Math.ceil((earliestMs - shiftMs) / unitMs) * unitMs + shiftMs;
-    const hasRoom = (lease: SharedLease): boolean => lease.puts < capacity(lease, this.#leasesInStore);
+    const hasCapacity = (lease: SharedLease): boolean => lease.puts < lease.putsMax;
 
     const name = `${magnitudeMs}/${roundedUp(stepMs)}`;
     const first = this.#leases.get(name);
     if (first === undefined || !this.#covers(first, ttlMs)) return this.#grant(name, roundedUp(stepMs));
-    if (hasRoom(first)) return first;
+    if (hasCapacity(first)) return first;
 
     // Further leases use one half of the step for rounding, and the other half to spread their deadlines.
     const halfMs = stepMs / 2;
     const furtherName = `${name}/${roundedUp(halfMs)}`;
     const further = this.#leases.get(furtherName);
-    if (further !== undefined && this.#covers(further, ttlMs) && hasRoom(further)) return further;
-    return this.#grant(furtherName, roundedUp(halfMs) + this.#clock.random() * halfMs);
+    if (further !== undefined && this.#covers(further, ttlMs) && hasCapacity(further)) return further;
+    const granted = this.#grant(furtherName, roundedUp(halfMs) + this.#clock.random() * halfMs);
+    granted.id.then(() => this.#further.push(granted)).catch(() => {}); // the write reports a failed grant
+    return granted;
   }
 
   #grant(name: string, endMs: number): SharedLease {
@@ -227,7 +217,9 @@ export class SharedLeases {
       throw grantFailure(error);
     });
     const ttlMs = ttlSeconds * 1_000;
-    const lease: SharedLease = { name, id, ttlMs, requestedAt, hasKeys: false, puts: 0, query: null };
+    this.#further = this.#further.filter((each) => this.#covers(each, 0));
+    const putsMax = capacity(ttlMs, this.#further);
+    const lease: SharedLease = { name, id, ttlMs, requestedAt, hasKeys: false, puts: 0, putsMax, query: null };
     this.#leases.set(name, lease);
     return lease;
   }
@@ -290,9 +282,10 @@ export class SharedLeases {
  * Returns the number of puts after which a lease is full. It cannot be a constant: a lease outlives keys that are
  * overwritten or deleted, so a few sessions with a long TTL would use up the store's leases.
  */
-function capacity({ ttlMs }: SharedLease, leasesInStore: number): number {
-  const grown = PUTS_PER_LEASE * 2 ** Math.floor(leasesInStore / LEASES_PER_DOUBLING);
-  return Math.max(PUTS_PER_LEASE, Math.min(grown, (PUTS_PER_TTL_SECOND * ttlMs) / 1_000));
+function capacity(ttlMs: number, further: readonly SharedLease[]): number {
+  const leases = further.reduce((sum, each) => sum + Math.min(Math.max(1, each.ttlMs / DAY_MS), LEASE_WEIGHT_MAX), 0);
+  const doubled = PUTS_PER_LEASE * 2 ** Math.floor(leases / LEASES_PER_DOUBLING);
+  return Math.max(PUTS_PER_LEASE, Math.min(doubled, (PUTS_PER_TTL_SECOND * ttlMs) / 1_000));
 }
 
 /** Whatever became of the grant, the write that needed it was not sent. */
