@@ -138,12 +138,8 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     const shown = async () => (await visit('queue?name=recent&state=completed')).text.match(/\bj\d+|may be missing/g);
     const latest = ids.toReversed().slice(0, 25);
     assert.deepEqual(await shown(), latest);
-    const lowered = t.mock.property(COMPLETED_LIMITS, 'sortedKeys', 5);
-    assert.deepEqual(await shown(), latest);
-    await store.delete({ prefix: queueKeys('recent').totals });
+    t.mock.property(COMPLETED_LIMITS, 'sortedKeys', 5);
     assert.equal((await shown())?.[0], 'may be missing');
-    lowered.mock.restore();
-    assert.deepEqual(await shown(), latest);
     await store.delete({ prefix: 'queue/recent/' });
   });
 

@@ -1,16 +1,14 @@
 /**
  * Shows a queue's recently completed jobs. Outcomes are stored by id, so the newest cannot be read as a range. Their ids
- * come from the store's history, and from sorting a bounded number of keys by revision.
+ * come from sorting a bounded number of keys by revision.
  */
 import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
 import { formatTime, note } from '../../../pages/elements.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { keysRead } from '../../kv/results.ts';
 import { firstKeys } from '../../recipes/queue/batches.ts';
-import type { JobKeys } from '../../recipes/queue/records/job-keys.ts';
 import { type JobOutcome, outcomeFormat } from '../../recipes/queue/records/job-record.ts';
 import type { Store } from '../../store.ts';
-import { orRefusal } from '../context.ts';
 import { link } from '../html.ts';
 import { jobUrl, queueKeys } from '../job-links.ts';
 import type { QueueHealth } from '../queue-health.ts';
@@ -20,9 +18,8 @@ import { took } from './job.ts';
 import { JOB_BYTES_MAX, JOBS_PER_PAGE, VALUE_BYTES_SHOWN, workerLabel } from './job-list.ts';
 
 /** The work of one page. Tests lower these. */
-export const COMPLETED_LIMITS: Record<'sortedKeys' | 'historyKeys' | 'readOutcomes', number> = {
+export const COMPLETED_LIMITS: Record<'sortedKeys' | 'readOutcomes', number> = {
   sortedKeys: 10_000,
-  historyKeys: 1_000,
   readOutcomes: 1_000,
 };
 /** A result can have 1 MiB. */
@@ -33,22 +30,18 @@ interface Completion {
   readonly outcome: JobOutcome;
 }
 
-export async function completedJobs(store: Store, { name, hasOlderWorkers }: QueueHealth): Promise<Content> {
+export async function completedJobs(store: Store, { name }: QueueHealth): Promise<Content> {
   const keys = queueKeys(name);
   const { sortedKeys } = COMPLETED_LIMITS;
   const range = { prefix: keys.outcome('') };
   const total = await store.count(range);
-  const found = new Map<string, Completion>();
-  let isWhole = total > JOBS_PER_PAGE && (await readCompleted(store, await latestInHistory(store, keys), found));
-  if (total <= sortedKeys || found.size < JOBS_PER_PAGE || hasOlderWorkers) {
-    // Generated ids sort by time, so the last keys are the likeliest.
-    const success = [firstKeys(range, sortedKeys, { keysOnly: true, order: 'descend' })];
-    const listed = keysRead((await store.commit({ success })).results[0]);
-    const newest = listed.toSorted((a, b) => b.modRevision - a.modRevision).map(({ keyText }) => keyText);
-    isWhole = (await readCompleted(store, newest, found)) && total <= sortedKeys;
-  }
-  const rows = [...found.values()]
-    .sort((a, b) => b.kv.modRevision - a.kv.modRevision)
+  const found: Completion[] = [];
+  // Generated ids sort by time, so the last keys are the likeliest.
+  const success = [firstKeys(range, sortedKeys, { keysOnly: true, order: 'descend' })];
+  const listed = keysRead((await store.commit({ success })).results[0]);
+  const newest = listed.toSorted((a, b) => b.modRevision - a.modRevision).map(({ keyText }) => keyText);
+  const isWhole = (await readCompleted(store, newest, found)) && total <= sortedKeys;
+  const rows = found
     .slice(0, JOBS_PER_PAGE)
     .map(({ kv, outcome }) => completedRow(name, kv.keyText.slice(range.prefix.length), outcome));
   return html`<h2>Recently completed jobs, newest first</h2>
@@ -57,52 +50,17 @@ ${rows.length === 0 ? html`<p class="empty">No completed jobs were found.</p>` :
 ${note(html`At most ${JOBS_PER_PAGE} jobs are shown. Others can be found by id for keepResultsMs, by default one hour.`)}`;
 }
 
-/**
- * Returns the outcome keys of the latest jobs, as far as history reaches. A worker of 0.4 or later writes a total when it
- * completes jobs, so these are among the jobs that stopped being active at the revisions of the totals.
- */
-async function latestInHistory(store: Store, keys: JobKeys): Promise<string[]> {
-  const read = async (ranges: readonly { readonly prefix: string }[], revision: number): Promise<KeyValue[]> => {
-    await yieldIfDue(store);
-    const success = ranges.map((range) => firstKeys(range, COMPLETED_LIMITS.historyKeys, { revision, keysOnly: true }));
-    const reply = await orRefusal('compacted', store.commit({ success }));
-    const kvs = reply === 'compacted' ? [] : reply.results.flatMap(keysRead);
-    return kvs.length < COMPLETED_LIMITS.historyKeys ? kvs : [];
-  };
-  const activeAt = async (revision: number): Promise<string[]> =>
-    (await read(keys.stateRanges('active'), revision)).map(({ keyText }) => keys.outcome(keys.parse(keyText).id));
-  const ended: string[] = [];
-  for (let [revision, jobs] = [0, 0]; jobs < JOBS_PER_PAGE; ) {
-    const prefix = `${keys.totals}completed/`;
-    const [latest] = (await read([{ prefix }], revision)).sort((a, b) => b.modRevision - a.modRevision);
-    if (latest === undefined) break;
-    jobs += Math.max(1, Number(latest.keyText.slice(prefix.length)));
-    revision = latest.modRevision - 1;
-    const stillActive = new Set(await activeAt(latest.modRevision));
-    const wasActive = await activeAt(revision);
-    if (wasActive.length === 0) break; // compacted, or too many to read
-    ended.push(...wasActive.filter((key) => !stillActive.has(key)).reverse());
-  }
-  return ended;
-}
-
 /** Adds the first page of completed jobs among `candidates` to `found`. Resolves with false if a limit comes first. */
-async function readCompleted(
-  store: Store,
-  candidates: readonly string[],
-  found: Map<string, Completion>,
-): Promise<boolean> {
-  let [jobs, bytes] = [0, 0];
-  for (let at = 0; at < candidates.length && jobs < JOBS_PER_PAGE; at += OUTCOMES_PER_READ) {
+async function readCompleted(store: Store, candidates: readonly string[], found: Completion[]): Promise<boolean> {
+  let bytes = 0;
+  for (let at = 0; at < candidates.length && found.length < JOBS_PER_PAGE; at += OUTCOMES_PER_READ) {
     if (at >= COMPLETED_LIMITS.readOutcomes || bytes > JOB_BYTES_MAX) return false;
     await yieldIfDue(store);
     for (const kv of await store.getMany(candidates.slice(at, at + OUTCOMES_PER_READ))) {
       if (kv === null) continue;
       bytes += kv.value.length;
       const outcome = outcomeOrNull(kv);
-      if (outcome?.state !== 'completed') continue;
-      found.set(kv.keyText, { kv, outcome });
-      jobs += 1;
+      if (outcome?.state === 'completed') found.push({ kv, outcome });
     }
   }
   return true;
