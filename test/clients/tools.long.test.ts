@@ -185,8 +185,6 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
       if (moment === 'before') ${timers}.useFakeTimers();
       const store = await open(':memory:');
       if (moment === 'after') ${timers}.useFakeTimers();
-      // A worker claims a cron's run just before it is due, and close() would then wait for the stopped clock.
-      ${timers}.setSystemTime(Math.ceil(Date.now() / 60000) * 60000 + 30000);
       const runs = { job: 0, cron: 0 };
       const workers = [
         store.queue('queue').work(async () => void runs.job++),

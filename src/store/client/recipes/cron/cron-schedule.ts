@@ -49,6 +49,8 @@ interface Admission {
   /** The time of the run. It is later than the job's value if due times were missed. */
   readonly atMs: number;
   readonly decidedAtMs: number;
+  /** Whether a closing worker had started this run and given its attempt back. */
+  readonly isResumed?: boolean;
   /** The record of skipped times. Runs do not overlap, so no other worker changes it before this job ends. */
   readonly skipped: readonly SkippedRange[];
   /** The times that had been claimed for other runs, in ascending order. */
@@ -270,7 +272,8 @@ export class CronSchedule implements CompletionPolicy {
       ],
       failure: [op.get(job.holds.key)],
     });
-    if (claimed.succeeded) return { ...admission, decidedAtMs: this.#nowMs() };
+    const isResumed = unfinished !== undefined && job.attempt === 1;
+    if (claimed.succeeded) return { ...admission, isResumed, decidedAtMs: this.#nowMs() };
     const isHeld = keysRead(claimed.results[0])[0]?.createRevision === job.token;
     return isHeld ? this.#claimRun(job, lateMs) : { ...admission, verdict: 'unclaimed' };
   }
@@ -329,10 +332,10 @@ export class CronSchedule implements CompletionPolicy {
     const operations: Operation[] = [];
     let afterMs = admission?.atMs ?? parseDueMs(body);
     if (admission?.verdict === 'run') {
-      const { atMs, decidedAtMs, skipped, claimedMs } = admission;
+      const { atMs, decidedAtMs, isResumed, skipped, claimedMs } = admission;
       const toMs = id === this.id ? latestTime(this.#nextTime, atMs, this.#nowMs()) : atMs;
-      const startMs = Math.max(atMs, decidedAtMs);
-      if (toMs > startMs) {
+      if (toMs > Math.max(atMs, decidedAtMs)) {
+        const startMs = isResumed ? atMs : Math.max(atMs, decidedAtMs);
         const ranges = [
           ...skippedRanges({ schedule: id, reason: 'overlap', fromMs: startMs + 1, toMs }, claimedMs),
           ...skippedRanges({ schedule: id, reason: 'missed', fromMs: atMs + 1, toMs: startMs }, claimedMs),

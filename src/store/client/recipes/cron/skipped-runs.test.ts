@@ -106,6 +106,16 @@ for (const [name, [options, pattern, expected]] of Object.entries({
   }
 }
 
+test('the times that pass during a run are an overlap, also those before a deploy has interrupted it', () =>
+  scenario(async ({ until, start, skipped }) => {
+    const old = await start('old', {}, forever);
+    await until(12);
+    await using _cron = await start('new', {}, () => until(25));
+    await old.close({ timeoutMs: 100 });
+    await until(26);
+    assert.deepEqual(await skipped(), [['overlap', 10, 20, 2]]);
+  }));
+
 test('a run that an outage interrupts runs again with its time', () =>
   scenario(async ({ cluster, until, start, runs, skipped }) => {
     const work = () => runs.length === 1 && until(8);
