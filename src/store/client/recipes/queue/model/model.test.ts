@@ -20,6 +20,7 @@ const SCENARIOS = {
   },
   'a group with two slots': { ...NO_FAULTS, clients: [['add a', 'add b', 'add c']], groupLimit: 2, hasHints: true },
   'a hint and a priority': { ...NO_FAULTS, clients: [['add a', 'add b', 'add u', 'cancel b']], hasHints: true },
+  'a drain': { ...NO_FAULTS, clients: [['add a', 'cancel a', 'end drain'], ['add b']], groupLimit: 1, timeouts: 1 },
   'an outage': { ...NO_FAULTS, clients: [['add a']], workers: 2, expiries: 1, countsStalls: true },
 } satisfies Record<string, Scenario>;
 
@@ -50,6 +51,7 @@ const CAUGHT: Record<Mistake, readonly [keyof typeof SCENARIOS, string]> = {
   'a missing receipt is trusted after the lease has ended': ['two workers', TRUE_REPORT],
   'completed is inferred from the absence of the job': ['two workers', 'a job that looks completed is completed'],
   'a cancellation does not compare the state key': ['an id that is added again', ONE_STATE],
+  'a drain deletes requests without comparing the blocked jobs': ['a drain', NOT_FORGOTTEN],
   'the jobs of a live worker are requeued': ['two workers', 'no two live workers hold one job'],
   'a requeue does not compare the claim': ['two workers', ONE_STATE],
   'a requeue frees the slot': ['a group with a crash', 'a group stays within its limit'],

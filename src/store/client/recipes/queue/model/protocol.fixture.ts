@@ -32,6 +32,7 @@ export type Mistake =
   | 'a missing receipt is trusted after the lease has ended'
   | 'completed is inferred from the absence of the job'
   | 'a cancellation does not compare the state key'
+  | 'a drain deletes requests without comparing the blocked jobs'
   | 'the jobs of a live worker are requeued'
   | 'a requeue does not compare the claim'
   | 'a requeue frees the slot'
@@ -90,6 +91,15 @@ export function cancel(protocol: Protocol, store: ModelStore, key: string): Txn 
       put(`history/cancelled/${jobAt(store, key)}`),
       ...(key.startsWith('blocked/') ? [] : freeSlot(protocol, id)),
     ],
+  };
+}
+
+/** A drain removes each job with the transaction of `cancel`, and ends with this one. */
+export function endDrain({ mistake }: Protocol): Txn {
+  const hasNoBlockedJob: Compare = { type: 'notNewer', prefix: 'blocked/', revision: 0 };
+  return {
+    compares: mistake === 'a drain deletes requests without comparing the blocked jobs' ? [] : [hasNoBlockedJob],
+    writes: [remove('requests/')],
   };
 }
 

@@ -20,7 +20,7 @@ import {
 } from './store.fixture.ts';
 
 export interface Scenario extends queue.Protocol {
-  /** The calls of each client, in order, such as `add a` or `cancel a`. An id is one letter. */
+  /** The calls of each client, in order, such as `add a`, `cancel a` or `end drain`. An id is one letter. */
   readonly clients: readonly (readonly string[])[];
   readonly workers: number;
   /** Number of jobs that a worker runs at once. */
@@ -155,6 +155,7 @@ function clientSteps(scenario: Scenario, state: State, { calls, cancellation }: 
   const id = call.slice(-1);
   const become = (after: State, client: Client): State => ({ ...after, clients: after.clients.with(index, client) });
   const returned = (after: State): State => become(after, { calls: calls + 1, cancellation: null });
+  if (call === 'end drain') return send(scenario, state, actor, 'ends its drain', queue.endDrain(scenario), returned);
   if (call.startsWith('add')) {
     return send(scenario, state, actor, `adds ${id}`, queue.add(scenario, id, `${id}${index}${calls}`), returned);
   }
