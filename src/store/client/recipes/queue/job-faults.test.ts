@@ -83,6 +83,31 @@ test('a drain ends while fake timers stand still', async (t) => {
   assert.equal(await store.queue('q').drain(), 1);
 });
 
+test('a drain spares the retries of jobs that were active or failed at the call, but not of delayed ones', (t) =>
+  calm(async ({ store, connect }) => {
+    const queue = store.queue('q', { attempts: 1 });
+    await queue.addMany(['failed', 'delayed', 'active'].map((id) => ({ id, value: 0 })));
+    const handlers = {
+      failed: () => assert.fail(),
+      delayed: (job) => job.retryAfter(2_000),
+      active: (job) => store.clock.wait(2_000).then(() => job.retryAfter(60_000)),
+    };
+    const worker = queue.work((job) => handlers[job.id](job), { onError: () => {} });
+    await store.clock.wait(1_000);
+    const admin = connect('admin');
+    const commit = admin.commit.bind(admin);
+    const { mock } = t.mock.method(admin, 'commit', async (txn) => {
+      mock.restore();
+      const result = await commit(txn);
+      await store.clock.wait(2_000);
+      await worker.close();
+      await queue.retry('failed');
+      return result;
+    });
+    assert.equal(await admin.queue('q').drain(), 1);
+    assert.equal((await queue.get('delayed')).state, 'cancelled');
+  }));
+
 test('a job that has left no keys is not called completed', async () => {
   await using first = await open(':memory:');
   await using second = await open(':memory:');

@@ -76,7 +76,7 @@ export interface Queue<T, Result = unknown> {
    */
   cancel(id: string, options?: CallOptions): Promise<boolean>;
   /**
-   * Cancels all waiting and delayed jobs that were added before the call, and resolves with their number. Active and
+   * Cancels all jobs that are waiting or delayed at the call, and resolves with their number. Active and
    * failed jobs stay. It works in batches, also on a full store, so a failure may leave some of the jobs in the queue.
    */
   drain(options?: CallOptions): Promise<number>;

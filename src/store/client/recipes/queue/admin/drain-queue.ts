@@ -1,5 +1,5 @@
 /**
- * Removes the waiting and delayed jobs that were added up to a revision.
+ * Removes the jobs that were waiting or delayed at a revision.
  *
  * A pass reads the blocked, then the delayed, then the claimable jobs. Jobs move only in that direction unless a worker
  * runs them, so none escapes, and a group's slot is freed only when no old job is left to take it. Each range is read
@@ -8,6 +8,8 @@
  */
 import { fromByteString, toByteString } from '../../../../api/byte-string.ts';
 import { prefixEnd, toKey } from '../../../kv/bytes.ts';
+import { afterUnfaked } from '../../../kv/clock.ts';
+import { RefusedError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { compare, op } from '../../../kv/operations.ts';
@@ -18,7 +20,11 @@ import { commitEach } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
 import type { JobKeys, StateKey } from '../records/job-keys.ts';
 import type { JobOutcomes } from '../records/job-outcomes.ts';
+import { findJobAt } from './find-job.ts';
 import { cancelUnclaimed } from './remove-job.ts';
+
+/** Outcomes take more space than small jobs, so after this many jobs each batch shares one. */
+const OWN_OUTCOMES_MAX = 1_000;
 
 /** All that another request needs to continue a drain. */
 export interface DrainCursor {
@@ -46,8 +52,8 @@ export async function* drainQueue(
       for await (const batch of inBatches(scan(store, range, options))) {
         if (prefix === keys.groupRequests()) await forgetEmptyGroups(store, keys, batch, options);
         else {
-          const jobs = await addedUpTo(store, keys, batch, revision, options);
-          removed += await cancelUnclaimed(store, keys, outcomes, jobs, options);
+          const jobs = await unclaimedAt(store, keys, batch, revision, options);
+          removed += await cancelUnclaimed(store, keys, outcomes, jobs, removed >= OWN_OUTCOMES_MAX, options);
         }
         await yieldToEventLoop(store);
         yield { revision, start: toByteString(batch.at(-1)?.key ?? range.from), removed, removedBeforePass };
@@ -58,9 +64,9 @@ export async function* drainQueue(
   }
 }
 
-/** An embedded store can answer without a turn of the event loop. A test's fake timers must not stop a drain. */
+/** An embedded store can answer without a turn of the event loop. */
 function yieldToEventLoop({ clock }: KeyValueStore): Promise<void> {
-  const turn = new Promise<void>((resolve) => clock.afterUnfaked?.(1, resolve) ?? clock.after(1, resolve));
+  const turn = new Promise<void>((resolve) => afterUnfaked(clock, 1, resolve));
   return turn.finally(clock.keepProcess());
 }
 
@@ -76,8 +82,8 @@ async function* inBatches(kvs: AsyncIterable<KeyValue>): AsyncGenerator<readonly
   if (batch.length > 0) yield batch;
 }
 
-/** Each move creates a state key, so only the body tells a job that has moved from a new one. */
-async function addedUpTo(
+/** Each move creates a state key, so only the body distinguishes a job that has moved from a new one. */
+async function unclaimedAt(
   store: KeyValueStore,
   keys: JobKeys,
   batch: readonly KeyValue[],
@@ -90,7 +96,21 @@ async function addedUpTo(
     .map(({ id }) => op.get(keys.body(id), { keysOnly: true }));
   const bodies = (await commitEach(store, reads, options)).flatMap(keysRead);
   const old = new Set(bodies.filter((body) => body.createRevision <= revision).map(({ keyText }) => keyText));
-  return jobs.filter((job) => job.revision <= revision || old.has(keys.body(job.id)));
+  const wasUnclaimed = async ({ id, progress }: StateKey): Promise<boolean> => {
+    if (progress.attempts === 0 && progress.startedAtMs === undefined && progress.error === undefined) return true;
+    try {
+      const found = await findJobAt(store, keys, id, { ...options, revision }, ['failed']);
+      return found.type !== 'queued' || !['active', 'failed'].includes(found.stateKey.state);
+    } catch (error) {
+      if (error instanceof RefusedError && error.code === 'compacted') return false; // in doubt, the job stays
+      throw error;
+    }
+  };
+  const unclaimed: StateKey[] = [];
+  for (const job of jobs) {
+    if (job.revision <= revision || (old.has(keys.body(job.id)) && (await wasUnclaimed(job)))) unclaimed.push(job);
+  }
+  return unclaimed;
 }
 
 /** Deletes the requests to check groups that have no blocked job. Workers would check them all before a new group. */

@@ -57,6 +57,8 @@ export async function findJobAt(
     // An outcome that is older than the job's removal belongs to an earlier job with the same id.
     if (outcome !== undefined && outcome.modRevision >= (body?.modRevision ?? changedAt))
       return { type: 'removed', outcome: outcomeFormat.read(outcome), revision };
+    const shared = changedAt === 0 ? null : await store.get(keys.outcome(''), { revision, signal });
+    if (shared?.modRevision === revision) return { type: 'removed', outcome: outcomeFormat.read(shared), revision };
     return body?.valueText === '' ? { type: 'removed', outcome: null, revision } : { type: 'missing', revision };
   }
   const at = { revision, signal };

@@ -56,6 +56,15 @@ export function jobControlCases(current: () => Store): void {
     assert.equal(await queue.result('active'), 'runs');
   });
 
+  it('a long drain stores a bounded number of outcomes, and still rejects every waiting call', async () => {
+    const queue = current().queue('long-drain');
+    const ids = await queue.addMany(Array.from({ length: 1_150 }, (_, value) => ({ value })));
+    const waiter = assert.rejects(queue.result(String(ids.at(-1))), { code: 'jobCancelled' });
+    assert.equal(await queue.drain(), ids.length);
+    await waiter;
+    assert.ok((await current().count({ prefix: 'queue/long-drain/' })) < 1_100);
+  });
+
   it('cancelling a running job aborts its signal, and its done() writes nothing', async () => {
     const store = current();
     const queue = store.queue<string>('cancel-running');

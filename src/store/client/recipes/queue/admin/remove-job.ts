@@ -51,13 +51,16 @@ export async function cancelUnclaimed(
   keys: JobKeys,
   outcomes: JobOutcomes,
   jobs: readonly StateKey[],
+  sharesOutcome: boolean,
   options: CallOptions,
 ): Promise<number> {
   if (jobs.length === 0) return 0;
-  const commit = (writesOf: (job: StateKey) => Operation[] | null) =>
-    store.commit({ success: jobs.map((job) => op.txn(removal(keys, job, writesOf(job)))) }, options);
+  const commit = (writesOf: (job: StateKey) => Operation[] | null, ...shared: Operation[]) =>
+    store.commit({ success: [...jobs.map((job) => op.txn(removal(keys, job, writesOf(job)))), ...shared] }, options);
   try {
-    const recorded = commit((job) => [outcomes.put(job, { state: 'cancelled' }), ...leaveGroup(keys, job)]);
+    const recorded = sharesOutcome
+      ? commit(() => null, outcomes.cancelBatch())
+      : commit((job) => [outcomes.put(job, { state: 'cancelled' }), ...leaveGroup(keys, job)]);
     const { results } = await recorded.catch((error) =>
       isStoreFull(error) ? commit(() => null) : Promise.reject(error),
     );
@@ -65,8 +68,8 @@ export async function cancelUnclaimed(
   } catch (error) {
     if (!isTooLarge(error) || jobs.length === 1) throw error;
     const half = Math.ceil(jobs.length / 2);
-    const first = await cancelUnclaimed(store, keys, outcomes, jobs.slice(0, half), options);
-    return first + (await cancelUnclaimed(store, keys, outcomes, jobs.slice(half), options));
+    const first = await cancelUnclaimed(store, keys, outcomes, jobs.slice(0, half), sharesOutcome, options);
+    return first + (await cancelUnclaimed(store, keys, outcomes, jobs.slice(half), sharesOutcome, options));
   }
 }
 
@@ -85,7 +88,7 @@ async function remove(
   }
 }
 
-/** @param writes  null on a full store. It accepts only deletes, so there the job leaves no outcome. */
+/** @param writes  null for only deletes, as a full store requires. The job then leaves no outcome. */
 function removal(keys: JobKeys, job: StateKey, writes: readonly Operation[] | null): Txn {
   // The progress of an active job changes its key's mod revision.
   const compares = [job.state === 'active' ? compare.createRevision(job.key).equals(job.revision) : isUnchanged(job)];

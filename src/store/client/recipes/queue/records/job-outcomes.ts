@@ -56,6 +56,12 @@ export class JobOutcomes {
     return trustingClocks(op.put(this.#keys.outcome(job.id), outcomeFormat.write(outcome), { ttlMs }));
   }
 
+  /** The outcome of the empty id applies to all jobs that its revision has removed. Only a waiting `result()` reads it. */
+  cancelBatch(): Operation {
+    const outcome = outcomeFormat.write({ state: 'cancelled', attempts: 0 });
+    return trustingClocks(op.put(this.#keys.outcome(''), outcome, { ttlMs: DEFAULT_KEEP_MS }));
+  }
+
   /** Producers of 0.3 rely on the default for a job that has no time of its own. */
   #keepMs({ progress: { keepResultsMs = DEFAULT_KEEP_MS } }: StateKey): number {
     return keepResultsMs === DEFAULT_KEEP_MS ? Math.max(keepResultsMs, this.#keepResultsMs) : keepResultsMs;
