@@ -15,7 +15,7 @@ import { transact } from '../../../kv/transact/transact.ts';
 import type { Transaction } from '../../../kv/transact/transaction.ts';
 import { untilAborted } from '../../../kv/until-aborted.ts';
 import type { Held } from '../../lock/lock.ts';
-import { distinctMicros, sortableTimestamp, wallMicros } from '../../names.ts';
+import { sortableTimestamp, wallMicros } from '../../names.ts';
 import { retryTransient } from '../../retry.ts';
 import { isTooLarge } from '../batches.ts';
 import { leaveGroup } from '../groups.ts';
@@ -264,7 +264,7 @@ export class HeldJob<T> implements Job<T> {
   async release(): Promise<void> {
     const { store, keys } = this.#context;
     await this.#release(({ progress }) => {
-      const position = waitingPosition(distinctMicros(store.clock), progress.priority);
+      const position = waitingPosition(wallMicros(store.clock), progress.priority);
       return keys.putIndexed('waiting', position, this.id, { ...progress, attempts: 0, uncharged: undefined });
     });
   }
