@@ -1,5 +1,6 @@
 /** The events of an ordinary week for the service. */
 import assert from 'node:assert/strict';
+import type { Store } from '../../../src/exports/coterie.ts';
 import type { Deployment } from '../deployment.ts';
 import { EVENTS as STORE_EVENTS } from '../events.ts';
 import { type Service, type ServiceInstance, TTL_MS } from './service.ts';
@@ -34,6 +35,31 @@ async function shutDown(service: Service, instance: ServiceInstance): Promise<vo
   await instance.store.close();
 }
 
+/** Each way in which `store` sends a job to the end of a queue must get it through a backlog that never ends. */
+async function moveJobsInBacklog(deployment: Deployment, producer: Store, store: Store): Promise<void> {
+  const name = `backlog-${deployment.simulation.nowMs}`;
+  const [produced, queue] = [producer.queue<string>(name), store.queue<string>(name, { attempts: 1 })];
+  const firstRuns = new Map<string, (job) => unknown>([
+    ['postponed', (job) => job.retryAfter(100)],
+    ['released', (job) => job.release()],
+    ['retried', () => assert.fail('the first run fails')],
+  ]);
+  const ids = await produced.addMany([...firstRuns.keys()].map((id) => ({ id, value: id })));
+  ids.push(await produced.add('grouped', { id: 'grouped', group: 'g' }));
+  await produced.addMany([{ value: 'backlog' }, { value: 'backlog' }]);
+  const handle = (job) => {
+    if (job.value === 'backlog') return deployment.sleep(100).then(() => produced.add('backlog'));
+    const firstRun = firstRuns.get(job.id);
+    firstRuns.delete(job.id);
+    return firstRun?.(job);
+  };
+  await using _worker = queue.work(handle, { onError: () => {} });
+  await deployment.sleep(1_000);
+  await queue.retry('retried');
+  await deployment.sleep(2_000);
+  for (const id of ids) assert.equal((await queue.get(id)).state, 'completed', `the ${id} job has starved`);
+}
+
 export const EVENTS = {
   'no event': (deployment) => deployment.sleep(2_000),
 
@@ -64,13 +90,13 @@ export const EVENTS = {
   'one instance cut off': (deployment, service) => cut(deployment, [busiest(service)], deployment.members),
 
   /** One instance's clock is an hour ahead while it adds a job, and is then set back. */
-  'clock ahead once': async (deployment, { instances: [{ store, stepWallClock }] }) => {
+  'clock ahead once': async (deployment, { instances: [{ store, stepWallClock }], load }) => {
     stepWallClock(HOUR_MS);
     const added = store.queue('unused').add('');
     await deployment.sleep(0);
     stepWallClock(-HOUR_MS);
     await added;
-    await deployment.sleep(2_000);
+    await moveJobsInBacklog(deployment, load.instances[0].store, store);
   },
 
   /** All clocks are ahead for as long as they are then set back. */

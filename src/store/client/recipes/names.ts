@@ -17,7 +17,7 @@ const SMALL_CORRECTION_MICROS = 1_000_000;
 /**
  * Returns wall-clock time in microseconds. Successive calls with the same `clock` return strictly increasing values, so
  * that keys that contain the time sort in the order in which this process created them. After the clock is set back,
- * the values stay ahead of it. So use them only for order, and `wallMicros` for a time that is awaited or shown.
+ * the values stay ahead of it. So use them only for the order of one producer, and `wallMicros` for all else.
  */
 export function distinctMicros(clock: Clock): number {
   const micros = Math.max(clock.date().getTime() * 1_000, (latest.get(clock) ?? 0) + 1);
@@ -38,4 +38,9 @@ export function wallMicros(clock: Clock): number {
 export function sortableTimestamp(micros: number): string {
   const fraction = String(micros % 1_000).padStart(3, '0');
   return new Date(Math.floor(micros / 1_000)).toISOString().replace('Z', `${fraction}Z`);
+}
+
+/** The inverse of `sortableTimestamp`. */
+export function parseMicros(timestamp: string): number {
+  return Date.parse(timestamp) * 1_000 + Number(timestamp.slice(-4, -1));
 }

@@ -8,7 +8,7 @@ import { CALL_OPTIONS, type CallOptions, type ReadOptions } from '../../kv/optio
 import { warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
 import { keysRead } from '../../kv/results.ts';
-import { distinctMicros, sortableTimestamp } from '../names.ts';
+import { sortableTimestamp, wallMicros } from '../names.ts';
 import { type JobKeys, JobState, type StateKey } from '../queue/records/job-keys.ts';
 import { CronKeys, type LastRun, newTriggerId, parseBody, parseLastRun, parseSkipped } from './cron-keys.ts';
 import { parseScheduleId, timesOf } from './cron-pattern.ts';
@@ -136,7 +136,7 @@ export async function triggerCron(store: KeyValueStore, name: string, options: C
       compares: [compare.value(workers).notEquals('')],
       success: [
         op.put(jobs.body(id), JSON.stringify(clock.date())),
-        jobs.put('waiting', sortableTimestamp(distinctMicros(clock)), id, { attempts: 0 }),
+        jobs.put('waiting', sortableTimestamp(wallMicros(clock)), id, { attempts: 0 }),
       ],
       failure: [op.get(workers, { limit: 1 })],
     },

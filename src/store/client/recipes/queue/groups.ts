@@ -13,7 +13,7 @@ import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead, type OperationResult } from '../../kv/results.ts';
-import { distinctMicros, sortableTimestamp, wallMicros } from '../names.ts';
+import { sortableTimestamp, wallMicros } from '../names.ts';
 import { commitEach, firstKeys } from './batches.ts';
 import { LIMITS } from './limits.ts';
 import { isUnchanged, type JobKeys, type StateKey } from './records/job-keys.ts';
@@ -166,7 +166,7 @@ export class Groups {
     // A slot holds its job's position, so that the next job goes behind it, whatever the workers' clocks show.
     let micros = Number(keysRead(slots)[0]?.valueText) || 0;
     const success = jobs.map((job): Operation => {
-      micros = Math.max(micros + 1, distinctMicros(this.#store.clock));
+      micros = Math.max(micros + 1, wallMicros(this.#store.clock));
       return op.txn({ success: this.#admitJob(group, job, micros, firstWorkers.pop()) });
     });
     const isSlotLeft = jobs.length < freeSlots;

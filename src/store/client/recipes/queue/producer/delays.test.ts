@@ -48,6 +48,22 @@ for (const group of [undefined, 'g']) {
     }));
 }
 
+for (const options of [{}, { priority: 3 }, { priority: -3 }]) {
+  test(`retryAfter does not starve a producer whose clock was ahead, with ${JSON.stringify(options)}`, (t) =>
+    calm(async ({ store, connect }) => {
+      const queue = store.queue('q');
+      for (let count = 0; count < 6; count += 1) await queue.add('polls', options);
+      await anHourAhead(t, store, () => queue.add('ends', options));
+      const id = await queue.add('ends', options);
+      const poll = (job) => store.clock.wait(100).then(() => job.retryAfter(50));
+      await using _worker = connect('worker')
+        .queue('q')
+        .work((job) => job.value === 'polls' && poll(job));
+      await store.clock.wait(2_000);
+      assert.equal((await queue.get(id)).state, 'completed');
+    }));
+}
+
 test('a delay may be negative or have a fraction, but must be a finite number', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');

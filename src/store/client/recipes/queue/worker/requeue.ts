@@ -1,12 +1,13 @@
 /** Moves jobs back to the queue: those of dead workers, and delayed ones that are due. */
 import type { Operation } from '../../../../api/kv_pb.ts';
+import { rankOf } from '../../../../api/queue-keys.ts';
 import { successor } from '../../../../api/span.ts';
 import { type Bytes, prefixEnd, toKey } from '../../../kv/bytes.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { compare, op } from '../../../kv/operations.ts';
 import { keysRead } from '../../../kv/results.ts';
-import { distinctMicros, sortableTimestamp, wallMicros } from '../../names.ts';
+import { parseMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { commitEach, firstKeys } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
 import { frontPosition, type JobKeys, move, timeMs, waitingPosition } from '../records/job-keys.ts';
@@ -32,10 +33,13 @@ export async function requeueDueJobs(store: KeyValueStore, keys: JobKeys): Promi
   let hasMore = false;
   for (const page of results.map(keysRead)) {
     const due = page.filter((kv) => dueMs(keys, kv) <= nowMs).map((kv) => keys.readLeniently(kv));
+    const postponed = due.filter(({ progress }) => progress.isPostponed);
+    let micros = await lastWaitingMicros(store, keys, new Set(postponed.map(({ progress }) => progress.priority)));
     const moves = due.map((job) => {
       const { isPostponed, ...progress } = job.progress;
+      if (isPostponed) micros = Math.max(micros + 1, wallMicros(store.clock));
       const position = isPostponed
-        ? waitingPosition(distinctMicros(store.clock), progress.priority)
+        ? waitingPosition(micros, progress.priority)
         : frontPosition(job.ownerOrTime, progress.priority);
       return move(job, keys.putIndexed('waiting', position, job.id, progress));
     });
@@ -43,6 +47,21 @@ export async function requeueDueJobs(store: KeyValueStore, keys: JobKeys): Promi
     hasMore ||= due.length === LIMITS.pageKeys;
   }
   return hasMore;
+}
+
+/** Returns the latest position of a job with one of these priorities. A producer's clock may be ahead, or have been. */
+async function lastWaitingMicros(
+  store: KeyValueStore,
+  keys: JobKeys,
+  priorities: ReadonlySet<number | undefined>,
+): Promise<number> {
+  const reads = [...priorities].flatMap((priority) => {
+    const [from, to] = [wallMicros(store.clock), Number.MAX_SAFE_INTEGER].map((at) => waitingPosition(at, priority));
+    const last = { keysOnly: true, order: 'descend' } as const;
+    return keys.claimable.map(({ prefix }) => firstKeys({ from: prefix + from, to: prefix + to }, 1, last));
+  });
+  const positions = (await commitEach(store, reads)).flatMap(keysRead).map((kv) => keys.parse(kv.keyText).ownerOrTime);
+  return Math.max(0, ...positions.map((position) => parseMicros(position.slice(rankOf(position).length)) || 0));
 }
 
 /** Returns the wall-clock time at which a delayed job is due. A key without a valid time is due at once. */
