@@ -116,6 +116,17 @@ test('the times that pass during a run are an overlap, also those before a deplo
     assert.deepEqual(await skipped(), [['overlap', 10, 20, 2]]);
   }));
 
+test('closing the store during a run is not reported as an error', () =>
+  scenario(async ({ cluster, until }) => {
+    const [store, errors] = [cluster.connect('closing'), []];
+    const work = ({ signal }) => cluster.store.clock.wait(60_000, signal);
+    await store.cron('c', EVERY_TEN_SECONDS, work, { onError: (error) => errors.push(error) });
+    await until(1);
+    await store.close();
+    await until(2);
+    assert.deepEqual(errors, []);
+  }));
+
 test('a run that an outage interrupts runs again with its time', () =>
   scenario(async ({ cluster, until, start, runs, skipped }) => {
     const work = () => runs.length === 1 && until(8);

@@ -286,7 +286,8 @@ export class QueueWorker<T> implements Worker<T> {
     // Handlers wrap the reason of an abort in many ways, so any later error is taken for its effect.
     const mayBeOutage = job.fence === null && !isNonRetryable(error) && (job.hasLostLease || isUnanswered(error));
     const isInterrupted = mayBeOutage && (job.hasLostLease || session.isCutOff);
-    if (!isHandedBack && !isClosedByCaller(error)) this.#report(error, job, isInterrupted);
+    const isStoreClosed = isClosedByCaller(error) || (isInterrupted && isClosedByCaller(this.signal.reason));
+    if (!isHandedBack && !isStoreClosed) this.#report(error, job, isInterrupted);
     if (job.isFinished) return;
     try {
       if (isHandedBack) return await job.handBack();
