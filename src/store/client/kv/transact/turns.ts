@@ -14,7 +14,8 @@
  * that has just won waits too, and a transaction's share of the window shrinks with each conflict that it loses.
  */
 import { includes, type Span } from '../../../api/span.ts';
-import { afterUnfaked, type Clock } from '../clock.ts';
+import { afterUnfaked } from '../after-unfaked.ts';
+import type { Clock } from '../clock.ts';
 import { ClosedError } from '../errors.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { warn } from '../warnings.ts';

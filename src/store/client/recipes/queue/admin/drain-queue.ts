@@ -7,8 +7,8 @@
  * whose attempt has failed meanwhile.
  */
 import { fromByteString, toByteString } from '../../../../api/byte-string.ts';
+import { afterUnfaked } from '../../../kv/after-unfaked.ts';
 import { prefixEnd, toKey } from '../../../kv/bytes.ts';
-import { afterUnfaked } from '../../../kv/clock.ts';
 import { RefusedError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
