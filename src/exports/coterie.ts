@@ -27,7 +27,7 @@ export type {
   RetentionPolicy,
 } from '../store/api/member-status.ts';
 export type { SecurityOptions } from '../store/api/security/options.ts';
-export type { StoreStatus } from '../store/client/backends/backend.ts';
+export type { BackupOptions, SavedBackup, StoreStatus } from '../store/client/backends/backend.ts';
 export { type ConnectOptions, connect } from '../store/client/connect.ts';
 export type { OpenConsoleOptions } from '../store/client/console/open-option.ts';
 export type { Bytes } from '../store/client/kv/bytes.ts';

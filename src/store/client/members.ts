@@ -8,6 +8,7 @@ import {
   type MemberListResponse,
 } from '../api/cluster_pb.ts';
 import { checkNewName } from '../machine/member-checks.ts';
+import type { StoreStatus } from './backends/backend.ts';
 import { RejectedError, type RemoteBackend } from './backends/remote.ts';
 import { type ConnectOptions, connectBackend, credentialsFor } from './connect.ts';
 
@@ -32,6 +33,10 @@ export class Members implements AsyncDisposable {
 
   list(): Promise<MemberListResponse> {
     return this.#backend.request(clusterService.memberList, MemberListRequest.of(), true);
+  }
+
+  status(): Promise<StoreStatus> {
+    return this.#backend.status(undefined);
   }
 
   async find(nameOrId: string): Promise<Member> {

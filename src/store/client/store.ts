@@ -1,5 +1,5 @@
 import type { QueueStatus } from '../api/calls/queue-stats.ts';
-import type { StoreStatus } from './backends/backend.ts';
+import type { BackupOptions, SavedBackup, StoreStatus } from './backends/backend.ts';
 import type { KeyValue } from './kv/key-value.ts';
 import type { KeyValueStore } from './kv/key-value-store.ts';
 import type { CallOptions } from './kv/options/call-options.ts';
@@ -244,6 +244,20 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * ```
    */
   compact(revision: number, options?: CallOptions): Promise<void>;
+
+  /**
+   * Saves a backup of a store from `open`, for `coterie restore`. It has every write that was acknowledged before the
+   * call, and the store keeps serving. If `path` is a directory or ends with `/`, or if `keep` is set, the backup gets a
+   * timestamped name in that directory. Otherwise it replaces the file `path` once it is complete.
+   * @throws InvalidArgumentError if this store is a client of a cluster: use `coterie backup`
+   * @throws DirectoryError `directoryUnusable` if the file cannot be written
+   *
+   * @example
+   * ```ts
+   * const { file, revision } = await store.backup('./backups', { keep: 24 });
+   * ```
+   */
+  backup(path: string, options?: BackupOptions): Promise<SavedBackup>;
 
   /**
    * Returns the status of the store, as seen by the member that responds.

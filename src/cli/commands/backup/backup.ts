@@ -1,8 +1,7 @@
-import { stat } from 'node:fs/promises';
 import { printable } from '../../../kernel/text/printable.ts';
-import { newBackupPath, pruneBackups, repeatBackups } from '../../../store/admin/backups.ts';
 import { downloadBackup } from '../../../store/admin/maintenance.ts';
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';
+import { newBackupPath, pruneBackups, repeatBackups } from '../../../store/server/maintenance/backup-directory.ts';
 import {
   type Backup,
   type OnProgress,
@@ -76,12 +75,9 @@ Example:
 
 async function fileOf(given: Arguments): Promise<string> {
   const path = given.at(0);
-  const found = await stat(path).catch(() => null);
-  if (!(given.has('every') || given.has('keep') || path.endsWith('/') || found?.isDirectory())) {
-    if (found === null || found.isFile()) return path;
-    throw new UsageError(`PATH must be a regular file or a directory: "${path}" is a device or a pipe`);
-  }
-  return newBackupPath(path);
+  const file = await newBackupPath(path, given.has('every') || given.has('keep'));
+  if (file !== null) return file;
+  throw new UsageError(`PATH must be a regular file or a directory: "${path}" is a device or a pipe`);
 }
 
 async function take(file: string, given: Arguments, terminal: Terminal, signal: AbortSignal): Promise<Backup> {

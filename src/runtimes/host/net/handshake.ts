@@ -98,6 +98,8 @@ export interface Rejection {
 }
 
 export const PROTOCOL = 4;
+/** The start of a refusal that nodes of other versions match (find-duplicate.ts), so it cannot change. */
+export const SAME_NAME = 'it has the same name as this node';
 /**
  * Maximum size of a handshake frame. Fits two node names of 2 KiB, the cluster's name and a full incarnation history.
  */
@@ -267,7 +269,7 @@ function findMismatch(greeting: Greeting, { node, names, expected, history }: Ha
     return `it belongs to ${describeCluster(greeting)}, but node "${node}" belongs to ${describeCluster(names)}`;
   }
   if (greeting.to !== node) return `it expects node "${greeting.to}" at this address, but this is node "${node}"`;
-  if (greeting.from === node) return `it has the same name as this node, "${node}"`;
+  if (greeting.from === node) return `${SAME_NAME}, "${node}"`;
   if (expected !== null && greeting.from !== expected) return `it is node "${greeting.from}", not node "${expected}"`;
   if (greeting.lastSeen !== null && !continuesFrom(history, greeting.lastSeen)) {
     return `this node, "${node}", has lost data since it was last connected to node "${greeting.from}": ${LOST_DATA_REMEDY}`;

@@ -10,6 +10,7 @@ import type { MemberStatus } from '../../api/member-status.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { Clock } from '../kv/clock.ts';
+import type { CallOptions } from '../kv/options/call-options.ts';
 
 /** The requests that both Coterie and etcd support. */
 export type EtcdRequest = Exclude<StoreRequest, AuthRequest | IncrementRequest | SetAlarmRequest>;
@@ -34,8 +35,23 @@ export interface Backend {
   status(signal: AbortSignal | undefined): Promise<StoreStatus>;
   /** Reads the permissions of the user who logged in with a password. Resolves with null if no restriction is known. */
   permissions?(signal: AbortSignal): Promise<readonly Permission[] | null>;
+  /** Only a backend whose member runs in this process has it. */
+  backup?(path: string, options: BackupOptions): Promise<SavedBackup>;
   close(): Promise<void>;
 }
 
 /** The status of a store, as seen by one of its members. */
 export type StoreStatus = MemberStatus;
+
+export interface BackupOptions extends CallOptions {
+  /** Once the backup is saved, deletes all but this many of the newest backups in the directory. Default: keep all. */
+  readonly keep?: number | undefined;
+}
+
+/** A backup that has been written, synced and verified. */
+export interface SavedBackup {
+  readonly file: string;
+  /** The revision of the store that the backup holds. */
+  readonly revision: number;
+  readonly bytes: number;
+}

@@ -12,12 +12,13 @@ import {
   DirectoryError,
   type DirectoryErrorCode,
   InUseError,
+  InvalidArgumentError,
   MemberError,
   type MemberErrorCode,
 } from '../kv/errors.ts';
 import { StoppedError, watchStopped } from '../kv/stopped.ts';
 import { isWarningEvent, warn } from '../kv/warnings.ts';
-import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
+import type { Backend, BackupOptions, ClientRequest, SavedBackup, StoreStatus } from './backend.ts';
 
 /** Imported on first use, so that `connect()` loads neither the server nor the storage engine. */
 let server: typeof import('../../server/index.ts') | undefined;
@@ -105,6 +106,23 @@ export class EmbeddedBackend implements Backend {
     return { ...this.#member.status() }; // copying the status evaluates its getters now, so the result is a snapshot
   }
 
+  async backup(path: string, { keep, signal }: BackupOptions): Promise<SavedBackup> {
+    server ??= await import('../../server/index.ts');
+    if (this.#failure.error !== null) throw new StoppedError(this.#failure.error);
+    try {
+      const file = await server.newBackupPath(path, keep !== undefined);
+      if (file === null)
+        throw new InvalidArgumentError(`path must be a regular file or a directory: "${path}" is a device or a pipe`);
+      const throwIfAborted = (): void => signal?.throwIfAborted();
+      const { revision, bytes } = await server.saveBackup(server.streamBackup(this.#member), file, throwIfAborted);
+      if (keep !== undefined) await server.pruneBackups(file, keep);
+      return { file, revision, bytes };
+    } catch (error) {
+      const cause = server.explainFileError(error, `cannot delete old backups in "${path}"`, 'The new backup is saved');
+      throw cause instanceof server.BackupError ? new DirectoryError('directoryUnusable', cause.message) : cause;
+    }
+  }
+
   close(): Promise<void> {
     return this.#server.close();
   }
@@ -139,6 +157,7 @@ const MEMBER_ERROR_CODES: Readonly<Record<MemberErrorCode, true>> = {
   portForbidden: true,
   cannotListen: true,
   foreignCluster: true,
+  duplicateMember: true,
   lostData: true,
   removed: true,
   insecure: true,

@@ -57,6 +57,12 @@ async function handle(command: ThreadRequest): Promise<unknown> {
       monitor.calls.track(request, response);
       return copy(StoreResponse.encode(await response));
     }
+    case 'backup': {
+      const cancelled = new AbortController();
+      calls.set(command.id, cancelled);
+      const saved = new EmbeddedBackend(member).backup(command.path, { keep: command.keep, signal: cancelled.signal });
+      return saved.finally(() => calls.delete(command.id));
+    }
     case 'cancel':
       return calls.get(command.call)?.abort();
     case 'watch': {

@@ -13,9 +13,16 @@ import { isIdempotent } from '../../machine/validate.ts';
 import type { InstanceOptions } from '../embedded/instance.ts';
 import { rejectForCaller } from '../kv/caller-stack.ts';
 import { type Clock, localClock } from '../kv/clock.ts';
-import { AnswerGoneError, InUseError, UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
+import {
+  AnswerGoneError,
+  DirectoryError,
+  InUseError,
+  InvalidArgumentError,
+  UnavailableError,
+  UnknownOutcomeError,
+} from '../kv/errors.ts';
 import { StoppedError, watchStopped } from '../kv/stopped.ts';
-import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
+import type { Backend, BackupOptions, ClientRequest, SavedBackup, StoreStatus } from './backend.ts';
 import { openFailure } from './embedded.ts';
 
 /**
@@ -25,6 +32,7 @@ import { openFailure } from './embedded.ts';
 type ThreadCommand =
   | { readonly type: 'start' | 'status' | 'close' }
   | { readonly type: 'call'; readonly request: Uint8Array; readonly isCancellable: boolean }
+  | { readonly type: 'backup'; readonly path: string; readonly keep: number | undefined }
   | { readonly type: 'cancel'; readonly call: number }
   | { readonly type: 'watch'; readonly watch: number; readonly request: Uint8Array }
   /** `next` pulls one watch response. The thread reads no further until the next pull, which gives backpressure. */
@@ -61,6 +69,10 @@ function deserializeError({ code, message, why, revision }: SerializedError): Er
       return new UnknownOutcomeError(why);
     case 'answerGone':
       return new AnswerGoneError(revision, why);
+    case 'directoryUnusable':
+      return new DirectoryError(code, message);
+    case 'invalidArgument':
+      return new InvalidArgumentError(message);
     default:
       return Object.assign(new Error(message), { code });
   }
@@ -143,8 +155,7 @@ export class ThreadedBackend implements Backend {
   ): Promise<ResponseTo<Request> | StoreRefusal> {
     const isCancellable = signal !== undefined;
     const command = { type: 'call', request: StoreRequest.encode(request).slice(), isCancellable } as const;
-    const call = this.#next;
-    const stopListening = signal && onAbort(signal, () => void this.#request({ type: 'cancel', call }).catch(() => {}));
+    const stopListening = signal && this.#cancelNextOn(signal);
     try {
       const message = await this.#request(command, !isIdempotent(request));
       return StoreResponse.decode(message as Uint8Array) as ResponseTo<Request> | StoreRefusal;
@@ -177,12 +188,23 @@ export class ThreadedBackend implements Backend {
     return this.#request({ type: 'status' }) as Promise<StoreStatus>;
   }
 
+  backup(path: string, { keep, signal }: BackupOptions): Promise<SavedBackup> {
+    const stopListening = signal && this.#cancelNextOn(signal);
+    return this.#request({ type: 'backup', path, keep }).finally(stopListening) as Promise<SavedBackup>;
+  }
+
   async close(): Promise<void> {
     if (this.#ended !== null) return;
     this.#worker.ref();
     const exited = once(this.#worker, 'exit');
     this.#request({ type: 'close' }).catch(() => {}); // the thread exits instead of responding
     await exited;
+  }
+
+  /** Cancels the next request when `signal` aborts. Returns a function that stops listening. */
+  #cancelNextOn(signal: AbortSignal): () => void {
+    const call = this.#next;
+    return onAbort(signal, () => void this.#request({ type: 'cancel', call }).catch(() => {}));
   }
 
   #request(command: ThreadCommand, isWrite = false): Promise<unknown> {

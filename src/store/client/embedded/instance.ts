@@ -2,9 +2,10 @@
  * Starts the cluster member that is embedded in one instance (running copy) of an application, for `open()` with
  * `cluster`. It bootstraps or repairs the cluster without an operator:
  *
- * - If the instance's directory has data, the instance resumes as the member stored there.
+ * - If the instance's directory has data, the instance resumes as the member stored there, also at a new address.
  * - If it has no data and another instance is in a cluster, it joins that cluster. It replaces any earlier member at
- *   its own address and takes a new name, because that member's Paxos promises were lost with the data.
+ *   its own address, or else the member of its name if the leader cannot reach that member. It takes a new name,
+ *   because the earlier member's Paxos promises were lost with the data.
  * - If it has no data and all other instances report that they have none either, the instance whose name sorts first
  *   creates the cluster. A majority of reports is not enough, because an unreachable instance may be the one with the
  *   data.
@@ -15,6 +16,7 @@ import { printable } from '../../../kernel/text/printable.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
 import { isQuarantinedMember } from '../../api/calls/member-warnings.ts';
+import { namesakeOf } from '../../api/instance-names.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
 import { createMemberServer, servePlaceholder } from '../../server/etcd.ts';
@@ -36,7 +38,9 @@ import { localClock } from '../kv/clock.ts';
 import { MemberError, RefusedError } from '../kv/errors.ts';
 import { isWarningEvent } from '../kv/warnings.ts';
 import { Members } from '../members.ts';
+import { describeExtraMembers, describeMissingMembers, describeMoves } from './differences.ts';
 import { join } from './join.ts';
+import { prepareReplacement } from './predecessors.ts';
 
 export interface InstanceOptions {
   readonly directory: string;
@@ -60,14 +64,17 @@ export interface InstanceOptions {
   readonly onConsole: (url: string) => void;
   /** Receives the reason why start-up is slow, once for each new reason. */
   readonly onWaiting: (reason: string) => void;
-  /** Receives warnings of possible data loss, of replicas that differ, and of history that fills the store. */
+  /** Receives warnings of possible data loss, of replicas or members that differ, and of history that fills the store. */
   readonly onWarning: (message: string, code: string) => void;
   /** Called if the member stops by itself. */
   readonly onFailed: (error: Error) => void;
 }
 
 /** The member that an instance runs, and the cluster that it belongs to. */
-type Identity = Pick<MemberOptions, 'name' | 'cluster' | 'joins'>;
+interface Identity extends Pick<MemberOptions, 'name' | 'cluster' | 'joins'> {
+  /** The member at another address that this one replaces. */
+  readonly replaces?: string | null;
+}
 
 const POLL_INTERVAL_MS = 50;
 /** Generous, because a busy instance may be slow to respond. An instance that is down refuses the connection at once. */
@@ -95,7 +102,7 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
   const console = memberConsole(at === null ? mode : undefined);
   const owner = await ownerAfterMigration(directory);
   await using peers = new OtherInstances(options);
-  const identity =
+  const { replaces = null, ...identity } =
     owner === null ? await joinOrFound(options, advertised, peers, security) : storedIdentity(owner, advertised);
   const failed = Promise.withResolvers<never>();
   failed.promise.catch(() => {}); // a failure after start-up is reported through `onFailed` alone
@@ -105,6 +112,7 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     ...options.consensus,
     directory,
     listen,
+    instances: cluster,
     peerAddress: advertised,
     clientAddress: formatEndpoint(advertised),
     keepHistory: options.keepHistory,
@@ -126,11 +134,24 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     throw withInstanceAdvice(error, directory);
   });
   const { member } = server;
+  const warn = (difference: string): void => options.onWarning(printable(difference), 'clusterDiffers');
   try {
+    // These are reported first, because a wrong address can keep the member from becoming ready.
+    const moves = owner === null ? [] : describeMoves(member.status().members, cluster);
+    for (const move of moves) warn(move);
     const instanceCount = owner === null ? cluster.size : 1;
-    await Promise.race([failed.promise, waitUntilReady(member, advertised, instanceCount, options)]);
+    await Promise.race([failed.promise, waitUntilReady(member, advertised, instanceCount, replaces, options)]);
+    const reports = await peers.fetchClusterIds();
     // If two instances hold data from different clusters, the one that starts last detects it here.
-    requireOneCluster([...(await peers.fetchClusterIds()), [name, member.status().clusterId]]);
+    requireOneCluster([...reports, [name, member.status().clusterId]]);
+    await Promise.race([failed.promise, member.catchUp()]); // an outdated membership would give wrong advice
+    const { members } = member.status();
+    const differences = [
+      ...describeMoves(members, cluster).filter((move) => !moves.includes(move)),
+      ...describeExtraMembers(members, cluster, formatEndpoint(advertised)),
+      ...describeMissingMembers(members, cluster, unreachableIn(reports)),
+    ];
+    for (const difference of differences) warn(difference);
   } catch (error) {
     await server.close();
     throw error;
@@ -166,12 +187,17 @@ async function joinOrFound(
       const reports = await peers.fetchClusterIds({ mustJoin: true });
       requireOneCluster(reports);
       const through = reports.flatMap(([instance, id]) => (id ? [addressOf(instance)] : []));
-      const unreachable = reports.flatMap(([instance, id]) => (id === null ? [instance] : []));
+      const unreachable = unreachableIn(reports);
       if (through.length > 0) {
         try {
-          const self = { directory, name, peer: advertised, replaces: null, isReserved: false, onLost: () => {} };
+          const replaces = await prepareReplacement(options, advertised, through);
+          const onLost = (lost: string): void => {
+            if (replaces === null || namesakeOf(lost, cluster) === name) return;
+            throw new Error(`member "${lost}" still has this address: start it at its new address, or remove it`);
+          };
+          const self = { directory, name, peer: advertised, replaces, isReserved: false, onLost };
           const { clusterId: joins, ...joined } = await join({ ...self, through, access });
-          return { ...joined, joins };
+          return { ...joined, joins, replaces };
         } catch (error) {
           reporter.report(`it cannot join the cluster yet: ${errorMessage(error)}`);
         }
@@ -193,31 +219,38 @@ async function joinOrFound(
 
 /**
  * Waits until all of these hold: the cluster has a leader, this member is a voter, the voters number more than half of
- * `instanceCount`, and any member that this one replaces has been removed.
+ * `instanceCount`, its address is stored, and any member that this one replaces has been removed.
  * @throws UnavailableError  if the member is quarantined, and so will never be ready
  */
 async function waitUntilReady(
   member: RunningMember,
   advertised: Endpoint,
   instanceCount: number,
+  replaces: string | null,
   { directory, onWaiting }: InstanceOptions,
 ): Promise<void> {
   const address = formatEndpoint(advertised);
+  // A member may move to the old address of one that starts later.
+  const isMoving = member
+    .status()
+    .members.some(({ name, peerAddress }) => name === member.name && peerAddress !== address);
   const reporter = new WaitReporter(onWaiting);
   for (;;) {
     const status = member.status();
     if (isQuarantinedMember(status)) throw new UnavailableError(describeDifferingData(directory));
     const { leader, members, clusterId } = status;
     const voters = members.filter(({ learner }) => !learner);
-    const ownsAddress = members.every(({ name, peerAddress }) => peerAddress !== address || name === member.name);
+    const here = members.filter(({ peerAddress }) => peerAddress === address).map(({ name }) => name);
+    const ownsAddress = here.includes(member.name) && (here.length === 1 || isMoving);
+    const isReplacing = members.some(({ name }) => name === replaces);
     const isVoter = voters.some(({ name }) => name === member.name);
     // In a sharded store, most members never become voters of the core (the Paxos group that holds the shard map). So
     // wait instead until the shards have replaced their replicas on removed members.
     const hasJoined = member.isSharded ? await areGroupsRepaired(member) : isVoter && 2 * voters.length > instanceCount;
-    if (leader !== null && clusterId !== 0n && hasJoined && ownsAddress) return;
+    if (leader !== null && clusterId !== 0n && hasJoined && ownsAddress && !isReplacing) return;
     const names = members.map(({ name }) => name).join(', ');
     reporter.report(
-      leader === null
+      leader === null && members.length > 0
         ? `there is no leader: a majority of ${names} must be running`
         : 'it is catching up with the other members',
     );
@@ -251,6 +284,10 @@ class WaitReporter {
 
 /** An instance's cluster id: 0 if it has no data, null if it is unreachable or its cluster has no id yet. */
 type ClusterReport = readonly [instance: string, clusterId: bigint | null];
+
+function unreachableIn(reports: readonly ClusterReport[]): string[] {
+  return reports.flatMap(([instance, id]) => (id === null ? [instance] : []));
+}
 
 /** One connection to each of the other instances. */
 class OtherInstances implements AsyncDisposable {

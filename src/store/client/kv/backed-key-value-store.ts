@@ -18,7 +18,8 @@ import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { compact } from '../../machine/requests.ts';
 import { findDuplicateKey } from '../../machine/txn/overlap.ts';
 import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
-import type { Backend, ClientRequest, StoreStatus } from '../backends/backend.ts';
+import type { Backend, BackupOptions, ClientRequest, SavedBackup, StoreStatus } from '../backends/backend.ts';
+import { Backups } from './backups.ts';
 import { type Bytes, describe, toText } from './bytes.ts';
 import { rejectForCaller, withCallerStack } from './caller-stack.ts';
 import { type Change, WATCH_OPTIONS, type WatchOptions } from './change.ts';
@@ -80,6 +81,8 @@ export class BackedKeyValueStore implements KeyValueStore {
   #inFlight = new Map<number, { readonly read: boolean; readonly fail: (error: Error) => void }>();
   /** Open watches. `close()` aborts them, including those that the caller is not iterating at that moment. */
   readonly #watches = new Set<AbortController>();
+  /** Null until the first backup. */
+  #backups: Backups | null = null;
   #lastCallId = 0;
   /**
    * Call this to let the Node.js process exit again. The store keeps the process alive while calls are in flight; null
@@ -257,6 +260,13 @@ export class BackedKeyValueStore implements KeyValueStore {
     await this.#call(compact(wholeNumber(revision, 'revision')), options);
   }
 
+  async backup(path: string, options: BackupOptions = {}): Promise<SavedBackup> {
+    return await this.#guarded(options.signal, true, () => {
+      this.#backups ??= new Backups(this.#backend);
+      return this.#backups.take(path, options);
+    });
+  }
+
   async status(options: CallOptions = {}): Promise<StoreStatus> {
     warnOfUnknownOptions('status', options, CALL_OPTIONS);
     return withJson(await this.#guarded(options.signal, true, () => this.#backend.status(options.signal)));
@@ -276,6 +286,7 @@ export class BackedKeyValueStore implements KeyValueStore {
     for (const watch of this.#watches) watch.abort();
     closeTransactions(this);
     this.#releaseProcess ??= this.clock.keepProcess();
+    if (this.#backups !== null) await this.#backups.close();
     await this.#backend.close().finally(() => this.#allowExit());
   }
 

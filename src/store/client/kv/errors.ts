@@ -28,7 +28,7 @@ export { AnswerGoneError, UnavailableError, UnknownOutcomeError } from '../../ap
  * - a `CronErrorCode`: a cron cannot be triggered or removed, and nothing was changed
  * - `nonRetryable`: a job's handler threw a `NonRetryableError`
  * - a `JobErrorCode`: a job has no result, or its handler must stop
- * - a `DirectoryErrorCode` (`open` only): the data directory cannot be opened
+ * - a `DirectoryErrorCode` (`open` and `backup` only): the data directory cannot be opened, or the backup written
  * - a `MemberErrorCode` (`open` with `cluster` only): this instance cannot join the cluster
  *
  * An aborted call rejects with its signal's `reason` instead.
@@ -126,10 +126,17 @@ export type DirectoryErrorCode =
  * - `portInUse`, `addressUnavailable`, `portForbidden`, `cannotListen`: it cannot listen on its address
  * - `foreignCluster`: its data and another instance's data belong to different clusters
  * - `insecure`: it would listen on a non-loopback address without a certificate or `insecure: true`
+ * - `duplicateMember`: its directory is a copy of that of a running member
  * - `lostData`: its directory lacks data that the other members know it once had
  * - `removed`: the member in its directory was removed from the cluster, or replaced
  */
-export type MemberErrorCode = ListenErrorCode | 'foreignCluster' | 'lostData' | 'removed' | 'insecure';
+export type MemberErrorCode =
+  | ListenErrorCode
+  | 'foreignCluster'
+  | 'duplicateMember'
+  | 'lostData'
+  | 'removed'
+  | 'insecure';
 
 /** The store rejected the request for the reason in `code`. Nothing was changed. */
 export class RefusedError extends Error {

@@ -6,6 +6,7 @@ export type WarningCode =
   | 'outsideTransaction'
   | 'transactionStarved'
   | 'notAMember'
+  | 'clusterDiffers'
   | 'cronNeverRuns'
   | 'mostlyHistory'
   | 'walTailDiscarded'

@@ -75,3 +75,16 @@ export class ForeignClusterError extends Error {
     );
   }
 }
+
+/** The member is already running elsewhere, so its directory is a copy. */
+export class DuplicateMemberError extends Error {
+  override readonly name = 'DuplicateMemberError';
+  readonly code = 'duplicateMember';
+
+  constructor(member: string, address: string) {
+    super(
+      `member "${member}" is already running at ${address}, so this data directory is a copy and must not be started. ` +
+        'To move the member, stop it before you copy its directory. To clone the store, restore a backup',
+    );
+  }
+}

@@ -156,7 +156,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
 
     const replicas = new Replicas(context);
     this.#replicas = replicas;
-    this.#peers = new Peers(context, options.cluster);
+    this.#peers = new Peers(context, options);
     this.#membershipChanges = new MembershipChanges(context);
     this.#stopUpgrade = upgradeClusterWhenReady(context);
     this.#maintenance = new Maintenance({ ...context, member: this, keyspace, replicas, disk }, options);
@@ -207,6 +207,11 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   /** Drops the replicas' caches, and most of the log that they keep in memory. */
   trim(): Promise<void> {
     return this.#replicas.trim();
+  }
+
+  /** Lets a member with the option `instances` connect to its peers. */
+  connectPeers(): void {
+    this.#peers.release();
   }
 
   subscribe(observer: Partial<MemberObserver>): void {

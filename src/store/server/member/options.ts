@@ -18,6 +18,11 @@ export interface MemberOptions extends Security, MaintenanceOptions {
    * the cluster exists, its replicated membership decides who is a member, and these are only extra addresses to try.
    */
   readonly cluster: ReadonlyMap<NodeId, Endpoint> | null;
+  /**
+   * For a member inside a service: the address of each instance. They are further addresses to dial. Such a member
+   * refuses to start while it is already running at its stored address.
+   */
+  readonly instances?: ReadonlyMap<string, Endpoint>;
   /** Set when joining: the id of the existing cluster, which must already have added this member. */
   readonly joins?: string;
   /** Starts a new cluster from this member's data, after the other members are permanently lost. Default: false. */

@@ -1,10 +1,13 @@
 import type { NodeId } from '../../../kernel/address.ts';
-import { everyone, isMember, REMOVED_MAX } from '../../../replication/membership.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { everyone, isMember, type Membership, REMOVED_MAX } from '../../../replication/membership.ts';
 import { type Endpoint, parseEndpoint, splitScheme } from '../../../runtimes/host/net/endpoint.ts';
+import { possibleAddresses } from '../../api/instance-names.ts';
 import { checkPeerAddress } from '../../machine/member-checks.ts';
 import { clusterFormat } from '../keyspace/cluster-format.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
 import { RemovedError } from './errors.ts';
+import type { MemberOptions } from './options.ts';
 
 /** How long a removed member keeps running, so that its last messages, such as redirects to the new leader, get out. */
 const REMOVAL_GRACE_MS = 500;
@@ -16,6 +19,10 @@ export class Peers {
   readonly #context: MemberContext;
   /** Addresses from the member's options. */
   readonly #configured: ReadonlyMap<NodeId, Endpoint>;
+  readonly #instances: MemberOptions['instances'];
+  readonly #storedAtStart: Membership['addresses'];
+  /** While true, the node gets no peers. An instance must first check that it is not a copy of a running member. */
+  #isHeld: boolean;
   /** Addresses to try for each peer. Recently removed members stay, because they may not have learned of their removal yet. */
   readonly #addresses = new Map<NodeId, readonly Endpoint[]>();
 
@@ -23,9 +30,17 @@ export class Peers {
   readonly #lost = new Set<NodeId>();
   #graceMs = REJOIN_GRACE_MS;
 
-  constructor(context: MemberContext, configured: ReadonlyMap<NodeId, Endpoint> | null) {
+  constructor(context: MemberContext, { cluster, instances }: MemberOptions) {
     this.#context = context;
-    this.#configured = configured ?? new Map();
+    this.#configured = cluster ?? new Map();
+    this.#instances = instances;
+    this.#storedAtStart = context.core.learner.membership.addresses;
+    this.#isHeld = instances !== undefined;
+  }
+
+  release(): void {
+    this.#isHeld = false;
+    this.sync();
   }
 
   disconnect(lost: readonly NodeId[]): void {
@@ -35,6 +50,7 @@ export class Peers {
 
   /** Applies the current membership. Each peer is tried at its configured address and at the one that it advertises. */
   sync(): void {
+    if (this.#isHeld) return;
     const { node, core } = this.#context;
     const { membership } = core.learner;
     const { cluster: clusterId, addresses, removed } = membership;
@@ -44,7 +60,8 @@ export class Peers {
     }
     for (const [name, { peer, advertised }] of addresses) {
       const others = advertised?.peerUrls.slice(1).flatMap((url) => parseEndpoint(splitScheme(url).rest) ?? []) ?? [];
-      if (peer !== null && checkPeerAddress(peer) === null) this.#addresses.set(name, [peer, ...others]);
+      if (peer !== null && checkPeerAddress(peer) === null)
+        this.#addresses.set(name, [...this.#withInstances(name, peer), ...others]);
     }
     for (const [name, configured] of this.#configured) {
       if (clusterId !== '' && !isMember(membership, name)) continue;
@@ -58,6 +75,15 @@ export class Peers {
     node.setPeers(this.#addresses, new Set(removed));
     if (!removed.includes(node.node)) this.#graceMs = REMOVAL_GRACE_MS;
     else if (!core.isLeader) this.#stopIfStillRemoved();
+  }
+
+  /** Returns a peer's stored address and those of the instances that may run it. The more recent information comes first. */
+  #withInstances(name: NodeId, stored: Endpoint): Endpoint[] {
+    if (this.#instances === undefined) return [stored];
+    const possible = possibleAddresses(name, everyone(this.#context.core.learner.membership), this.#instances);
+    const further = possible.filter((at) => !equal(at, stored));
+    const isOutdated = further.length === possible.length && equal(stored, this.#storedAtStart.get(name)?.peer);
+    return isOutdated ? [...further, stored] : [stored, ...further];
   }
 
   /**

@@ -4,6 +4,7 @@ import { errorMessage, isError } from '../../../kernel/realms.ts';
 import { isMember } from '../../../replication/membership.ts';
 import { Host } from '../../../runtimes/host/host.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
+import { isRunningAt } from '../../../runtimes/host/net/find-duplicate.ts';
 import { type ClusterNames, clusterLabel, describeCluster } from '../../../runtimes/host/net/handshake.ts';
 import { GATEWAY } from '../../machine/process-names.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
@@ -15,7 +16,7 @@ import { IdleTrim } from '../memory/idle-trim.ts';
 import { planMemory } from '../memory/plan.ts';
 import { realEnvironment } from '../real-environment.ts';
 import { checkPeerPort } from '../security.ts';
-import { ForeignClusterError, LostDataError, RemovedError } from './errors.ts';
+import { DuplicateMemberError, ForeignClusterError, LostDataError, RemovedError } from './errors.ts';
 import { RunningMember } from './member.ts';
 import { defineMemberNode, initialVoters } from './node-definition.ts';
 import type { MemberOptions } from './options.ts';
@@ -27,6 +28,9 @@ export type HostedMember = RunningMember<Host>;
 /** How long a starting member waits for peers that neither answer nor refuse the connection. */
 const PEER_ANSWER_MS_MAX = 2_000;
 const POLL_INTERVAL_MS = 10;
+/** How long a member with a new address watches its old one, where the original of a copy may be restarting. */
+const DUPLICATE_SEARCH_MS = 3_000;
+const DUPLICATE_POLL_INTERVAL_MS = 200;
 
 /**
  * Starts a member in this process, without listeners for clients.
@@ -43,6 +47,7 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
   if (listen !== null) await checkPeerPort(options, listen, options.peerAddress ?? cluster?.get(name));
   const owner = directory === null ? null : await ownerAfterMigration(directory);
   const clusterExists = options.joins !== undefined || (owner !== null && owner.clusterId !== '');
+  const mayBeCopy = options.instances !== undefined && owner !== null && listen !== null;
   // Null until `Host.open` has returned. The host can invoke its callbacks before that, so they must handle null.
   let member: HostedMember | null = null;
   let idleTrim: IdleTrim | null = null;
@@ -71,7 +76,7 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     leaves: options.forceNewCluster ?? false,
     directory,
     definition: defineMemberNode(options, clusterExists),
-    listen,
+    listen: mayBeCopy ? null : listen,
     tls: options.tls,
     peersOnly: true,
     holdsMessages: true,
@@ -121,6 +126,11 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
   if (recording !== undefined) member.startRecordingFile();
   if (options.keepProcess !== false) host.keepProcessUntilStopped(); // an idle member may have no timer
   try {
+    if (mayBeCopy) {
+      await refuseCopy(member, options, { cluster: label, clusterId: clusterId() }, listen);
+      await host.listen(listen);
+    }
+    if (options.instances !== undefined) member.connectPeers();
     for (const { at, tls } of peerListeners ?? []) await host.listen(at, tls);
     if (!options.isOffline) {
       await listenAtStoredAddress(member, options);
@@ -140,6 +150,32 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
   }
   hasStarted = true;
   return member;
+}
+
+/**
+ * A recent copy of a directory passes the check of incarnations, so peers would take it for the restarted member, and
+ * two processes would vote under one name. This check must end before the member dials a peer, and before it listens,
+ * because its stored address may lead to itself.
+ * @throws DuplicateMemberError  if this member answers at its stored address
+ */
+async function refuseCopy(
+  { core, name }: HostedMember,
+  { peerAddress, tls }: MemberOptions,
+  names: ClusterNames,
+  listen: Endpoint,
+): Promise<void> {
+  const { addresses } = core.learner.membership;
+  const stored = addresses.get(name)?.peer ?? null;
+  if (stored === null || addresses.size === 1) return;
+  const address = formatEndpoint(stored);
+  if (address === formatEndpoint(listen)) return; // a second process cannot listen there
+  const hasMoved = address !== formatEndpoint(peerAddress ?? listen);
+  const deadlineMs = realEnvironment.now() + (hasMoved ? DUPLICATE_SEARCH_MS : 0);
+  while (!(await isRunningAt(stored, name, names, tls?.credentials ?? null))) {
+    if (realEnvironment.now() >= deadlineMs) return;
+    await realEnvironment.sleep(DUPLICATE_POLL_INTERVAL_MS);
+  }
+  throw new DuplicateMemberError(name, address);
 }
 
 function hasLoggedRemoval({ core, name }: HostedMember): boolean {
@@ -190,7 +226,7 @@ interface ForeignPeer {
  */
 function isInWrongCluster(
   { node: host, core }: HostedMember,
-  { cluster }: MemberOptions,
+  { cluster, instances }: MemberOptions,
   own: ClusterNames,
   foreignPeers: Set<NodeId>,
   { peer, names, at }: ForeignPeer,
@@ -201,6 +237,8 @@ function isInWrongCluster(
   // Only addresses in --cluster matter here. If this handshake used another address (one set by a member update), it
   // says nothing about the node at the --cluster address.
   if (formatEndpoint(cluster?.get(peer) ?? at) !== formatEndpoint(at)) return false;
+  if (instances !== undefined && !Array.from(instances.values(), formatEndpoint).includes(formatEndpoint(at)))
+    return false;
   for (const node of foreignPeers) if (host.isConnected(node)) foreignPeers.delete(node);
   foreignPeers.add(peer);
   const foreignVoters = membership.voters.filter((node) => foreignPeers.has(node));

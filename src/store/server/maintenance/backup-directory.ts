@@ -1,15 +1,22 @@
 /** Periodic backups into a directory, with a limit on how many are kept. */
-import { mkdir, readdir, rm } from 'node:fs/promises';
+import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { errorMessage } from '../../kernel/realms.ts';
-import { sleep } from '../../runtimes/host/time.ts';
-import { explainFileError } from '../server/maintenance/backup-file.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
+import { sleep } from '../../../runtimes/host/time.ts';
+import { explainFileError } from './backup-file.ts';
 
 /** Matches the timestamped names of backups in a directory, which sort by age. Only such files are ever pruned. */
 const DATED = /^coterie-\d{8}T\d{6}\.\d{3}Z\.backup$/;
 const RETRY_MS = 60_000;
-/** Creates the directory if necessary, and returns a timestamped path in it. */
-export async function newBackupPath(path: string): Promise<string> {
+
+/**
+ * Returns the file for a new backup: `path` itself, or a timestamped file if `path` names a directory, which is created
+ * if necessary. Returns null for a device or a pipe.
+ */
+export async function newBackupPath(path: string, isDirectory: boolean): Promise<string | null> {
+  const found = await stat(path).catch(() => null);
+  if (!(isDirectory || path.endsWith('/') || found?.isDirectory()))
+    return found === null || found.isFile() ? path : null;
   await mkdir(path, { recursive: true, mode: 0o700 }).catch((error) => {
     throw explainFileError(error, `cannot keep backups in "${path}"`, 'Choose a directory that this user can write to');
   });

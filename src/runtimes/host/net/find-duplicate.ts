@@ -1,0 +1,46 @@
+import type { NodeId } from '../../../kernel/address.ts';
+import { EMPTY_HISTORY } from '../directory/incarnations.ts';
+import type { Credentials } from '../tls/credentials.ts';
+import { dial } from '../tls/tls.ts';
+import type { Endpoint } from './endpoint.ts';
+import { FrameReader, frameOf } from './frame.ts';
+import {
+  type ClusterNames,
+  decodeGreeting,
+  encodeGreeting,
+  GREETING_BYTES_MAX,
+  PROTOCOL,
+  SAME_NAME,
+} from './handshake.ts';
+
+const ANSWER_MS_MAX = 2_000;
+
+/**
+ * Returns whether `node` of this cluster is running at an address. It sends a handshake from that node to itself, which
+ * every receiver refuses and none records. The reason is matched because released versions send no error code.
+ */
+export async function isRunningAt(
+  at: Endpoint,
+  node: NodeId,
+  names: ClusterNames,
+  credentials: Credentials | null,
+): Promise<boolean> {
+  const hello = { ...names, protocol: PROTOCOL, from: node, to: node, history: EMPTY_HISTORY, lastSeen: null };
+  const socket = dial(at, credentials);
+  const timeout = setTimeout(() => socket.destroy(), ANSWER_MS_MAX);
+  const reader = new FrameReader();
+  try {
+    socket.write(frameOf(encodeGreeting({ type: 'hello', ...hello })));
+    for await (const chunk of socket) {
+      for (const payload of reader.read(chunk, () => GREETING_BYTES_MAX)) {
+        const reply = decodeGreeting(payload);
+        return reply.type === 'refused' && reply.reason.startsWith(SAME_NAME);
+      }
+    }
+  } catch {
+    // Nothing listens there, or another program does.
+  } finally {
+    clearTimeout(timeout);
+  }
+  return false;
+}

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { possibleAddresses } from './instance-names.ts';
+
+/** Lists where each member is dialed. These are also the hosts whose certificates may claim its name. */
+function places(members: string[], instances: string[]) {
+  const addresses = new Map(instances.map((name) => [name, name]));
+  return members.map((member) => possibleAddresses(member, members, addresses).join(' '));
+}
+
+test('a member is expected only at the instance of its name', () => {
+  assert.deepEqual(places(['a', 'b.2', 'c', 'c.10'], ['a', 'b', 'c']), ['a', 'b', 'c', 'c']);
+  assert.deepEqual(places(['a', 'b'], ['a', 'b', 'c']), ['a', 'b']);
+  assert.deepEqual(places(['web.1', 'web.2.2'], ['web.1', 'web.2']), ['web.1', 'web.2']);
+});
+
+test('the member of a store that began in one process may be at the instance without a member', () => {
+  assert.deepEqual(places(['a', 'y', 'z'], ['x', 'y', 'z']), ['x', 'y', 'z']);
+  assert.deepEqual(places(['a', 'a.2', 'c'], ['a', 'b', 'c']), ['a b', 'a b', 'c']);
+});
