@@ -53,7 +53,7 @@ export function toKeyRange(selection: Selection | Bytes): KeyRange {
 
 /** Like `toKeyRange`, but refuses a selection that may hold more keys than the caller meant to delete. */
 export function toDeletedRange(selection: Selection | Bytes): KeyRange {
-  if (typeof selection !== 'object' || selection === null) return toKeyRange(selection);
+  if (typeof selection !== 'object' || selection === null || isBytes(selection)) return toKeyRange(selection);
   const condition = givenUnknownNames(selection, DELETE_FIELDS).find((name) => /^if([A-Z_]|$)/.test(name));
   if (condition !== undefined)
     throw unsupported('delete', `"${condition}" among its keys`, 'pass { if: kv } as the next argument');

@@ -82,11 +82,12 @@ export class HistoryReader {
     for (let rest: Span | null = span; rest !== null && found.length < keysMax; ) {
       const some: Version[] = [];
       rest = this.versions.index.findSome(rest, this.revision, backward, some);
-      for (const version of some)
+      for (const version of some) {
+        if (found.length >= keysMax) break;
         if ((written.size === 0 || !written.has(version.key)) && passes(version)) found.push(version);
+      }
       if (rest !== null && this.isSliceOver(0, LEAF_ROWS)) yield* this.pause();
     }
-    if (found.length > keysMax) found.length = keysMax;
     if (written.size === 0) return found;
     const own = [...(span.single ? [written.get(span.from)] : written.values())].filter(
       (version): version is Version =>
