@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from '../../../../../exports/testing.ts';
 import { startFault } from '../../../../../runtimes/sim/faults.ts';
+import { UnavailableError } from '../../../kv/errors.ts';
+import { LIMITS } from '../limits.ts';
 
 const QUIET = { onError() {} };
 const run = (faults, program) => simulate({ seed: 1, members: 1, faults, shrink: false, withinMs: 1e6 }, program);
@@ -159,3 +161,25 @@ test('close() waits for one unanswered request in an outage', () =>
     await worker.close();
     assert.ok(store.clock.now() - startMs <= 7_000);
   }));
+
+test("a requeue that fails halfway leaves no job to be taken for its worker's only one", (t) => {
+  t.mock.property(LIMITS, 'batchBytes', 1);
+  return run([], async ({ store, connect }) => {
+    const [queue, dead, own] = [store.queue('q'), connect('dead'), connect('own')];
+    await queue.addMany(jobs([1, 2, 3]));
+    dead.queue('q').work(() => new Promise(() => {}), { ...QUIET, concurrency: 3, ttlSeconds: 2 });
+    await store.clock.wait(500);
+    await dead.close();
+    const commit = own.commit.bind(own);
+    let hasFailed = false;
+    t.mock.method(own, 'commit', async (txn) => {
+      const { active } = await queue.counts();
+      if (hasFailed || active > 1) return commit(txn);
+      hasFailed = true;
+      throw new UnavailableError('injected');
+    });
+    await using _worker = own.queue('q', { attempts: 1 }).work(() => {}, QUIET);
+    await store.clock.wait(10_000);
+    assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 0 });
+  });
+});
