@@ -8,18 +8,26 @@ import { z } from 'zod';
 /** The id is part of the idempotency keys, and an HTTP header trims spaces and cannot hold every character. */
 export const OrderId = z.string().regex(/^[\w-]{1,64}$/);
 export const OrderRequest = z.object({
+  customer: z.string().min(1).max(64).default('guest'),
   item: z.string().min(1),
   quantity: z.int().positive(),
   card: z.string(),
   address: z.string(),
 });
-const Order = OrderRequest.extend({ state: z.enum(['placed', 'paid', 'shipped', 'cancelled']) });
+const Order = OrderRequest.extend({
+  placedAt: z.number().optional(),
+  state: z.enum(['placed', 'paid', 'shipped', 'cancelled']),
+});
 
 export class OutOfStockError extends Error {}
 
+export function orderCollection(store) {
+  return store.collection('orders/', Order, { indexes: { byCustomer: { fields: ['customer', 'placedAt'] } } });
+}
+
 export function openOrders(store, providerUrl) {
-  const orders = store.collection('orders/', Order);
-  const patient = { attempts: 1_000, backoffMaxMs: 5_000 };
+  const orders = orderCollection(store);
+  const patient = { attempts: 1_000, backoffMaxMs: 5_000, keepResultsMs: 60_000 };
   const payments = store.queue('payments', { ...patient, deadLetter: 'cancellations' });
   const shipments = store.queue('shipments', { ...patient, deadLetter: 'cancellations' });
   const cancellations = store.queue('cancellations', patient);
@@ -30,11 +38,17 @@ export function openOrders(store, providerUrl) {
       const existing = await orders.in(tx).get(id);
       if (existing !== null) return existing.value;
       if ((await tx.increment(`stock/${request.item}`, -request.quantity)) < 0) throw new OutOfStockError();
-      const order = { ...request, state: 'placed' };
+      const order = { ...request, placedAt: Date.now(), state: 'placed' };
       await orders.in(tx).put(id, order);
       await payments.in(tx).add({ id, ...request });
       return order;
     });
+  }
+
+  /** Returns a page of a customer's orders, newest first, and the cursor of the next page or null. */
+  async function list(customer, cursor) {
+    const page = await orders.index('byCustomer').page({ where: { customer }, order: 'descend', limit: 10, cursor });
+    return { orders: page.entries.map(({ key, value }) => ({ id: key, ...value })), cursor: page.cursor };
   }
 
   /** A job runs at least once, so each call needs an idempotency key, by which the provider recognizes a repeat. */
@@ -84,5 +98,5 @@ export function openOrders(store, providerUrl) {
     return [payments.work(pay, options), shipments.work(ship, options), cancellations.work(cancel, options)];
   }
 
-  return { place, get: async (id) => (await orders.get(id))?.value, startWorkers };
+  return { place, list, get: async (id) => (await orders.get(id))?.value, startWorkers };
 }

@@ -1,17 +1,13 @@
 /** One instance of the shop. Any number can run at once. See docs/guide/service.md. */
 import { once } from 'node:events';
-import { connect } from 'coterie';
+import { isCoterieError } from 'coterie';
 import express from 'express';
 import { OrderId, OrderRequest, OutOfStockError, openOrders } from './orders.js';
+import { openStore } from './store.js';
 
-const {
-  COTERIE_ENDPOINTS = '127.0.0.1:2379',
-  PROVIDER_URL = 'http://127.0.0.1:4000',
-  HOST = '127.0.0.1',
-  PORT = 3000,
-} = process.env;
+const { PROVIDER_URL = 'http://127.0.0.1:4000', HOST = '127.0.0.1', PORT = 3000 } = process.env;
 
-const store = connect(COTERIE_ENDPOINTS);
+const store = await openStore();
 const orders = openOrders(store, PROVIDER_URL);
 const workers = orders.startWorkers();
 const app = express().use(express.json());
@@ -29,6 +25,10 @@ app.get('/orders/:id', async (request, response) => {
   response.status(order ? 200 : 404).json(order ?? { error: 'no such order' });
 });
 
+app.get('/customers/:customer/orders', async (request, response) => {
+  response.json(await orders.list(request.params.customer, request.query.cursor));
+});
+
 // A linearizable read succeeds only while this instance reaches a majority of the store.
 app.get('/ready', async (_request, response) => {
   await store.get('ready', { signal: AbortSignal.timeout(1_000) });
@@ -38,6 +38,7 @@ app.get('/ready', async (_request, response) => {
 // After a 503 the order may or may not exist. The client repeats the request, at any instance.
 app.use((error, _request, response, _next) => {
   if (error instanceof OutOfStockError) return response.status(409).json({ error: 'out of stock' });
+  if (isCoterieError(error, 'invalidArgument')) return response.status(400).json({ error: error.message });
   console.error(String(error));
   response.status(error.status ?? 503).json({ error: error.message });
 });
@@ -50,6 +51,8 @@ console.log(`listening on port ${PORT}`);
 process.once('SIGTERM', async () => {
   const timeoutMs = 20_000;
   setTimeout(() => server.closeAllConnections(), timeoutMs).unref();
+  // `close` ends only the connections that are idle now. A busy one would be kept alive, and bring new requests.
+  setInterval(() => server.closeIdleConnections(), 100).unref();
   await Promise.all([once(server.close(), 'close'), ...workers.map((worker) => worker.close({ timeoutMs }))]);
   await store.close();
   console.log('stopped');
