@@ -15,6 +15,10 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
     client: { question: 'How fast are puts and gets from Node, embedded and connected?', peer: 'etcd' },
     failover: { question: 'How long do writes pause when the leader fails?', peer: 'etcd' },
     jobs: { question: 'How fast is a queue, compared with BullMQ?', peer: 'redis-server' },
+    indexes: {
+      question: 'Do lookups, pages and index builds slow down as a collection grows?',
+      nodeFlags: ['--expose-gc'],
+    },
     startup: { question: 'What do a command, an import and an idle store cost?', peer: 'etcd' },
     recording: {
       question: 'What does flight recording cost?',
