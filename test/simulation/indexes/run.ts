@@ -69,7 +69,7 @@ class Scenario {
       this.#isOver = true;
     });
     const writers = Array.from({ length: WRITERS }, (_, at) => this.#write(at === 0 ? NEW : OLD));
-    await Promise.all([end, ...writers, this.#repeat(300, () => this.#checkRows())]);
+    await Promise.all([end, ...writers, this.#writeAcrossBuilds(), this.#repeat(300, () => this.#checkRows())]);
 
     await this.#deployment.sleep(REQUEST_DELAY_MS_MAX);
     await retryTransient(this.#observer.clock, undefined, () => this.#checkRows().then(() => this.#checkLookups()));
@@ -121,6 +121,17 @@ class Scenario {
       await random.pick(calls)();
       this.#writes += 1;
     });
+  }
+
+  /** Reads before the new indexes exist, and commits after they are built, like a process that was paused. */
+  async #writeAcrossBuilds(): Promise<void> {
+    const { store } = this.#deployment.addInstance();
+    const users = store.collection(PREFIX, User, { indexes: OLD });
+    const stalled = async () => {
+      await this.#deployment.until('the indexes are built', () => this.#built.size === Object.keys(NEW).length);
+      return { ...this.#someUser(), email: undefined };
+    };
+    await users.update('stalled', stalled).catch(ignoreExpected);
   }
 
   async #build(): Promise<void> {
