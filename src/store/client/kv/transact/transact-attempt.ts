@@ -33,10 +33,17 @@ const RANGE_OPTIONS: OptionNames<TransactionRangeOptions> = {
 
 /** A transaction as a recipe sees it. `joinTransaction` returns it. */
 export interface OpenTransaction extends Transaction {
+  /**
+   * A key that this run writes only because no transaction has done so yet, or null. Of a client's runs with the same key,
+   * one commits at a time. The others then run again together, since they no longer conflict.
+   */
+  initializes: string | null;
   /** @throws InvalidArgumentError if the transaction has ended. All reads and writes check this themselves. */
   checkOpen(): void;
   /** Like `get` for each key, in as few requests as possible. */
   getMany(keys: readonly Bytes[]): Promise<(KeyValue | null)[]>;
+  /** Reads a range of the snapshot, without the transaction's writes. A later change to it is no conflict. */
+  peek(keys: Selection): AsyncIterable<KeyValue>;
   /** Deletes a key if it has this value. The store decides that during the commit, which saves a read. */
   deleteIfValue(key: Uint8Array, value: Uint8Array): void;
   /**
@@ -68,6 +75,7 @@ interface ConditionalDelete {
 type BufferedWrite = PutRequest | DeleteRequest | ConditionalDelete;
 
 export class Attempt implements OpenTransaction {
+  initializes: string | null = null;
   readonly #store: Pick<KeyValueStore, 'commit' | 'range'>;
   readonly #options: CallOptions;
   /** Result of the first read. Its revision is the snapshot for all later reads. */
@@ -117,6 +125,11 @@ export class Attempt implements OpenTransaction {
     const range = toKeyRange(keys);
     wholeNumber(options.limit, 'limit');
     return { [Symbol.asyncIterator]: () => this.#scan(keys, range, options) };
+  }
+
+  async *peek(keys: Selection): AsyncGenerator<KeyValue> {
+    const revision = await this.#snapshotRevision(toKeyRange(keys));
+    yield* this.#store.range(keys, { revision, signal: this.#options.signal });
   }
 
   put(key: Bytes, value: Bytes, options: Pick<PutShape, 'ttlMs' | 'lease'> = {}): void {
@@ -257,8 +270,7 @@ export class Attempt implements OpenTransaction {
         const shown = keysOnly && write.type === 'put' ? { ...write, value: NO_BYTES } : write;
         return { name, apply: (stored) => afterWrite(stored, shown) };
       });
-    this.#first ??= this.#store.commit({ success: [op.count(range.key)] }, this.#options);
-    const { revision } = await this.#forCaller(this.#first);
+    const revision = await this.#snapshotRevision(range);
     if (this.#compacted !== null) throw this.#compacted;
     const read = new RangeRead(range, revision, order === 'descend');
     this.#ranges.push(read);
@@ -275,6 +287,11 @@ export class Attempt implements OpenTransaction {
       count += 1;
       if (count === limit) return;
     }
+  }
+
+  async #snapshotRevision({ key }: KeyRange): Promise<number> {
+    this.#first ??= this.#store.commit({ success: [op.count(key)] }, this.#options);
+    return (await this.#forCaller(this.#first)).revision;
   }
 
   async #read(keys: readonly Uint8Array[]): Promise<TxnResult> {

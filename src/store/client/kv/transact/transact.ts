@@ -3,12 +3,14 @@
  * writes commit only if no key that was read has changed since; otherwise the body is retried. A conflict means that
  * another write succeeded, so the system as a whole always makes progress. `turns.ts` shares that progress fairly.
  */
+
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { describe } from '../bytes.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import { ConditionFailedError, InvalidArgumentError, RefusedError, UnavailableError } from '../errors.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
 import type { OptionNames } from '../options/unknown-options.ts';
+import { untilAborted } from '../until-aborted.ts';
 import { commitIf, WRITES_MAX } from './commit-if.ts';
 import { asBody, asWrite, isCalledByBody, nestingDepth, warnOfOutsideWrite } from './outside-writes.ts';
 import { Attempt, type OpenTransaction } from './transact-attempt.ts';
@@ -29,6 +31,8 @@ interface RunOptions<R> extends TransactOptions {
 
 /** Each store's queues by nesting depth, so that a nested transaction never waits for the one that contains it. */
 const queues = new WeakMap<KeyValueStore, TurnQueue[]>();
+/** Each store's commits in flight, by the key that they initialize. */
+const initializing = new WeakMap<KeyValueStore, Map<string, Promise<boolean>>>();
 
 /** Runs a user's function as a transaction, and warns of the writes that it makes outside the transaction. */
 export async function transact<R>(
@@ -63,7 +67,7 @@ export async function retryOnConflict<R>(
     // A read-only transaction needs no validation, because it read one snapshot.
     if (!attempt.hasWrites && commit === undefined && conditions.length === 0) return true;
     const compares = [...conditions, ...attempt.compares()];
-    if (compares.length > 0 && turn.mustYield(attempt.readWriteSet())) return false;
+    if (compares.length > 0 && attempt.initializes === null && turn.mustYield(attempt.readWriteSet())) return false;
     const writes = attempt.writes();
     try {
       return await asWrite(
@@ -81,7 +85,8 @@ export async function retryOnConflict<R>(
       turn.limit(async () => commitIf(store, attempt.compares(), [], { signal }));
       try {
         const result = await attempt.run(body);
-        if (await tryCommit(attempt, result)) {
+        const send = () => tryCommit(attempt, result);
+        if (await (attempt.initializes === null ? send() : commitAlone(store, attempt.initializes, send, signal))) {
           attempt.onCommitted();
           return result;
         }
@@ -96,7 +101,7 @@ export async function retryOnConflict<R>(
         // If the attempt's snapshot was compacted, retry at a newer revision.
         if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
       }
-      await turn.wait(attempt.readWriteSet(), signal);
+      if (attempt.initializes === null) await turn.wait(attempt.readWriteSet(), signal);
     }
   } finally {
     turn.leave();
@@ -127,6 +132,26 @@ export function closeTransactions(store: KeyValueStore): void {
     queue.isClosed = true;
     queue.releaseAll();
   });
+}
+
+/** If another commit initializes the same key, waits for that one and resolves with false. */
+async function commitAlone(
+  store: KeyValueStore,
+  key: string,
+  send: () => Promise<boolean>,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const inFlight = initializing.get(store) ?? new Map<string, Promise<boolean>>();
+  initializing.set(store, inFlight);
+  const other = inFlight.get(key);
+  if (other === undefined) {
+    const own = send().finally(() => inFlight.delete(key));
+    inFlight.set(key, own);
+    return own;
+  }
+  const [outcome] = await untilAborted(Promise.allSettled([other]), signal);
+  // If that one was refused, as by a full store, the rest must not fail one after another.
+  return outcome.status === 'rejected' && send();
 }
 
 function validCondition(condition: Compare): Compare {

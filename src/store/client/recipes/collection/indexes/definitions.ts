@@ -39,7 +39,11 @@ export class IndexDefinitions {
     const stored = this.#parse(await transaction.get(this.key));
     const added = [...this.declared.values()].filter((index) => findStored(stored, index) === undefined);
     if (added.length > 0) {
-      const state = (await this.#isEmpty(transaction)) ? 'ready' : 'building';
+      transaction.initializes = this.key;
+      // Only an empty collection must be unchanged at the commit. A busy first entry must not cause conflicts.
+      const isEmpty =
+        (await this.#isEmpty({ range: (keys) => transaction.peek(keys) })) && (await this.#isEmpty(transaction));
+      const state = isEmpty ? 'ready' : 'building';
       for (const { definition } of added) stored.push({ ...definition, state });
       this.#save(transaction, stored);
     }
@@ -73,7 +77,7 @@ export class IndexDefinitions {
     );
   }
 
-  async #isEmpty(reader: Reader): Promise<boolean> {
+  async #isEmpty(reader: Pick<Reader, 'range'>): Promise<boolean> {
     for await (const kv of reader.range({ prefix: this.#codec.prefix })) {
       if (!(await this.#codec.isLock(kv))) return false;
     }

@@ -83,6 +83,13 @@ test('a write takes two requests with indexes and one without, and a lookup neve
   assert.equal((await requestsOf(() => store.collection('u/', User).put('k', { email: 'a' }))).length, 1);
 });
 
+test('concurrent first writes do not all try to store the definitions', async () => {
+  const put = (_, at) => store.collection('u/', User, { indexes }).put(at, { email: `${at}` });
+  const requests = await requestsOf(() => Promise.all(Array.from({ length: 50 }, put)));
+  assert.ok(requests.filter(writes).length < 60);
+  assert.equal(await users.index('email').count(), 50);
+});
+
 test('a page never makes the store count its range, and outlasts a compaction', async () => {
   await fill(60);
   await users.index('email').build();
@@ -176,8 +183,9 @@ test('a build ends although every request meets a changed entry and a new one', 
   let serial = 0;
   onRequest = async () => {
     serial += 1;
-    await otherUsers.put(1_001, { email: `hot ${serial}` });
-    await otherUsers.put(5_000 + serial, { email: `new ${serial}` });
+    assert.ok(serial < 200, 'the build starves');
+    await other.collection('u/', User, { indexes: {} }).put(1_000, { email: `hot ${serial}` });
+    await other.collection('u/', User, { indexes: {} }).put(5_000 + serial, { email: `new ${serial}` });
   };
   await users.index('email').build();
   assert.equal(await other.count({ prefix: '_coterie/index/u%2F/v1/' }), 130 + serial);
