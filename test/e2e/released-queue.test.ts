@@ -21,6 +21,15 @@ test('queues beside a client of 0.3', async (t) => {
   await using store = open('new');
   const stores = { old, new: store };
 
+  await t.test('the old client does not take its job for completed after a long drain', async () => {
+    const [ours, theirs] = [store.queue('drained'), old.queue('drained')];
+    await ours.addMany(Array.from({ length: 1_150 }, (_, value) => ({ value })));
+    const id = await theirs.add('last', { priority: -1 });
+    await ours.drain();
+    assert.equal((await theirs.get(id)).state, 'cancelled');
+    await assert.rejects(theirs.result(id), { code: 'jobCancelled' });
+  });
+
   for (const [writer, reader] of [
     ['old', 'new'],
     ['new', 'old'],

@@ -57,10 +57,12 @@ export async function cancelUnclaimed(
   if (jobs.length === 0) return 0;
   const commit = (writesOf: (job: StateKey) => Operation[] | null, ...shared: Operation[]) =>
     store.commit({ success: [...jobs.map((job) => op.txn(removal(keys, job, writesOf(job)))), ...shared] }, options);
+  const withOutcome = (job: StateKey) => [outcomes.put(job, { state: 'cancelled' }), ...leaveGroup(keys, job)];
   try {
+    // Release 0.3 stores no `addedMicros`, and takes a job of its own that leaves no outcome for completed.
     const recorded = sharesOutcome
-      ? commit(() => null, outcomes.cancelBatch())
-      : commit((job) => [outcomes.put(job, { state: 'cancelled' }), ...leaveGroup(keys, job)]);
+      ? commit((job) => (job.progress.addedMicros === undefined ? withOutcome(job) : null), outcomes.cancelBatch())
+      : commit(withOutcome);
     const { results } = await recorded.catch((error) =>
       isStoreFull(error) ? commit(() => null) : Promise.reject(error),
     );
