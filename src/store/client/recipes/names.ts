@@ -34,6 +34,15 @@ export function wallMicros(clock: Clock): number {
   return micros;
 }
 
+/**
+ * Returns a new position for a job that was added at `firstMicros`. If that is still in the future, its producer's other
+ * jobs are too, and the wall clock's position would overtake them every time.
+ */
+export function requeueMicros(clock: Clock, firstMicros: number): number {
+  const micros = wallMicros(clock);
+  return firstMicros - micros > SMALL_CORRECTION_MICROS ? distinctMicros(clock) : micros;
+}
+
 /** Formats a time so that text order is time order: `2026-12-17T03:00:00.000000Z`. */
 export function sortableTimestamp(micros: number): string {
   const fraction = String(micros % 1_000).padStart(3, '0');

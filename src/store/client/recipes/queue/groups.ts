@@ -13,7 +13,7 @@ import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead, type OperationResult } from '../../kv/results.ts';
-import { sortableTimestamp, wallMicros } from '../names.ts';
+import { parseMicros, requeueMicros, sortableTimestamp, wallMicros } from '../names.ts';
 import { commitEach, firstKeys } from './batches.ts';
 import { LIMITS } from './limits.ts';
 import { isUnchanged, type JobKeys, type StateKey } from './records/job-keys.ts';
@@ -166,7 +166,8 @@ export class Groups {
     // A slot holds its job's position, so that the next job goes behind it, whatever the workers' clocks show.
     let micros = Number(keysRead(slots)[0]?.valueText) || 0;
     const success = jobs.map((job): Operation => {
-      micros = Math.max(micros + 1, wallMicros(this.#store.clock));
+      const firstMicros = parseMicros(job.ownerOrTime.slice(rankOf(job.ownerOrTime).length));
+      micros = Math.max(micros + 1, requeueMicros(this.#store.clock, firstMicros));
       return op.txn({ success: this.#admitJob(group, job, micros, firstWorkers.pop()) });
     });
     const isSlotLeft = jobs.length < freeSlots;

@@ -64,6 +64,21 @@ for (const options of [{}, { priority: 3 }, { priority: -3 }]) {
     }));
 }
 
+for (const kind of ['released', 'grouped']) {
+  test(`${kind} jobs do not starve the other jobs of a process whose clock was ahead`, (t) =>
+    calm(async ({ store }) => {
+      const queue = store.queue('q');
+      await anHourAhead(t, store, () => store.queue('other').add(0));
+      const grouped = Array.from({ length: 60 }, (_, n) => ({ value: kind, group: n % 4 }));
+      await queue.addMany(kind === 'grouped' ? grouped : Array(3).fill({ value: kind }));
+      const id = await queue.add('other');
+      const handler = (job) => store.clock.wait(100).then(() => job.value === 'released' && job.release());
+      await using _worker = queue.work(handler);
+      await store.clock.wait(2_000);
+      assert.equal((await queue.get(id)).state, 'completed');
+    }));
+}
+
 test('a delay may be negative or have a fraction, but must be a finite number', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');

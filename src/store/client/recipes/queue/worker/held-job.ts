@@ -15,11 +15,12 @@ import { transact } from '../../../kv/transact/transact.ts';
 import type { Transaction } from '../../../kv/transact/transaction.ts';
 import { untilAborted } from '../../../kv/until-aborted.ts';
 import type { Held } from '../../lock/lock.ts';
-import { sortableTimestamp, wallMicros } from '../../names.ts';
+import { requeueMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { retryTransient } from '../../retry.ts';
 import { isTooLarge } from '../batches.ts';
 import { leaveGroup } from '../groups.ts';
 import { toDelayMs } from '../producer/new-jobs.ts';
+import { firstPosition } from '../records/job-body.ts';
 import { type JobKeys, type StateKey, waitingPosition } from '../records/job-keys.ts';
 import { UnstorableResult } from '../records/job-outcomes.ts';
 import { chargedAttempts, type FailedJob, hasCrashedForGood } from '../records/job-record.ts';
@@ -264,7 +265,8 @@ export class HeldJob<T> implements Job<T> {
   async release(): Promise<void> {
     const { store, keys } = this.#context;
     await this.#release(({ progress }) => {
-      const position = waitingPosition(wallMicros(store.clock), progress.priority);
+      const firstMicros = firstPosition(this.id, { valueText: this.#body })?.micros ?? 0;
+      const position = waitingPosition(requeueMicros(store.clock, firstMicros), progress.priority);
       return keys.putIndexed('waiting', position, this.id, { ...progress, attempts: 0, uncharged: undefined });
     });
   }
