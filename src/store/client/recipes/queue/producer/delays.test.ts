@@ -93,3 +93,18 @@ test('a delay may be negative or have a fraction, but must be a finite number', 
     await store.clock.wait(5_000);
     assert.deepEqual(seen, ['a1', 'b1', 'c1', 'c1']);
   }));
+
+test('one job from a clock that was ahead does not hold a postponed job behind a lasting backlog', (t) =>
+  calm(async ({ store, connect }) => {
+    const [queue, producer] = [store.queue('q'), connect('producer')];
+    await anHourAhead(t, producer, () => producer.queue('q').add('other'));
+    const [id] = await queue.addMany(['postponed', 'other', 'other'].map((value) => ({ value })));
+    let runs = 0;
+    await using _worker = queue.work(async (job) => {
+      if (job.value === 'other') return store.clock.wait(100).then(() => queue.add('other'));
+      runs += 1;
+      if (runs < 3) await job.retryAfter(50);
+    });
+    await store.clock.wait(3_000);
+    assert.equal((await queue.get(id)).state, 'completed');
+  }));

@@ -10,7 +10,7 @@ import { keysRead } from '../../../kv/results.ts';
 import { parseMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { commitEach, firstKeys } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
-import { frontPosition, type JobKeys, move, timeMs, waitingPosition } from '../records/job-keys.ts';
+import { frontPosition, type JobKeys, move, type StateKey, timeMs, waitingPosition } from '../records/job-keys.ts';
 import { hasCrashedForGood, type JobProgress } from '../records/job-record.ts';
 import { OutageReports } from './outages.ts';
 
@@ -49,19 +49,32 @@ export async function requeueDueJobs(store: KeyValueStore, keys: JobKeys): Promi
   return hasMore;
 }
 
-/** Returns the latest position of a job with one of these priorities. A producer's clock may be ahead, or have been. */
+/**
+ * Returns the position behind which postponed jobs of these priorities must go, or 0 if the wall clock's will do. Jobs
+ * from a clock that was ahead lie in the future. They count only if no other new job waits, because a backlog holds them up.
+ */
 async function lastWaitingMicros(
   store: KeyValueStore,
   keys: JobKeys,
   priorities: ReadonlySet<number | undefined>,
 ): Promise<number> {
-  const reads = [...priorities].flatMap((priority) => {
-    const [from, to] = [wallMicros(store.clock), Number.MAX_SAFE_INTEGER].map((at) => waitingPosition(at, priority));
-    const last = { keysOnly: true, order: 'descend' } as const;
-    return keys.claimable.map(({ prefix }) => firstKeys({ from: prefix + from, to: prefix + to }, 1, last));
-  });
-  const positions = (await commitEach(store, reads)).flatMap(keysRead).map((kv) => keys.parse(kv.keyText).ownerOrTime);
-  return Math.max(0, ...positions.map((position) => parseMicros(position.slice(rankOf(position).length)) || 0));
+  const lastBetween = async (fromMicros: number, toMicros: number, limit: number): Promise<StateKey[]> => {
+    const reads = [...priorities].flatMap((priority) => {
+      const [from, to] = [fromMicros, toMicros].map((micros) => waitingPosition(micros, priority));
+      return keys.claimable.map(({ prefix }) =>
+        firstKeys({ from: prefix + from, to: prefix + to }, limit, { order: 'descend' }),
+      );
+    });
+    return (await commitEach(store, reads)).flatMap(keysRead).map((kv) => keys.readLeniently(kv));
+  };
+  const nowMicros = wallMicros(store.clock);
+  const future = await lastBetween(nowMicros, Number.MAX_SAFE_INTEGER, 1);
+  const past = future.length === 0 ? [] : await lastBetween(0, nowMicros, LIMITS.pageKeys);
+  if (past.some(({ progress }) => progress.startedAtMs === undefined)) return 0;
+  return Math.max(
+    0,
+    ...future.map(({ ownerOrTime }) => parseMicros(ownerOrTime.slice(rankOf(ownerOrTime).length)) || 0),
+  );
 }
 
 /** Returns the wall-clock time at which a delayed job is due. A key without a valid time is due at once. */
