@@ -118,3 +118,11 @@ test('simulation catches a transaction that is separate from the completion', as
   for (let seed = 1; seed <= SEARCH_SEEDS; seed += 1) if ((await countJobs(seed, separately))[0] > JOBS) return;
   assert.fail('no job was counted twice');
 });
+
+test('the condition that store.transact takes is refused, and not ignored', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q', { attempts: 1 });
+    await using lock = await store.lock('lock');
+    await using _worker = queue.work((job) => job.transact((tx) => tx.put('k', ''), { if: lock.holds }), QUIET);
+    await assert.rejects(queue.result(await queue.add(1)), /does not take "if"/);
+  }));

@@ -8,6 +8,7 @@ import { toJson } from '../../../kv/json-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import type { Lease } from '../../../kv/lease.ts';
 import { compare, op } from '../../../kv/operations.ts';
+import { checkWriteOptions } from '../../../kv/options/unsafe-options.ts';
 import { traced } from '../../../kv/traces.ts';
 import { guarded, isGuardFailure } from '../../../kv/transact/commit-if.ts';
 import { asWrite, warnIfInBody } from '../../../kv/transact/outside-writes.ts';
@@ -225,7 +226,8 @@ export class HeldJob<T> implements Job<T> {
     ).catch((error) => rejectForCaller(error, this.signal));
   }
 
-  async transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>): Promise<R> {
+  async transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, options?: unknown): Promise<R> {
+    checkWriteOptions('job.transact', options, {});
     const { store } = this.#context;
     const { signal } = this;
     warnIfInBody(store, 'job.done() or job.transact()');
