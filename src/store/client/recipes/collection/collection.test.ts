@@ -99,3 +99,22 @@ test('the errors for z.date(), keysOnly and a lock in place of its condition say
       /lock\.holds/,
     );
 });
+
+test('a default is stored also if it replaces invalid values, or comes from a spread', async () => {
+  let now = '2026-01-01T00:00:00Z';
+  const source = z.preprocess((given) => ({ id: randomUUID(), ...given }), z.object({ id: z.string() }));
+  const events = store.collection('events/', z.object({ source, at: z.iso.datetime().catch(() => now) }));
+  await events.put('a', { source: {} });
+  const first = await events.get('a');
+  now = '2027-01-01T00:00:00Z';
+  assert.deepEqual(await events.get('a'), first);
+});
+
+test('a write does not run the schema once for each key of a record', async () => {
+  let runs = 0;
+  const Scores = z.record(z.string().toLowerCase(), z.number()).refine(() => ++runs);
+  const scores = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`Player ${at}`, at]));
+  await store.collection('scores/', Scores).put('a', scores);
+  assert.ok(runs < 20, `${runs} runs`);
+  assert.deepEqual((await store.get('scores/a')).json(), scores);
+});

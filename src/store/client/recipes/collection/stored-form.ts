@@ -4,19 +4,41 @@ import { isFields, type Parse, tryParse } from './merge-update.ts';
 
 /** Each candidate costs one run of the schema. */
 const STRIPPED_CANDIDATES_MAX = 8;
+/** So does each probe. More new names than this come from the data, as when a schema renames the keys of a record. */
+const PROBES_MAX = 64;
 
 /**
  * Returns `json` with the fields that the schema fills in, at any depth. No field of `json` changes. A field that the
- * schema computes whatever is stored there is no default, and is left out: it may be large, or a decrypted secret.
+ * schema computes without reading it is no default, and is left out: it may be large, or a decrypted secret.
  */
 export async function withDefaults(parse: Parse, json: unknown, output: unknown): Promise<unknown> {
   const names = new Set<string>();
   filled(json, output, (name) => names.add(name));
-  for (const probed of names) {
+  if (names.size === 0) return json;
+  const defaults = await missingNamesRead(parse, json);
+  // A schema can also take a field without asking for it, as in `{ id: newId(), ...value }`.
+  const others = [...names].filter((name) => !defaults.has(name));
+  for (const probed of others.length > PROBES_MAX ? [] : others) {
     const probe = filled(json, output, (name, value) => (name === probed ? anotherValue(value) : value));
-    if (await parsesTo(parse, probe, output)) names.delete(probed);
+    if (!(await parsesTo(parse, probe, output))) defaults.add(probed);
   }
-  return filled(json, output, (name, value) => (names.has(name) ? value : undefined));
+  return filled(json, output, (name, value) => (defaults.has(name) ? value : undefined));
+}
+
+/** Returns the names of the fields that the schema looks for in `json`, and does not find. */
+async function missingNamesRead(parse: Parse, json: unknown): Promise<Set<PropertyKey>> {
+  const names = new Set<PropertyKey>();
+  const has = (part: object, name: PropertyKey): boolean => {
+    if (!(name in part)) names.add(name);
+    return name in part;
+  };
+  const traps: ProxyHandler<object> = {
+    has,
+    get: (part, name) => (has(part, name) ? Reflect.get(part, name) : undefined),
+  };
+  const observed = JSON.parse(JSON.stringify(json), (_, part) => (isFields(part) ? new Proxy(part, traps) : part));
+  await parse(observed).catch(() => {}); // `structuredClone` refuses a proxy
+  return names;
 }
 
 /** Copies `json`, and adds what `fill` returns for each field that only `output` has. */
