@@ -42,6 +42,8 @@ export interface OpenTransaction extends Transaction {
   checkOpen(): void;
   /** Like `get` for each key, in as few requests as possible. */
   getMany(keys: readonly Bytes[]): Promise<(KeyValue | null)[]>;
+  /** Returns reads that see the writes made so far and no later ones, for a query that takes several steps. */
+  view(): Promise<Pick<OpenTransaction, 'getMany' | 'range'>>;
   /** Reads a range of the snapshot, without the transaction's writes. A later change to it is no conflict. */
   peek(keys: Selection): AsyncIterable<KeyValue>;
   /** Deletes a key if it has this value. The store decides that during the commit, which saves a read. */
@@ -73,6 +75,7 @@ interface ConditionalDelete {
 }
 
 type BufferedWrite = PutRequest | DeleteRequest | ConditionalDelete;
+type WriteSet = ReadonlyMap<string, BufferedWrite>;
 
 export class Attempt implements OpenTransaction {
   initializes: string | null = null;
@@ -107,14 +110,14 @@ export class Attempt implements OpenTransaction {
     return kv;
   }
 
-  async getMany(given: readonly Bytes[]): Promise<(KeyValue | null)[]> {
+  async getMany(given: readonly Bytes[], visible: WriteSet = this.#writes): Promise<(KeyValue | null)[]> {
     this.checkOpen();
     const keys = given.map((key) => toKey(key));
     const names = keys.map(toByteString);
     for (const name of names) if (this.#increments.has(name)) await this.#increments.get(name);
     const stored = await this.#stored(keys);
     return names.map((name, at) => {
-      const [kv, write] = [stored[at] ?? null, this.#writes.get(name)];
+      const [kv, write] = [stored[at] ?? null, visible.get(name)];
       return write === undefined ? kv : afterWrite(kv, write);
     });
   }
@@ -124,7 +127,16 @@ export class Attempt implements OpenTransaction {
     warnOfUnknownOptions('tx.range', options, RANGE_OPTIONS);
     const range = toKeyRange(keys);
     wholeNumber(options.limit, 'limit');
-    return { [Symbol.asyncIterator]: () => this.#scan(keys, range, options) };
+    return { [Symbol.asyncIterator]: () => this.#scan(keys, range, options, this.#writes) };
+  }
+
+  async view(): Promise<Pick<OpenTransaction, 'getMany' | 'range'>> {
+    if (this.#increments.size > 0) await Promise.all(this.#increments.values());
+    const visible = new Map(this.#writes);
+    return {
+      getMany: (keys) => this.getMany(keys, visible),
+      range: (keys, options = {}) => this.#scan(keys, toKeyRange(keys), options, visible),
+    };
   }
 
   async *peek(keys: Selection): AsyncGenerator<KeyValue> {
@@ -258,13 +270,18 @@ export class Attempt implements OpenTransaction {
     return [...this.#reads.values()].map(({ key, kv }) => compare.modRevision(key).equals(kv?.modRevision ?? 0));
   }
 
-  async *#scan(keys: Selection, range: KeyRange, options: TransactionRangeOptions): AsyncGenerator<KeyValue> {
+  async *#scan(
+    keys: Selection,
+    range: KeyRange,
+    options: TransactionRangeOptions,
+    visible: WriteSet,
+  ): AsyncGenerator<KeyValue> {
     this.checkOpen();
     const { limit = 0, order = 'ascend', keysOnly = false, pageSize } = options;
     const span = spanOf(range);
     this.#spans.push(span);
     if (this.#increments.size > 0) await Promise.all(this.#increments.values());
-    const writes = [...this.#writes]
+    const writes = [...visible]
       .filter(([name]) => includes(span, name))
       .map(([name, write]): OwnWrite => {
         const shown = keysOnly && write.type === 'put' ? { ...write, value: NO_BYTES } : write;

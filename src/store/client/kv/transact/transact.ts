@@ -80,7 +80,7 @@ export async function retryOnConflict<R>(
     }
   };
   try {
-    for (;;) {
+    for (let run = 1; ; run += 1) {
       const attempt = new Attempt(store, { signal });
       turn.limit(async () => commitIf(store, attempt.compares(), [], { signal }));
       try {
@@ -101,7 +101,8 @@ export async function retryOnConflict<R>(
         // If the attempt's snapshot was compacted, retry at a newer revision.
         if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
       }
-      if (attempt.initializes === null) await turn.wait(attempt.readWriteSet(), signal);
+      // If the key is still not initialized in a later run, the conflict is about other keys.
+      if (attempt.initializes === null || run > 1) await turn.wait(attempt.readWriteSet(), signal);
     }
   } finally {
     turn.leave();

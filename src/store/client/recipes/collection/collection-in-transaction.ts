@@ -73,8 +73,8 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   readonly #definitions: IndexDefinitions;
   readonly #scope: ReadScope = {
     optionNames: {},
-    open: () => this.#order().last.then(() => this.#transaction),
-    run: (_, query) => this.#read(() => query(this.#transaction)),
+    open: () => this.#order().last.then(() => this.#transaction.view()),
+    run: (_, query) => this.#read(() => this.#transaction.view().then(query)),
   };
 
   constructor(

@@ -65,8 +65,8 @@ export interface Collection<Input, Output = Input, Indexes = unknown> {
   /** Returns one of the declared indexes: `await users.index('email').get('ada@example.com')`. */
   index<Name extends keyof Indexes & string>(name: Name): CollectionIndex<Output, Indexes[Name]>;
   /**
-   * Drops an index for all instances, and deletes its keys. Its name cannot be used again. Resolves with false if the
-   * store has no such index. After an interruption, call it again.
+   * Drops an index for all instances, and deletes its keys. Its name cannot be used again. Resolves with false if
+   * there is no such index. After an interruption, call it again.
    */
   dropIndex(name: string, options?: CallOptions): Promise<boolean>;
   /** Streams changes to the collection, with the same guarantees as `Store.watch`. */

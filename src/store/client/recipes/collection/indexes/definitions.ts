@@ -34,11 +34,14 @@ export class IndexDefinitions {
     );
   }
 
-  /** Returns the indexes that a write must maintain. The transaction stores the declared ones that are new. */
-  async register(transaction: OpenTransaction): Promise<IndexLayout[]> {
+  /**
+   * Returns the indexes that a write must maintain. The transaction stores the declared ones that are new, except for a
+   * delete, which must work on a full store.
+   */
+  async register(transaction: OpenTransaction, isDelete = false): Promise<IndexLayout[]> {
     const stored = this.#parse(await transaction.get(this.key));
     const added = [...this.declared.values()].filter((index) => findStored(stored, index) === undefined);
-    if (added.length > 0) {
+    if (added.length > 0 && !isDelete) {
       transaction.initializes = this.key;
       // Only an empty collection must be unchanged at the commit. A busy first entry must not cause conflicts.
       const isEmpty =
@@ -50,11 +53,12 @@ export class IndexDefinitions {
     return stored.filter(({ state }) => state !== 'dropped').map((each) => new IndexLayout(this.#codec.prefix, each));
   }
 
-  /** Resolves with the index as it was before, or with null if the store does not have it. */
+  /** Resolves with the index as it was before, or with null if it is neither stored nor declared. */
   async setState(transaction: OpenTransaction, name: string, state: 'ready' | 'dropped'): Promise<IndexLayout | null> {
     const stored = this.#parse(await transaction.get(this.key));
-    const found = stored.find((each) => each.name === name);
+    const found = stored.find((each) => each.name === name) ?? this.declared.get(name)?.definition;
     if (found === undefined) return null;
+    if (!stored.includes(found)) stored.push(found);
     if (found.state !== state) this.#save(transaction, stored.with(stored.indexOf(found), { ...found, state }));
     return new IndexLayout(this.#codec.prefix, found);
   }

@@ -1,5 +1,6 @@
 /** What does not depend on the backend. `indexes.suite.ts` has the rest. */
 import assert from 'node:assert/strict';
+import { AsyncResource } from 'node:async_hooks';
 import { after, beforeEach, test } from 'node:test';
 import fc from 'fast-check';
 import { z } from 'zod';
@@ -210,4 +211,42 @@ test('a build that meets a drop leaves no row', async () => {
   onRequest = (request) => writes(request) && otherUsers.dropIndex('email');
   await assert.rejects(users.index('email').build(), { code: 'indexDropped' });
   assert.equal(await other.count({ prefix: '_' }), 1);
+});
+
+test('a query in a transaction misses no entry that the transaction moves meanwhile', async () => {
+  await fill(130);
+  await users.index('email').build();
+  await store.transact(async (tx) => {
+    const email = users.in(tx).index('email');
+    const [count] = await Promise.all([email.count(), users.in(tx).put(1_000, { email: '00' })]);
+    let listed = 0;
+    for await (const _ of email.list()) if (++listed === 1) await users.in(tx).put(1_099, { email: '999' });
+    assert.deepEqual([count, listed], [130, 130]);
+  });
+});
+
+test('a transaction that stores the definitions gets its turn on a busy key', async () => {
+  const rivals = [];
+  const rival = AsyncResource.bind(() => store.transact((tx) => tx.increment('busy')));
+  await store.transact(async (tx) => {
+    assert.ok(rivals.length < 10, 'the transaction starves');
+    await tx.increment('busy');
+    rivals.push(rival());
+    // A rival that has to wait for its turn outlasts these requests.
+    for (let step = 0; step < 5; step += 1) await other.put('step', '');
+    await users.in(tx).put('a', { email: 'a' });
+  });
+  await Promise.all(rivals);
+});
+
+test('a delete stores no definitions, so it works on a full store', async () => {
+  await fill(2);
+  assert.ok(!(await requestsOf(() => users.delete(1_000))).some(writes));
+  assert.equal(await users.count(), 1);
+});
+
+test('an index that is dropped before the first write stays dropped', async () => {
+  assert.equal(await users.dropIndex('email'), true);
+  for (const key of ['a', 'b']) await otherUsers.put(key, { email: 'x' });
+  await assert.rejects(users.index('email').get('x'), { code: 'indexDropped' });
 });

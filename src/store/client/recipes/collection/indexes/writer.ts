@@ -43,7 +43,7 @@ export class IndexedWriter implements EntryWriter {
     const entryKey = toKey(this.#prefix + key);
     const entry = await this.read(transaction, key, put);
     const before = entry && jsonOrText(entry);
-    const indexes = await this.#definitions.register(transaction);
+    const indexes = await this.#definitions.register(transaction, put === null);
     this.#expected = indexes;
     const changes = [];
     for (const index of indexes) {
