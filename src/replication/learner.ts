@@ -1,4 +1,5 @@
 import { assert } from '../kernel/assert.ts';
+import { equal } from '../kernel/data/equal.ts';
 import { finite, tuple } from '../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../kernel/data/stored.ts';
 import { catchDamage, type Storage } from '../kernel/storage/storage.ts';
@@ -80,7 +81,7 @@ export class Learner extends Role {
   flushBytesMax: number = Number.POSITIVE_INFINITY;
   /** Whether a received snapshot is loaded but not yet flushed, so that a crash would roll `chosen` back. */
   adopting = false;
-  /** Whether the voters have changed since `recordVoters` last ran. */
+  /** Whether the voters or a member's peer address have changed since `recordVoters` last ran. */
   hasNewVoters = false;
 
   constructor({ initial, storage, machine, limits }: ReplicaOptions) {
@@ -122,7 +123,8 @@ export class Learner extends Role {
   /**
    * After a change of voters, logs that the change is chosen, and makes the next heartbeat acknowledgement wait until
    * that record is durable. The leader relies on those acknowledgements to report the change as done, after which the
-   * removed member is shut down. A crash must not bring the old voters back after that.
+   * removed member is shut down. A crash must not bring the old voters back after that. A new address is logged
+   * too, because a starting member uses the addresses before it hears from a leader.
    */
   recordVoters(replica: Replica): void {
     if (!this.hasNewVoters || this.adopting) return;
@@ -234,6 +236,7 @@ export class Learner extends Role {
         break;
       case 'membership':
         this.hasNewVoters ||= value.membership.voters.length !== this.membership.voters.length;
+        this.hasNewVoters ||= hasMovedMember(this.membership, value.membership);
         this.setMembership(value.membership, slot, replica);
         break;
       case 'listener':
@@ -455,4 +458,10 @@ export function foundOn(storage: Storage, membership: Membership, timeMs: number
 export function pinnedThrough(storage: Storage, name: string): Slot | null {
   const row = storage.pinned(name)?.get(APPLIED_ROW);
   return row === undefined ? null : decodeRow(appliedRowV4, APPLIED_ROW, row)[0];
+}
+
+function hasMovedMember(before: Membership, { addresses }: Membership): boolean {
+  return [...before.addresses].some(
+    ([node, { peer }]) => addresses.has(node) && !equal(peer, addresses.get(node)?.peer),
+  );
 }

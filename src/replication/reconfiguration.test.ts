@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Group } from '../../test/simulation/group.ts';
 import { address } from '../exports/kernel.ts';
+import { HandGroup } from './by-hand.fixture.ts';
 import { type MembershipChange, REMOVED_MAX } from './membership.ts';
 
 const JOIN: MembershipChange = { type: 'join', node: 'd', to: { peer: null, client: '' }, replaces: null };
@@ -67,3 +68,49 @@ test('a leader that is demoted to a learner transfers leadership to a voter', ()
   assert.equal(group.replica(leader).isLeader, false);
   assert.equal(group.others(leader).filter((node) => group.replica(node).isLeader).length, 1);
 });
+
+/** Asks the leader `a` to record this port for `b`. */
+function askToMove(group: HandGroup, port: number): void {
+  const change = { type: 'move', node: 'b', to: { peer: { host: 'b', port }, client: '' } };
+  group.give('a', { type: 'changeMembership', client: address('b', 'operator'), id: port, change });
+}
+
+function groupAfterMoves(...ports: number[]): HandGroup {
+  const group = new HandGroup('abc');
+  group.begin('a');
+  for (const port of ports) {
+    askToMove(group, port);
+    group.settle('abc');
+    group.heartbeat('a', 'abc');
+  }
+  return group;
+}
+
+test('a member that restarts remembers the last change of an address', () => {
+  const group = groupAfterMoves(1, 2);
+  for (const node of 'abc') {
+    group.crash(node);
+    group.boot(node);
+    assert.equal(group.replica(node).learner.membership.addresses.get('b')?.peer?.port, 2, node);
+  }
+});
+
+for (const state of ['proposed', 'recovered']) {
+  test(`a move back does not count as done while the move away is only ${state}`, () => {
+    const group = groupAfterMoves(1);
+    askToMove(group, 2);
+    group.settle('a');
+    if (state === 'recovered') {
+      group.crash('a');
+      group.boot('a');
+      group.pass(5_000);
+      group.suspect('a');
+      group.settle('abc', ({ message }) => message.type === 'accept');
+      assert(group.replica('a').isLeader);
+    }
+    askToMove(group, 1);
+    const [reply] = group.take(({ message }) => message.type === 'membershipChanged');
+    assert(reply?.message.type === 'membershipChanged');
+    assert.match(reply.message.refused ?? 'done', /ask again/);
+  });
+}

@@ -80,11 +80,18 @@ export class Reconfiguration extends Role {
     // A change that is already in effect succeeds at once, but only after the first slot is chosen. Until then, another
     // leader's initial membership may still replace this one.
     const hasBegun = membership.cluster !== '';
-    if (hasBegun && changed(membership, message.change) === membership) return this.answer(message, null);
+    if (hasBegun && changed(membership, message.change) === membership)
+      return this.answer(message, this.mayBeUndone(message.change, replica) ? IN_PROGRESS : null);
     const refused = this.checkChange(message.change, replica);
     if (refused !== null) return this.answer(message, refused);
     this.pending = message;
     replica.leader.propose(replica);
+  }
+
+  /** Returns whether a recovered slot or the pending change may still give a moving member another address. */
+  private mayBeUndone({ type, node }: MembershipChange, { leader: { term }, learner }: Replica): boolean {
+    if (type !== 'move') return false;
+    return term === null || learner.chosen < term.recoveredThrough || this.pending?.change.node === node;
   }
 
   /**
