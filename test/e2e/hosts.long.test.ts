@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { Members } from '../../src/store/client/members.ts';
@@ -106,4 +107,32 @@ test('a host of a sharded store is replaced, and an instance backs the store up'
   await coterie('restore', file, '--data', service.path('a-restored'));
   await service.startWith('a-restored', {});
   assert.deepEqual(await service.keys('a-restored'), ['a', 'z']);
+});
+
+test('an instance restarts at the old address of a member that has not moved yet', async (t) => {
+  const service = await hosts(t);
+  const { a, b, c } = await newAddresses();
+  await service.start({ a, b, c }, 'a', 'b', 'c');
+  await service.stop('a', 'c');
+  await service.start({ a: c, b, c: a }, 'a');
+  await service.write('a', 'key');
+  await service.stop('a');
+  await service.start({ a: c, b, c: a }, 'a');
+  assert.deepEqual(await service.keys('a'), ['key']);
+});
+
+test('the copy of a paused member does not join the live cluster, but a silent port does not stop a move', async (t) => {
+  const service = await hosts(t);
+  const [live, other] = [await newAddresses(), await newAddresses()];
+  await service.start(live, 'a', 'b', 'c');
+  await service.stop('c');
+  await service.copy('c');
+  // The port of a paused process accepts connections, and sends nothing.
+  const paused = createServer((socket) => socket.resume().on('error', () => {}));
+  paused.listen(Number(live.c.split(':')[1]), '127.0.0.1');
+  t.after(() => paused.close());
+  await assert.rejects(service.start(other, 'c-copy'), { code: 'duplicateMember', message: /may be paused/ });
+  assert.deepEqual(await service.members('a'), live);
+  await service.stop('a', 'b');
+  await service.start(other, 'a', 'b', 'c');
 });

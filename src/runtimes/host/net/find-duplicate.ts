@@ -15,26 +15,33 @@ import {
 
 const ANSWER_MS_MAX = 2_000;
 
+/** `silent` means that the port accepts a connection and sends nothing, as that of a paused process does. */
+export type Presence = 'running' | 'silent' | 'absent';
+
 /**
  * Returns whether `node` of this cluster is running at an address. It sends a handshake from that node to itself, which
  * every receiver refuses and none records. The reason is matched because released versions send no error code.
  */
-export async function isRunningAt(
+export async function probeNode(
   at: Endpoint,
   node: NodeId,
   names: ClusterNames,
   credentials: Credentials | null,
-): Promise<boolean> {
+): Promise<Presence> {
   const hello = { ...names, protocol: PROTOCOL, from: node, to: node, history: EMPTY_HISTORY, lastSeen: null };
   const socket = dial(at, credentials);
-  const timeout = setTimeout(() => socket.destroy(), ANSWER_MS_MAX);
+  let isSilent = false;
+  const timeout = setTimeout(() => {
+    isSilent = !socket.connecting;
+    socket.destroy();
+  }, ANSWER_MS_MAX);
   const reader = new FrameReader();
   try {
     socket.write(frameOf(encodeGreeting({ type: 'hello', ...hello })));
     for await (const chunk of socket) {
       for (const payload of reader.read(chunk, () => GREETING_BYTES_MAX)) {
         const reply = decodeGreeting(payload);
-        return reply.type === 'refused' && reply.reason.startsWith(SAME_NAME);
+        return reply.type === 'refused' && reply.reason.startsWith(SAME_NAME) ? 'running' : 'absent';
       }
     }
   } catch {
@@ -42,5 +49,5 @@ export async function isRunningAt(
   } finally {
     clearTimeout(timeout);
   }
-  return false;
+  return isSilent ? 'silent' : 'absent';
 }

@@ -230,10 +230,6 @@ async function waitUntilReady(
   { directory, onWaiting }: InstanceOptions,
 ): Promise<void> {
   const address = formatEndpoint(advertised);
-  // A member may move to the old address of one that starts later.
-  const isMoving = member
-    .status()
-    .members.some(({ name, peerAddress }) => name === member.name && peerAddress !== address);
   const reporter = new WaitReporter(onWaiting);
   for (;;) {
     const status = member.status();
@@ -241,7 +237,8 @@ async function waitUntilReady(
     const { leader, members, clusterId } = status;
     const voters = members.filter(({ learner }) => !learner);
     const here = members.filter(({ peerAddress }) => peerAddress === address).map(({ name }) => name);
-    const ownsAddress = here.includes(member.name) && (here.length === 1 || isMoving);
+    // Any other member that is recorded here has moved, and may start much later.
+    const ownsAddress = here.includes(member.name) && !here.some((other) => isBeingReplaced(other, member));
     const isReplacing = members.some(({ name }) => name === replaces);
     const isVoter = voters.some(({ name }) => name === member.name);
     // In a sharded store, most members never become voters of the core (the Paxos group that holds the shard map). So
@@ -256,6 +253,12 @@ async function waitUntilReady(
     );
     await localClock.wait(POLL_INTERVAL_MS);
   }
+}
+
+/** Whether the cluster is about to remove `other` in favour of this member. A sharded store first drains it. */
+function isBeingReplaced(other: string, { name, core }: RunningMember): boolean {
+  if (other === name) return false;
+  return core.learner.membership.joining.get(name) === other || core.machine.state.map.draining.includes(other);
 }
 
 /** Whether every Paxos group of a sharded store has replaced its replicas on removed members. */

@@ -81,9 +81,14 @@ export class DuplicateMemberError extends Error {
   override readonly name = 'DuplicateMemberError';
   readonly code = 'duplicateMember';
 
-  constructor(member: string, address: string) {
+  /** @param peer  if the member itself does not answer: another member that is running at its old address */
+  constructor(member: string, address: string, peer?: string) {
+    const evidence =
+      peer === undefined
+        ? `is already running at ${address}`
+        : `may be paused at ${address}, which accepts connections, and "${peer}" is still running at its old address`;
     super(
-      `member "${member}" is already running at ${address}, so this data directory is a copy and must not be started. ` +
+      `member "${member}" ${evidence}, so this data directory is a copy and must not be started. ` +
         'To move the member, stop it before you copy its directory. To clone the store, restore a backup',
     );
   }

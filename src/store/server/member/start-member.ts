@@ -4,7 +4,7 @@ import { errorMessage, isError } from '../../../kernel/realms.ts';
 import { isMember } from '../../../replication/membership.ts';
 import { Host } from '../../../runtimes/host/host.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
-import { isRunningAt } from '../../../runtimes/host/net/find-duplicate.ts';
+import { type Presence, probeNode } from '../../../runtimes/host/net/find-duplicate.ts';
 import { type ClusterNames, clusterLabel, describeCluster } from '../../../runtimes/host/net/handshake.ts';
 import { GATEWAY } from '../../machine/process-names.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
@@ -156,11 +156,11 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
  * A recent copy of a directory passes the check of incarnations, so peers would take it for the restarted member, and
  * two processes would vote under one name. This check must end before the member dials a peer, and before it listens,
  * because its stored address may lead to itself.
- * @throws DuplicateMemberError  if this member answers at its stored address
+ * @throws DuplicateMemberError  if this member answers at its stored address, or seems to be paused there
  */
 async function refuseCopy(
   { core, name }: HostedMember,
-  { peerAddress, tls }: MemberOptions,
+  { peerAddress, tls, instances }: MemberOptions,
   names: ClusterNames,
   listen: Endpoint,
 ): Promise<void> {
@@ -171,11 +171,20 @@ async function refuseCopy(
   if (address === formatEndpoint(listen)) return; // a second process cannot listen there
   const hasMoved = address !== formatEndpoint(peerAddress ?? listen);
   const deadlineMs = realEnvironment.now() + (hasMoved ? DUPLICATE_SEARCH_MS : 0);
-  while (!(await isRunningAt(stored, name, names, tls?.credentials ?? null))) {
-    if (realEnvironment.now() >= deadlineMs) return;
+  const probe = (node: NodeId, at: Endpoint): Promise<Presence> => probeNode(at, node, names, tls?.credentials ?? null);
+  let presence = await probe(name, stored);
+  while (presence !== 'running' && realEnvironment.now() < deadlineMs) {
     await realEnvironment.sleep(DUPLICATE_POLL_INTERVAL_MS);
+    presence = await probe(name, stored);
   }
-  throw new DuplicateMemberError(name, address);
+  if (presence === 'running') throw new DuplicateMemberError(name, address);
+  if (presence === 'absent' || !hasMoved) return;
+  // A proxy without a backend can be silent too. So also require a member that runs outside the given instances.
+  const given = Array.from(instances?.values() ?? [], formatEndpoint);
+  for (const [other, { peer }] of addresses) {
+    if (other === name || peer === null || given.includes(formatEndpoint(peer))) continue;
+    if ((await probe(other, peer)) === 'running') throw new DuplicateMemberError(name, address, other);
+  }
 }
 
 function hasLoggedRemoval({ core, name }: HostedMember): boolean {
