@@ -18,7 +18,10 @@ export async function newBackupPath(path: string, isDirectory: boolean): Promise
   if (!(isDirectory || path.endsWith('/') || found?.isDirectory()))
     return found === null || found.isFile() ? path : null;
   await mkdir(path, { recursive: true, mode: 0o700 }).catch((error) => {
-    throw explainFileError(error, `cannot keep backups in "${path}"`, 'Choose a directory that this user can write to');
+    const remedy = found?.isFile()
+      ? 'Choose a directory, not a file'
+      : 'Choose a directory that this user can write to';
+    throw explainFileError(error, `cannot keep backups in "${path}"`, remedy);
   });
   return join(path, `coterie-${new Date().toISOString().replace(/[-:]/g, '')}.backup`);
 }

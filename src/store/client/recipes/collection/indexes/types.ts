@@ -70,7 +70,7 @@ export type IndexLookup<T, Definition> = Definition extends { readonly unique: t
   ?
       | FieldValues<T, FieldsOf<Definition>[number]>
       | (FieldsOf<Definition> extends readonly [infer Only] ? FieldValue<T, Only> : never)
-  : never;
+  : { readonly 'get() needs a unique index: use page()': never };
 
 /**
  * Finds entries by their fields. Entries with equal fields are ordered by key.
