@@ -47,7 +47,7 @@ export function describeExtraMembers(members: readonly Listed[], cluster: Cluste
     .filter(isExtra)
     .map(
       ({ name, peerAddress }) =>
-        `member "${name}" at ${peerAddress} is not in "cluster". While it is down, the store may tolerate fewer ` +
+        `member "${name}" at ${peerAddress} matches no instance in "cluster". While it is down, the store may tolerate fewer ` +
         `failures. If it is being retired, run: coterie member remove ${name} --endpoints ${endpoint}`,
     );
 }
