@@ -110,7 +110,11 @@ export class Attempt implements OpenTransaction {
     return kv;
   }
 
-  async getMany(given: readonly Bytes[], visible: WriteSet = this.#writes): Promise<(KeyValue | null)[]> {
+  getMany(keys: readonly Bytes[]): Promise<(KeyValue | null)[]> {
+    return this.#getMany(keys, this.#writes);
+  }
+
+  async #getMany(given: readonly Bytes[], visible: WriteSet): Promise<(KeyValue | null)[]> {
     this.checkOpen();
     const keys = given.map((key) => toKey(key));
     const names = keys.map(toByteString);
@@ -134,7 +138,7 @@ export class Attempt implements OpenTransaction {
     if (this.#increments.size > 0) await Promise.all(this.#increments.values());
     const visible = new Map(this.#writes);
     return {
-      getMany: (keys) => this.getMany(keys, visible),
+      getMany: (keys) => this.#getMany(keys, visible),
       range: (keys, options = {}) => this.#scan(keys, toKeyRange(keys), options, visible),
     };
   }

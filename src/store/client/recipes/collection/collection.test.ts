@@ -118,3 +118,10 @@ test('a write does not run the schema once for each key of a record', async () =
   assert.ok(runs < 20, `${runs} runs`);
   assert.deepEqual((await store.get('scores/a')).json(), scores);
 });
+
+test('a computed field is not stored because another object has an optional field of its name', async () => {
+  const proxies = z.array(z.object({ password: z.string().optional(), port: z.number().default(80) }));
+  const Login = z.object({ cipher: z.string(), proxies }).transform((login) => ({ ...login, password: 'plain' }));
+  await store.collection('logins/', Login).put('a', { cipher: 'x', proxies: [{}] });
+  assert.deepEqual((await store.get('logins/a')).json(), { cipher: 'x', proxies: [{ port: 80 }] });
+});

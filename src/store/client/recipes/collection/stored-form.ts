@@ -4,7 +4,7 @@ import { isFields, type Parse, tryParse } from './merge-update.ts';
 
 /** Each candidate costs one run of the schema. */
 const STRIPPED_CANDIDATES_MAX = 8;
-/** So does each probe. More new names than this come from the data, as when a schema renames the keys of a record. */
+/** So does each probe. More new fields than this come from the data, as when a schema renames the keys of a record. */
 const PROBES_MAX = 64;
 
 /**
@@ -12,43 +12,52 @@ const PROBES_MAX = 64;
  * schema computes without reading it is no default, and is left out: it may be large, or a decrypted secret.
  */
 export async function withDefaults(parse: Parse, json: unknown, output: unknown): Promise<unknown> {
-  const names = new Set<string>();
-  filled(json, output, (name) => names.add(name));
-  if (names.size === 0) return json;
-  const defaults = await missingNamesRead(parse, json);
+  const paths = new Set<string>();
+  filled(json, output, (path) => paths.add(path));
+  if (paths.size === 0) return json;
+  const defaults = await missingPathsRead(parse, json);
   // A schema can also take a field without asking for it, as in `{ id: newId(), ...value }`.
-  const others = [...names].filter((name) => !defaults.has(name));
+  const others = [...paths].filter((path) => !defaults.has(path));
   for (const probed of others.length > PROBES_MAX ? [] : others) {
-    const probe = filled(json, output, (name, value) => (name === probed ? anotherValue(value) : value));
+    const probe = filled(json, output, (path, value) => (path === probed ? anotherValue(value) : value));
     if (!(await parsesTo(parse, probe, output))) defaults.add(probed);
   }
-  return filled(json, output, (name, value) => (defaults.has(name) ? value : undefined));
+  return filled(json, output, (path, value) => (defaults.has(path) ? value : undefined));
 }
 
-/** Returns the names of the fields that the schema looks for in `json`, and does not find. */
-async function missingNamesRead(parse: Parse, json: unknown): Promise<Set<PropertyKey>> {
-  const names = new Set<PropertyKey>();
-  const has = (part: object, name: PropertyKey): boolean => {
-    if (!(name in part)) names.add(name);
-    return name in part;
+/** Returns the paths of the fields that the schema looks for in `json`, and does not find. An array's elements share a path. */
+async function missingPathsRead(parse: Parse, json: unknown): Promise<Set<string>> {
+  const paths = new Set<string>();
+  const observed = (part: unknown, path: string): unknown => {
+    if (Array.isArray(part)) return part.map((element) => observed(element, path));
+    if (!isFields(part)) return part;
+    const has = (copy: object, name: PropertyKey): boolean => {
+      if (!(name in copy)) paths.add(`${path}.${String(name)}`);
+      return name in copy;
+    };
+    const fields = Object.entries(part).map(([name, field]) => [name, observed(field, `${path}.${name}`)]);
+    return new Proxy(Object.fromEntries(fields), {
+      has,
+      get: (copy, name) => (has(copy, name) ? copy[name] : undefined),
+    });
   };
-  const traps: ProxyHandler<object> = {
-    has,
-    get: (part, name) => (has(part, name) ? Reflect.get(part, name) : undefined),
-  };
-  const observed = JSON.parse(JSON.stringify(json), (_, part) => (isFields(part) ? new Proxy(part, traps) : part));
-  await parse(observed).catch(() => {}); // `structuredClone` refuses a proxy
-  return names;
+  await parse(observed(json, '')).catch(() => {}); // `structuredClone` refuses a proxy
+  return paths;
 }
 
 /** Copies `json`, and adds what `fill` returns for each field that only `output` has. */
-function filled(json: unknown, output: unknown, fill: (name: string, value: unknown) => unknown): unknown {
+function filled(
+  json: unknown,
+  output: unknown,
+  fill: (path: string, value: unknown) => unknown,
+  path: string = '',
+): unknown {
   if (Array.isArray(json) && Array.isArray(output) && json.length === output.length)
-    return json.map((element, at) => filled(element, output[at], fill));
+    return json.map((element, at) => filled(element, output[at], fill, path));
   if (!isFields(json) || !isFields(output)) return json;
-  const given = Object.entries(json).map(([name, part]) => [name, filled(part, output[name], fill)]);
+  const given = Object.entries(json).map(([name, part]) => [name, filled(part, output[name], fill, `${path}.${name}`)]);
   const added = Object.entries(output).filter(([name, part]) => part !== undefined && !Object.hasOwn(json, name));
-  return Object.fromEntries([...given, ...added.map(([name, part]) => [name, fill(name, part)])]);
+  return Object.fromEntries([...given, ...added.map(([name, part]) => [name, fill(`${path}.${name}`, part)])]);
 }
 
 function anotherValue(value: unknown): unknown {
