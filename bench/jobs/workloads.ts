@@ -23,8 +23,8 @@ const STEADY_MS = 4_000;
 const STEADY_BACKLOG = 500;
 
 export const WORKLOADS: readonly Workload[] = [
-  { name: 'Draining, 10 workers with concurrency 10', prepare: draining(20_000, 10, 10) },
-  { name: 'Draining, 1 worker with concurrency 100', prepare: draining(20_000, 1, 100) },
+  { name: 'Working, 10 workers with concurrency 10', prepare: draining(20_000, 10, 10) },
+  { name: 'Working, 1 worker with concurrency 100', prepare: draining(20_000, 1, 100) },
   { name: 'Working, one job at a time', prepare: draining(2_000, 1, 1) },
   { name: 'Adding, one job at a time', prepare: adding(2_000, 1) },
   { name: 'Adding, 100 jobs at once', prepare: adding(20_000, 100) },

@@ -15,6 +15,8 @@ export const OrderRequest = z.object({
   address: z.string(),
 });
 const Order = OrderRequest.extend({
+  // Orders from before the index lack these two fields.
+  customer: z.string().optional(),
   placedAt: z.number().optional(),
   state: z.enum(['placed', 'paid', 'shipped', 'cancelled']),
 });

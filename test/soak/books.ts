@@ -60,7 +60,9 @@ export class Books {
       orders.map(({ key }) => key),
       'the index differs from a scan',
     );
-    assert.equal(await this.#orders.index('byCustomer').count({ revision }), orders.length);
+    // A lookup skips stale index keys, so count the stored ones.
+    const prefix = '_coterie/index/orders%2F/v1/byCustomer/';
+    assert.equal(await this.#store.count({ prefix }, { revision }), orders.length, 'index keys have leaked');
     let lamps = 0;
     for (const kv of await this.#store.getMany(['stock/lamp', 'archived'], { revision }))
       lamps += Number(kv?.valueText ?? 0);

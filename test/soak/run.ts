@@ -54,11 +54,12 @@ export async function soak({ minutes, rate, directory, onSample }: Settings) {
     if (archiveAtMs < durationMs) await books.archive(index);
   }
 
-  /** Orders arrive on time, whether or not earlier ones have been answered. On a slow machine the events prolong the run. */
+  /** Orders arrive on time, whether or not earlier ones have been answered. If the events prolong the run, one at a time. */
   async function runLoad() {
     const orders = [];
     for (let index = 0; index < minutes * 60 * rate || hasEventsLeft; index += 1) {
       await waitUntil((1_000 * index) / rate);
+      if (elapsedMs() > durationMs) await orders.at(-1);
       orders.push(followOrder(index));
     }
     await Promise.all(orders);
