@@ -58,15 +58,15 @@ export function collectionTests(current: () => Store): void {
 
   it('a transaction that is conditional on a lock retries conflicts, and fails once the lock is lost', async () => {
     const lock = await current().lock('fence');
-    const add = () => current().transact((tx) => tx.increment('fenced'), { if: lock.holds });
+    const add = () => current().transact((tx) => tx.increment('fenced-count'), { if: lock.holds });
     assert.deepEqual((await Promise.all([add(), add(), add()])).sort(), [1, 2, 3]);
     await lock[Symbol.asyncDispose]();
     await assert.rejects(add(), { code: 'conditionFailed' });
     await assert.rejects(
-      current().transact((tx) => tx.get('fenced'), { if: [lock.holds] }),
+      current().transact((tx) => tx.get('fenced-count'), { if: [lock.holds] }),
       { code: 'conditionFailed' },
     );
-    assert.equal((await current().get('fenced'))?.valueText, '3');
+    assert.equal((await current().get('fenced-count'))?.valueText, '3');
   });
 
   it('an invalid value fails the transaction even if it is not awaited', async () => {
