@@ -125,3 +125,17 @@ test('a computed field is not stored because another object has an optional fiel
   await store.collection('logins/', Login).put('a', { cipher: 'x', proxies: [{}] });
   assert.deepEqual((await store.get('logins/a')).json(), { cipher: 'x', proxies: [{ port: 80 }] });
 });
+
+test('a computed field is not stored because another element has an optional field of its name', async () => {
+  const Encrypted = z.object({ cipher: z.string() }).transform((login) => ({ ...login, password: 'plain' }));
+  const Logins = z.array(z.union([Encrypted, z.object({ password: z.string().optional() })]));
+  await store.collection('lists/', Logins).put('a', [{}, { cipher: 'x' }]);
+  assert.deepEqual((await store.get('lists/a')).json(), [{}, { cipher: 'x' }]);
+});
+
+test('the defaults of a large record are stored, also if the schema copies each value first', async () => {
+  const Item = z.preprocess((item) => ({ ...item }), z.object({ id: z.string().default(randomUUID) }));
+  const carts = store.collection('carts/', z.record(z.string(), Item));
+  await carts.put('a', Object.fromEntries(Array.from({ length: 100 }, (_, at) => [at, {}])));
+  assert.deepEqual(await carts.get('a'), await carts.get('a'));
+});

@@ -4,60 +4,65 @@ import { isFields, type Parse, tryParse } from './merge-update.ts';
 
 /** Each candidate costs one run of the schema. */
 const STRIPPED_CANDIDATES_MAX = 8;
-/** So does each probe. More new fields than this come from the data, as when a schema renames the keys of a record. */
+/** So does each probe. More new names than this come from the data, as when a schema renames the keys of a record. */
 const PROBES_MAX = 64;
+
+type Path = readonly (string | number)[];
 
 /**
  * Returns `json` with the fields that the schema fills in, at any depth. No field of `json` changes. A field that the
  * schema computes without reading it is no default, and is left out: it may be large, or a decrypted secret.
  */
 export async function withDefaults(parse: Parse, json: unknown, output: unknown): Promise<unknown> {
-  const paths = new Set<string>();
-  filled(json, output, (path) => paths.add(path));
-  if (paths.size === 0) return json;
-  const defaults = await missingPathsRead(parse, json);
-  // A schema can also take a field without asking for it, as in `{ id: newId(), ...value }`.
-  const others = [...paths].filter((path) => !defaults.has(path));
-  for (const probed of others.length > PROBES_MAX ? [] : others) {
-    const probe = filled(json, output, (path, value) => (path === probed ? anotherValue(value) : value));
-    if (!(await parsesTo(parse, probe, output))) defaults.add(probed);
+  const added: Path[] = [];
+  filled(json, output, (path) => added.push(path));
+  if (added.length === 0) return json;
+  const isRead = await missingFieldsRead(parse, json);
+  // A schema can also take a field without asking for it, as in `{ id: newId(), ...value }`. One probe tests all such
+  // fields of one depth and name, because an array or a record may have many.
+  const groupOf = (path: Path): string | null => (isRead(path) ? null : `${path.length} ${path.at(-1)}`);
+  const computed = new Set(added.map(groupOf));
+  computed.delete(null);
+  for (const probed of computed.size > PROBES_MAX ? [] : computed) {
+    const probe = filled(json, output, (path, value) => (groupOf(path) === probed ? anotherValue(value) : value));
+    if (!(await parsesTo(parse, probe, output))) computed.delete(probed);
   }
-  return filled(json, output, (path, value) => (defaults.has(path) ? value : undefined));
+  return filled(json, output, (path, value) => (computed.has(groupOf(path)) ? undefined : value));
 }
 
-/** Returns the paths of the fields that the schema looks for in `json`, and does not find. An array's elements share a path. */
-async function missingPathsRead(parse: Parse, json: unknown): Promise<Set<string>> {
+/** Returns a test for the fields that the schema looks for in `json`, and does not find. */
+async function missingFieldsRead(parse: Parse, json: unknown): Promise<(path: Path) => boolean> {
   const paths = new Set<string>();
-  const observed = (part: unknown, path: string): unknown => {
-    if (Array.isArray(part)) return part.map((element) => observed(element, path));
+  const observed = (part: unknown, path: Path): unknown => {
+    if (Array.isArray(part)) return part.map((element, at) => observed(element, [...path, at]));
     if (!isFields(part)) return part;
     const has = (copy: object, name: PropertyKey): boolean => {
-      if (!(name in copy)) paths.add(`${path}.${String(name)}`);
+      if (!(name in copy)) paths.add(JSON.stringify([...path, name]));
       return name in copy;
     };
-    const fields = Object.entries(part).map(([name, field]) => [name, observed(field, `${path}.${name}`)]);
+    const fields = Object.entries(part).map(([name, field]) => [name, observed(field, [...path, name])]);
     return new Proxy(Object.fromEntries(fields), {
       has,
       get: (copy, name) => (has(copy, name) ? copy[name] : undefined),
     });
   };
-  await parse(observed(json, '')).catch(() => {}); // `structuredClone` refuses a proxy
-  return paths;
+  await parse(observed(json, [])).catch(() => {}); // `structuredClone` refuses a proxy
+  return (path) => paths.has(JSON.stringify(path));
 }
 
 /** Copies `json`, and adds what `fill` returns for each field that only `output` has. */
 function filled(
   json: unknown,
   output: unknown,
-  fill: (path: string, value: unknown) => unknown,
-  path: string = '',
+  fill: (path: Path, value: unknown) => unknown,
+  path: Path = [],
 ): unknown {
   if (Array.isArray(json) && Array.isArray(output) && json.length === output.length)
-    return json.map((element, at) => filled(element, output[at], fill, path));
+    return json.map((element, at) => filled(element, output[at], fill, [...path, at]));
   if (!isFields(json) || !isFields(output)) return json;
-  const given = Object.entries(json).map(([name, part]) => [name, filled(part, output[name], fill, `${path}.${name}`)]);
+  const given = Object.entries(json).map(([name, part]) => [name, filled(part, output[name], fill, [...path, name])]);
   const added = Object.entries(output).filter(([name, part]) => part !== undefined && !Object.hasOwn(json, name));
-  return Object.fromEntries([...given, ...added.map(([name, part]) => [name, fill(`${path}.${name}`, part)])]);
+  return Object.fromEntries([...given, ...added.map(([name, part]) => [name, fill([...path, name], part)])]);
 }
 
 function anotherValue(value: unknown): unknown {
