@@ -40,7 +40,9 @@ app.use((error, _request, response, _next) => {
   if (error instanceof OutOfStockError) return response.status(409).json({ error: 'out of stock' });
   if (isCoterieError(error, 'invalidArgument')) return response.status(400).json({ error: error.message });
   console.error(String(error));
-  const isStoreProblem = isCoterieError(error, 'unavailable', 'unknownOutcome', 'answerGone', 'closed', 'noSpace') || error.name === 'TimeoutError';
+  const isStoreProblem =
+    isCoterieError(error, 'unavailable', 'unknownOutcome', 'answerGone', 'closed', 'noSpace') ||
+    error.name === 'TimeoutError';
   response.status(error.status ?? (isStoreProblem ? 503 : 500)).json({ error: error.message });
 });
 
