@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from '../../../../../exports/testing.ts';
 import { startFault } from '../../../../../runtimes/sim/faults.ts';
-import { UnavailableError } from '../../../kv/errors.ts';
+import { UnavailableError, UnknownOutcomeError } from '../../../kv/errors.ts';
 import { LIMITS } from '../limits.ts';
 
 const QUIET = { onError() {} };
@@ -183,3 +183,21 @@ test("a requeue that fails halfway leaves no job to be taken for its worker's on
     assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 0 });
   });
 });
+
+test('close() resolves once the worker has learnt that an unanswered claim took no job', (t) =>
+  run([], async ({ store, connect }) => {
+    const own = connect('own');
+    const worker = own.queue('q').work(() => {}, QUIET);
+    await store.clock.wait(500);
+    let isClosed = false;
+    const loseClaim = async () => {
+      void worker.close().then(() => {
+        isClosed = true;
+      });
+      throw new UnknownOutcomeError('injected');
+    };
+    t.mock.method(own, 'commit').mock.mockImplementationOnce(loseClaim, 1); // the request after the read
+    await store.queue('q').add(null);
+    await store.clock.wait(2_000);
+    assert.ok(isClosed);
+  }));

@@ -171,10 +171,13 @@ export class WorkerSession<T> {
       for (const job of this.#ownJobs()) job.lose(signal.reason);
       this.wake();
     });
+    const isOver = (): boolean =>
+      signal.aborted || (closing.aborted && running.size === 0 && this.#holdsNoUnknownJob());
     try {
-      while (!signal.aborted && !(closing.aborted && running.size === 0 && this.#holdsNoUnknownJob())) {
+      while (!isOver()) {
         this.#wakeUp = Promise.withResolvers();
-        await this.#sleepUntil(await this.#step());
+        const nextAtMs = await this.#step();
+        if (!isOver()) await this.#sleepUntil(nextAtMs);
       }
     } finally {
       this.#watches.close();
