@@ -22,6 +22,13 @@ test('with --seed, a solution that recognises a test by its value loses points, 
   const capped = [...flags, '--seed=7', '--safety-cap=3', '--exec-timeout=120s'];
   const { stdout } = await coterie(['lab', 'test', ...capped], directory);
   assert.match(stdout, /capped from 10 to 3 points, .* in lost-reply\nextended-rpc: 3 of 20 points.*--seed 7/);
+
+  const { runs, seeds, failure } = seeded.tests[1];
+  assert.deepEqual([failure.run, failure.seed, seeds], [runs, runs, runs]);
+  assert.match(stdout, new RegExp(`\\d runs?, [^]*\\nRun ${runs}, `));
+  assert.doesNotMatch(stdout, /(?<!--)seed/i);
+  const replayed = await coterie(['replay', failure.trace], directory);
+  assert.match(replayed.stdout, new RegExp(`lost-reply, run ${runs}: `));
 });
 
 test('a failure of progress shows the lost message, folds the retries, and is not capped', async (t) => {

@@ -54,6 +54,7 @@ test('a failed Python solution is debugged with the command that lab test prints
   await choose(/^c1 gets the request/);
   await choose(/"call".* is lost$/);
   await page.getByText('No failure in this branch').waitFor();
+  await page.locator('.branches').getByText(`run ${failure.run}`).waitFor();
   await choose(/'retry' fires at c1/);
   await choose(/^server receives .* from c1$/);
   await waitForStep(/server.*call/);

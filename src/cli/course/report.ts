@@ -35,7 +35,7 @@ export function describeResult(result: TestResult, nameWidth: number): string {
 }
 
 function describeExplored({ seeds, steps, states, measurements }: TestResult): string {
-  const explored = [counted(seeds, 'seed'), counted(steps, 'step'), ...(states > 0 ? [counted(states, 'state')] : [])];
+  const explored = [counted(seeds, 'run'), counted(steps, 'step'), ...(states > 0 ? [counted(states, 'state')] : [])];
   const costs = [...measurements].map(([what, measurement]) => describeMeasurement(what, measurement));
   return [explored.join(', '), ...costs].join('; ');
 }
@@ -43,14 +43,14 @@ function describeExplored({ seeds, steps, states, measurements }: TestResult): s
 /** Returns the explanation of a failed test, or the empty string. */
 export function describeFailure({ test, failure, studio, command }: SavedResult): string {
   if (failure === null) return '';
-  const { property, message, seed, originalSteps, excerpt, trace } = failure;
+  const { property, message, run, originalSteps, excerpt, trace } = failure;
   const size = counted(trace.steps.length, 'step');
   const isShrunk = originalSteps > trace.steps.length;
   const change = property === 'flood' ? 'cut' : 'shrunk';
   return [
     `${test.description}\n`,
     `${property}: ${message.split('\n').map(printable).join('\n')}\n`,
-    `Seed ${seed}, ${isShrunk ? `${change} from ${grouped(originalSteps)} to ${size}` : size}. ${excerpt}`,
+    `Run ${run}, ${isShrunk ? `${change} from ${grouped(originalSteps)} to ${size}` : size}. ${excerpt}`,
     `to run it again: ${command}\n${studio === null ? '' : `to debug: ${studio}\n`}`,
   ].join('\n');
 }
@@ -76,14 +76,16 @@ export function resultsToJson({ lab, gradingSeed, results }: Report): object {
       passed: failure === null,
       score: earnedPoints(result),
       maxScore: test.points,
-      seeds,
+      runs: seeds,
+      seeds, // the former name of `runs`
       steps,
       states,
       costs: Object.fromEntries(measurements),
       failure: failure && {
         property: failure.property,
         message: failure.message,
-        seed: failure.seed,
+        run: failure.run,
+        seed: failure.run, // the former name of `run`
         counterexample: failure.excerpt,
         command,
         trace: traceFile,

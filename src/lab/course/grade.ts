@@ -25,7 +25,8 @@ export interface TestResult {
 export interface Counterexample {
   readonly property: string;
   readonly message: string;
-  readonly seed: number;
+  /** Number of the run that failed, from 1. */
+  readonly run: number;
   /** Number of steps in the run that failed first. `trace` is the run after shrinking. */
   readonly originalSteps: number;
   /** An excerpt of the trace, as text. */
@@ -44,7 +45,7 @@ export interface GradeOptions {
 export function gradeTest(lab: Lab, test: LabTest, program: Program, options: GradeOptions = {}): TestResult {
   const { failed, ...totals } = runSeeds(lab, test, program, options);
   if (failed === null) return { ...totals, failure: null };
-  options.onProgress?.(`${test.name}: seed ${failed.plan.seed} fails; shrinking`);
+  options.onProgress?.(`${test.name}: run ${failed.plan.seed} fails; shrinking`);
   const smallest = shrink(failed, (plan) => runTest(lab, test, program, plan));
   return { ...totals, failure: counterexampleOf(lab, test, program, failed, smallest) };
 }
@@ -59,7 +60,7 @@ export function runSeeds(
   const totals = { test, seeds: 0, steps: 0, states: 0, measurements: new Map<string, Measurement>() };
   const { seeds = 1 } = test;
   for (let seed = 1; seed <= seeds; seed += 1) {
-    onProgress?.(`${test.name}: seed ${seed} of ${seeds}`);
+    onProgress?.(`${test.name}: run ${seed} of ${seeds}`);
     const run = runTest(lab, test, program, { seed, gradingSeed, omitted: new Set(), mishaps: null });
     totals.seeds += 1;
     totals.steps += run.cluster.simulation.statistics.steps;
@@ -95,7 +96,7 @@ function counterexampleOf(
   return {
     property,
     message,
-    seed: original.plan.seed,
+    run: original.plan.seed,
     originalSteps: traceOf(original).steps.length,
     excerpt,
     trace: withExplanation(withRecordedStates(trace, nodes), explanation),

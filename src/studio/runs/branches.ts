@@ -2,6 +2,7 @@ import type { NodeId } from '../../kernel/address.ts';
 import { equal } from '../../kernel/data/equal.ts';
 import { Random } from '../../kernel/random.ts';
 import type { Trace, TraceStep } from '../../kernel/traces/trace.ts';
+import { testOf } from '../../lab/course/explanation.ts';
 import { THROWN } from '../../lab/scenarios/causal-past.ts';
 import { stepNumberAt } from '../../lab/scenarios/step-numbers.ts';
 import type { Action } from '../../runtimes/check/process/action.ts';
@@ -50,7 +51,8 @@ export class Branches implements Run {
    */
   constructor(system: System, trace: Trace, seen: readonly Checkpoint[] | null, isOpen: boolean) {
     const { origin, seed } = trace.header;
-    const name = isOpen ? 'manual' : seed === undefined ? NAMES[origin] : `seed ${seed}`;
+    const numbered = `${testOf(trace) === null ? 'seed' : 'run'} ${seed}`;
+    const name = isOpen ? 'manual' : seed === undefined ? NAMES[origin] : numbered;
     const checkpointsFrom = seen === null ? Number.POSITIVE_INFINITY : 0;
     const known = { checkpoints: seen ?? [], checkpointsFrom, violations: violationsIn(trace) };
     const root = { parent: null, from: 0, edits: [], ...known };

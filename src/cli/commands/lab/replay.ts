@@ -3,6 +3,7 @@ import { argumentWords, flagWords, shellLine } from '../../../kernel/text/shell.
 import { recordedNodes } from '../../../kernel/traces/recorded-state.ts';
 import type { ReplayResult } from '../../../kernel/traces/replay.ts';
 import { formatTrace, type Trace, type TraceStep } from '../../../kernel/traces/trace.ts';
+import { testOf } from '../../../lab/course/explanation.ts';
 import { SHOWN_AS_RECORDED } from '../../../lab/external/recorded-states.ts';
 import { type DescribedStep, describeStep, describeTrace, formatStep } from '../../../lab/scenarios/describe-trace.ts';
 import { describeWriter, isOfOtherVersion, type Stamp, whyNotExecuted } from '../../../lab/scenarios/other-version.ts';
@@ -242,7 +243,7 @@ async function report(
     await terminal.write(toJsonLine({ origin, subject, seed, reason, steps: trace.steps.length, result }));
     return exitCode(result);
   }
-  const of = seed === undefined ? '' : `, seed ${seed}`;
+  const of = seed === undefined ? '' : `, ${testOf(trace) === null ? 'seed' : 'run'} ${seed}`;
   await terminal.write(`${printable(subject + of)}: ${describeLength(trace)}, from ${ORIGINS[origin]}\n`);
   if (reason !== undefined) await terminal.write(`saved because of ${printable(String(reason))}\n`);
   await terminal.write('\n');
