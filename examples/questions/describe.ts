@@ -32,9 +32,14 @@ export function describeObserved(observed: readonly Observation[]): string {
   return seen.length === 1 ? seen.join('') : `(${seen.join(', ')})`;
 }
 
-function describeProgram({ program, initially }: CallsQuestion): string {
+export function describeStore({ initially }: CallsQuestion): string {
   const held = initially.map(([key, value]) => `${describeText(key)} = ${describeText(value)}`);
-  const lines = [held.length === 0 ? 'The store is empty.' : `At first ${listed(held, 'and')}.`];
+  return held.length === 0 ? 'The store is empty.' : `At first ${listed(held, 'and')}.`;
+}
+
+function describeProgram(question: CallsQuestion): string {
+  const { program } = question;
+  const lines = [describeStore(question)];
   const width = Math.max(...program.map((call) => describeCall(call).length));
   for (const [index, call] of program.entries()) {
     if (program[index - 1] === call) continue;
@@ -47,7 +52,7 @@ function describeProgram({ program, initially }: CallsQuestion): string {
 }
 
 /** Lists the assumptions about client, server and network under which the answer holds. */
-function describeAssumptions(question: CallsQuestion): string {
+export function describeAssumptions(question: CallsQuestion): string {
   const { retries, deadline, acknowledges, server, network } = question;
   const most = executionsMax(question);
   const may = ['late', ...(network.loses ? ['lost'] : []), ...(network.duplicates ? ['duplicated'] : [])];

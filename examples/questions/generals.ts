@@ -66,10 +66,11 @@ export function answerGenerals(question: GeneralsQuestion): Answer {
     (example ?? []).map((sender, at) => `${sender} sends message ${at + 1}`),
     'and',
   );
+  const assumptions = `General A may have been ordered to attack. The generals send ${messages} messages, one after the other, of which at most
+${lossesMax} are lost; each says all that its sender knows, and a general notices when one does not come.`;
   const text = `${title}
 
-General A may have been ordered to attack. The generals send ${messages} messages, one after the other, of which at most
-${lossesMax} are lost; each says all that its sender knows, and a general notices when one does not come.
+${assumptions}
 
 ${
   example === null
@@ -85,6 +86,7 @@ For example, ${senders}, and both attack if A is ordered to, whatever is lost.`
 ${example === null ? `\nWhy, if they take turns and A begins:\n\n${numbered(chain)}\n` : ''}`;
   return {
     text: text.trimEnd(),
+    assumptions,
     data: { question, isPossible: example !== null, ...counts, example, chain },
     complete: true,
   };

@@ -7,7 +7,7 @@
  * It uses the model checker. `processes.ts` models a client and a server, `search.ts` explores every interleaving and
  * describes a run for each answer, and `generals.ts` models the two generals' problem.
  */
-import { describeAnswer } from './describe.ts';
+import { describeAnswer, describeAssumptions, describeStore } from './describe.ts';
 import { answerGenerals } from './generals.ts';
 import type { Answer } from './question.ts';
 import { readQuestion } from './read.ts';
@@ -21,5 +21,6 @@ export function ask(written: unknown, options: SearchOptions): Answer {
   const question = readQuestion(written);
   if (question.asks === 'generals') return answerGenerals(question);
   const answer = answerCalls(question, options);
-  return { text: describeAnswer(answer), data: answer, complete: answer.complete };
+  const assumptions = `${describeStore(question)}\n${describeAssumptions(question)}`;
+  return { text: describeAnswer(answer), assumptions, data: answer, complete: answer.complete };
 }

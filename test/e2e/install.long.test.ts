@@ -191,8 +191,10 @@ test("the installed studio runs a user's module, its workers and the questions",
   await page.locator('.source .comment').first().waitFor();
 
   await page.goto(new URL('questions.html', address).href);
+  await page.getByRole('button', { name: 'Skip' }).click();
   await page.getByRole('button', { name: '1', exact: true }).waitFor();
   await page.getByLabel('Call semantics').selectOption('at least once');
+  await page.getByRole('button', { name: 'Skip' }).click();
   await page.getByRole('button', { name: '100 new' }).waitFor();
 });
 

@@ -144,3 +144,32 @@ test('a lesson loads in a few requests', { skip }, async (t) => {
   await page.waitForLoadState('networkidle');
   assert.ok(requests.length <= REQUESTS_MAX, requests.join('\n'));
 });
+
+test('the questions page shows a result only after the student has answered that question', { skip }, async (t) => {
+  const page = await newPage(t);
+  const address = await startStudio(t, []);
+  const result = page.locator('.answers, .questions pre');
+  const answer = async (text: string): Promise<void> => {
+    await page.locator('.assumptions').waitFor(); // the search has ended
+    assert.equal(await result.count(), 0);
+    await page.getByLabel('Your answer').fill(text);
+    await press(page, 'Show the result');
+    await result.waitFor();
+    await page.getByText(`Your answer: ${text}`).waitFor();
+  };
+  await page.goto(new URL('questions.html#7', address).href);
+  await answer('no key after success');
+  for (const title of [/unbounded message loss/, /two of three messages/, /^At most once, and both PUTs succeed/]) {
+    await press(page, title);
+    await answer('1');
+  }
+
+  await page.getByLabel('Call semantics').selectOption('maybe');
+  await page.getByLabel('Call semantics').selectOption('at least once');
+  await answer('1 or 100');
+  await page.getByRole('button', { name: '100 new' }).waitFor();
+  await press(page, 'Reset');
+  assert.equal(await result.count(), 0);
+  await press(page, 'Skip');
+  await result.waitFor();
+});

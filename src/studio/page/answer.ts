@@ -13,6 +13,7 @@ const STATES_MAX = 200_000;
  */
 export interface QuestionResult {
   readonly text: string;
+  readonly assumptions: string;
   readonly data: {
     readonly possible?: readonly { readonly observed: readonly Observation[]; readonly execution: readonly string[] }[];
   };

@@ -15,10 +15,11 @@ const question = signal<Question | null>(null);
 /** The example question that the user selected, as it was before the user changed any setting. */
 const original = signal<Question | null>(null);
 const reply = signal<Reply | null>(null);
-/** The possible results from the previous answer, before the user last changed the question. */
+/** The possible results that were last shown, before the user changed the question. */
 const before = signal<readonly string[]>([]);
 const opened = signal<string | null>(null);
-const isWaiting = signal(false);
+/** The student's answer to the current question, empty if skipped. While it is null, the result stays hidden. */
+const prediction = signal<string | null>(null);
 
 const possible = computed(() => {
   const { data } = answerOf(reply.value) ?? {};
@@ -33,15 +34,15 @@ effect(() => {
   if (question.value === null) return;
   worker ??= listen(new Worker(new URL('./answer.ts', import.meta.url), { type: 'module' }));
   latestRequest += 1;
-  isWaiting.value = true;
+  reply.value = null;
+  opened.value = null;
+  prediction.value = null;
   worker.postMessage({ number: latestRequest, question: question.value } satisfies QuestionRequest);
 });
 
 function listen(to: Worker): Worker {
   to.addEventListener('message', ({ data }: MessageEvent<Reply>) => {
-    if (data.number !== latestRequest) return;
-    isWaiting.value = false;
-    reply.value = data;
+    if (data.number === latestRequest) reply.value = data;
   });
   return to;
 }
@@ -55,13 +56,13 @@ function Questions(): VNode {
       <a class="brand" href="./">Coterie studio</a>
       <nav class="sections" aria-label="Sections"><a href="./#syllabus">Syllabus</a></nav>
       <h1>RPC semantics</h1>
-      <p class="goal">Change the call semantics and the fault model to see which outcomes are possible. The model checker explores every interleaving.</p>
+      <p class="goal">Predict which outcomes are possible, and compare with the model checker, which explores every interleaving. Then change the call semantics or the fault model.</p>
     </header>
     <main class="home questions">
       <nav aria-label="Example questions"><ol>${examples.value.map(({ number, question: each }) => {
         return html`<li><button type="button" aria-current=${each.title === value?.title} onClick=${() => select(number)}>${each.title}</button></li>`;
       })}</ol></nav>
-      ${value !== null && html`<section><${QuestionForm} question=${value} /><${Answers} /></section>`}
+      ${value !== null && html`<section><${QuestionForm} question=${value} /><${Prediction} key=${value.title} question=${value} /><${Answers} /></section>`}
     </main>`;
 }
 
@@ -83,8 +84,6 @@ function openLinked(): void {
 
 function open(chosen: Question): void {
   before.value = [];
-  opened.value = null;
-  reply.value = null;
   original.value = chosen;
   question.value = chosen;
 }
@@ -102,8 +101,7 @@ function SettingSelect({ choice }: { readonly choice: Choice }): VNode {
   const { field, label, options } = choice;
   const at = optionOf(question.value, choice);
   const onChange = ({ currentTarget }: { readonly currentTarget: HTMLSelectElement }): void => {
-    before.value = [...possible.value.keys()];
-    opened.value = null;
+    if (prediction.value !== null && reply.value !== null) before.value = [...possible.value.keys()];
     if (question.value !== null)
       question.value = changed(question.value, field, options[currentTarget.selectedIndex]?.[0]);
   };
@@ -112,19 +110,48 @@ function SettingSelect({ choice }: { readonly choice: Choice }): VNode {
   </label>`;
 }
 
+const PROMPTS: Readonly<Record<string, string>> = {
+  values: 'Which values can be read?',
+  outcomes: 'Which combinations of results are possible? Any other proves that the server is wrong.',
+  generals: 'Is there a protocol in which both generals heed the order and always decide alike?',
+};
+
+function Prediction({ question: { asks = 'values' } }: { readonly question: Question }): VNode {
+  const onSubmit = (event: SubmitEvent & { readonly currentTarget: HTMLFormElement }): void => {
+    event.preventDefault();
+    prediction.value = String(new FormData(event.currentTarget).get('prediction'));
+  };
+  const skip = (): void => {
+    prediction.value = '';
+  };
+  const assumptions = answerOf(reply.value)?.assumptions;
+  return html`<h3>${PROMPTS[asks]}</h3>
+    ${assumptions !== undefined && html`<p class="quiet assumptions">${assumptions}</p>`}
+    ${
+      prediction.value === null
+        ? html`<form class="prediction" onSubmit=${onSubmit}>
+            <label>Your answer <input name="prediction" required autocomplete="off" /></label>
+            <button>Show the result</button>
+            <button type="button" onClick=${skip}>Skip</button>
+          </form>`
+        : prediction.value !== '' && html`<p class="prediction"><b>Your answer: ${prediction.value}</b></p>`
+    }`;
+}
+
 /**
  * Lists the possible results of the question's calls. Results that the user's last change made impossible stay visible,
  * struck through.
  */
-function Answers(): VNode {
+function Answers(): VNode | null {
   const { value } = reply;
   if (value === null) return html`<p class="quiet" role="status">Searching …</p>`;
   if ('error' in value) return html`<p class="broken" role="status">Invalid question: ${value.error}</p>`;
+  if (prediction.value === null) return null;
   const now = [...possible.value.keys()];
   if (now.length === 0) return html`<pre>${value.answer.text}</pre>`;
   const gone = before.value.filter((each) => !now.includes(each));
   const execution = possible.value.get(opened.value ?? '');
-  return html`<div class="answers" aria-busy=${isWaiting.value} role="status">
+  return html`<div class="answers" role="status">
       <h3>${value.answer.complete ? 'All possible outcomes' : 'Possible outcomes (search incomplete)'}</h3>
       ${now.map((each) => {
         const isNew = before.value.length > 0 && !before.value.includes(each);
