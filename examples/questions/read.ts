@@ -12,6 +12,7 @@ import {
 import { entries, flag, list, object, oneOf, optional, QuestionError, text, whole } from './readers.ts';
 
 const CALLS_MAX = 20;
+const ASKS = optional(oneOf('values', 'outcomes', 'generals'), 'values');
 
 const readGenerals = object({
   asks: oneOf('generals'),
@@ -21,7 +22,7 @@ const readGenerals = object({
 });
 
 const readCalls = object({
-  asks: optional(oneOf('values', 'outcomes', 'generals'), 'values'),
+  asks: ASKS,
   title: optional(text, 'A question'),
   semantics: oneOf(...SEMANTICS),
   retries: optional(whole(0, 10), null),
@@ -74,7 +75,7 @@ const CACHE = {
 
 /** Validates a question's parsed JSON and fills in defaults. Throws `QuestionError`. */
 export function readQuestion(written: unknown): CallsQuestion | GeneralsQuestion {
-  if (typeof written === 'object' && written !== null && 'asks' in written && written.asks === 'generals') {
+  if (readAsks(written) === 'generals') {
     const { lossesMax, ...question } = readGenerals(written, '');
     const { messages } = question;
     refuseIf(lossesMax !== null && lossesMax > messages, 'lossesMax', `is at most ${messages}, as many as are sent`);
@@ -98,6 +99,17 @@ export function readQuestion(written: unknown): CallsQuestion | GeneralsQuestion
   refuseIf(semantics === 'atMostTwice' && server.cache === 'none', 'server.cache', 'has to count copies: leave it out');
   refuseIf(isEndless(question), 'network.deliveriesMax', 'is missing: there is no end of duplicates that count');
   return question;
+}
+
+/** Reads `asks` on its own, because it decides which other fields are known. */
+function readAsks(written: unknown): Written['asks'] {
+  const fields = new Map(entries((value) => value)(written, ''));
+  if (!fields.has('asks')) {
+    for (const name of fields.keys()) refuseIf(/^a[sk]{1,4}$/i.test(name), name, 'is not known: did you mean asks?');
+    for (const name of ['messages', 'lossesMax'])
+      refuseIf(fields.has(name) && !fields.has('program'), name, 'requires "asks": "generals"');
+  }
+  return ASKS(fields.get('asks'), 'asks');
 }
 
 /** Expands a program step into `times` calls. */

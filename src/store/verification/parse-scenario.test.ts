@@ -71,6 +71,14 @@ test('a scenario that cannot be run is refused with the line, what was expected 
   }
 });
 
+test('a wrong system is reported before the fields that depend on it', () => {
+  for (const system of ['Store', 'YEAR', 'stor', 'store ', '', 'raft', './lock', 'lock.py']) {
+    assert.throws(() => parseScenario(`{ "nodes": 3, "days": 1,\n"system": "${system}" }`, 'x'), {
+      message: `line 2: system: expected "store", "year", or a module such as "./lock.ts", found "${system}"`,
+    });
+  }
+});
+
 test('a scenario means what it says', () => {
   const text = store(`
     "randomize": false,

@@ -16,8 +16,7 @@ export function scenarioOf(part: JsonNode, name: string): Scenario {
   const system = field(part, 'system', text);
   if (system === 'store') return parseStore(part, name);
   if (system === 'year') return parseYear(part, name);
-  const scenario = parseProtocolScenario(part, name);
-  if (/\.[cm]?[jt]s$/.test(system)) return scenario;
+  if (/\.[cm]?[jt]s$/.test(system)) return parseProtocolScenario(part, name);
   const place = where({ ...part, path: 'system' });
   throw new ScenarioError(`${place}: expected "store", "year", or a module such as "./lock.ts", found "${system}"`);
 }

@@ -39,6 +39,17 @@ describe('coterie ask', () => {
     });
   }
 
+  it('reports a wrong, misspelt or missing "asks" before the fields that depend on it', async () => {
+    for (const [asks, message] of [
+      [',\n"asks": "Generals"', /:2: the question's asks .*generals/],
+      [',\n"asks": 2', /:2: the question's asks .*generals/],
+      [',\n"ask": "generals"', /:2: the question's ask is not known: .* asks/],
+      ['', /messages requires "asks": "generals"/],
+    ] as const) {
+      assert.match((await ask(await written('asks.json', `{ "messages": 3${asks} }`))).stderr, message);
+    }
+  });
+
   it('prints JSON', async () => {
     const { code, stdout } = await ask(question('11-two-reads'), '--json');
     const { complete, possible } = JSON.parse(stdout);
