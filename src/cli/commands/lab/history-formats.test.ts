@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { readHistory } from '../../../lab/histories/read/read-history.ts';
 import { CONSISTENCIES } from '../../../lab/histories/verdict.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
@@ -41,6 +42,43 @@ test('a damaged array is refused with its line', async () => {
   ] as const) {
     assert.match((await verify(text, '--model register')).stderr, message);
   }
+});
+
+test('a comment is refused with its own line, in every layout', () => {
+  const events = [...call(0, 'write', 'http://a/*b*/ # ;'), ...call(1, 'read', null, 'http://a/*b*/ # ;')];
+  const oneLine = events.map((event) => JSON.stringify(event));
+  const slashes = ['// a "note: {', '/* a } note */', '/* a\n{"note":1}\n*/', '/* not closed', '# a note'];
+  const json = [...slashes, '; a note', '#note'];
+  for (const [text, comments] of [
+    [oneLine.join('\n'), json],
+    [`[\n${oneLine.join(',\n')}\n]`, json],
+    [JSON.stringify(events, null, 2), json],
+    [events.map((event) => JSON.stringify(event, null, 2)).join('\n'), json],
+    ['[{:process 0 :type :invoke\n:f :write :value 1}\n{:process 0 :type :ok :f :write}\n]', slashes],
+  ] as const) {
+    const lines = ['', ...text.split('\n'), ''];
+    for (const comment of comments) {
+      for (const [index, line] of lines.entries()) {
+        const commented = lines.with(index, `${line} ${comment}`).join('\n');
+        for (const saved of [commented, `\ufeff${commented.replaceAll('\n', '\r\n')}`]) {
+          const message = new RegExp(`^line ${index + 1}: (JSON has no comments|an EDN comment starts with ';')`);
+          assert.throws(() => readHistory(saved), { message }, saved);
+        }
+      }
+    }
+  }
+});
+
+test('text that only resembles a comment is not reported as one', async () => {
+  const [begin, end] = call(0, 'write', 1).map((event) => JSON.stringify(event));
+  for (const [text, message] of [
+    [`${begin}\n{"value:"http://a"}`, /line 2: not a JSON value/],
+    [`History of run 3:\n${begin}\n${end}`, /line 1: not a JSON value/],
+  ] as const) {
+    assert.match((await verify(text, '--model register')).stderr, message);
+  }
+  const edn = '; {"a":1}\n#jepsen.history.Op{:process 0 :type :invoke :f :write :value [/ clojure.core// :a//b "//"]}';
+  assert.equal((await verify(edn, '--model register')).code, 0);
 });
 
 test('any process may release a mutex, but two cannot hold it', async () => {

@@ -15,6 +15,8 @@ export function readEdn(text: string): Form[] {
 
 /** Matches whitespace or a comment, or captures a token: the discard marker `#_`, a bracket, a character or an atom. */
 const TOKEN = /[\s,]+|;[^\r\n]*|(#_|#?\{|[[\]()}]|\\.[^\s,()[\]{}";]*|[^\s,()[\]{}";]+)/sy;
+/** Matches a token that is not valid EDN, and starts a comment in other languages. */
+const FOREIGN_COMMENT = /^(#$|\d*\/[/*])/;
 const CLOSERS: Readonly<Record<string, string>> = { '[': ']', '(': ')', '{': '}', '#{': '}' };
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', b: '\b', f: '\f' };
 const CHARACTERS: Readonly<Record<string, string>> = {
@@ -101,6 +103,7 @@ class EdnReader {
       const match = this.#text[this.#at] === '"' ? stringAt(this.#text, this.#at) : TOKEN.exec(this.#text);
       if (match === null) throw this.#error(`the string that starts on line ${this.#line} is not closed`);
       const [passed, token = ''] = match;
+      if (FOREIGN_COMMENT.test(token)) throw this.#error(`an EDN comment starts with ';', found ${token.slice(0, 40)}`);
       this.#at += passed.length;
       this.#line += passed.match(/\r\n?|\n/g)?.length ?? 0;
       this.#next = token;

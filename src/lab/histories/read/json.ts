@@ -43,6 +43,7 @@ function readObjects(text: string): Form[] {
   const isClosed = isArray && text[at] === ']';
   if (isClosed) at = skipSeparators(text, at + 1);
   if (at === text.length) return forms;
+  refuseComment(text.slice(at, at + 2), lineAt(at));
   const expected = isClosed ? "nothing after the ']' that closes the history" : 'a JSON object';
   throw malformed(lineAt(at), `expected ${expected}, found ${splitLines(text.slice(at, at + 40))[0]}`);
 }
@@ -70,6 +71,23 @@ function endOfObject(text: string, start: number): number {
   return text.length;
 }
 
+/** Matches a character that JSON allows outside of strings. The letters are those of exponents, true, false and null. */
+const OUTSIDE_STRINGS = /[\s{}[\]:,\d.+\-Eaeflnrstu]/;
+
+/** Throws if the first text that cannot be JSON starts a comment. `line` is the line on which `source` starts. */
+function refuseComment(source: string, line: number): void {
+  let isInString = false;
+  for (let at = 0; at < source.length; at += 1) {
+    const character = source.charAt(at);
+    if (character === '"') isInString = !isInString;
+    else if (isInString) at += character === '\\' ? 1 : 0;
+    else if (!OUTSIDE_STRINGS.test(character)) {
+      if (!/^(\/[/*]|#|;.)/.test(source.slice(at, at + 2))) return;
+      throw malformed(line + splitLines(source.slice(0, at)).length - 1, 'JSON has no comments: remove this one');
+    }
+  }
+}
+
 /** Fields that may hold nanoseconds since 1970, and are parsed as bigints if necessary. */
 const TIMES = new Set(['time', 'invokeAt', 'completeAt']);
 
@@ -86,6 +104,7 @@ function parse(source: string, line: number, layout: string): unknown {
     });
   } catch (error) {
     if (error instanceof HistoryError) throw error;
+    refuseComment(source, line);
     const why = errorMessage(error);
     const what = `line ${line}: not a JSON value (${why}): ${layout}`;
     throw new HistoryError('malformed', what);

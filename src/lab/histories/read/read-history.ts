@@ -15,11 +15,24 @@ import { parseOperations } from './whole-operations.ts';
  */
 export function readHistory(text: string): Call[] {
   const source = withoutByteOrderMark(text);
-  const read = /^\s*[{[]\s*(\{\s*)?"/.test(source) ? readJsonForms(source) : readEdn(source).map(withPlainNames);
+  const read = isJson(source) ? readJsonForms(source) : readEdn(source).map(withPlainNames);
   const forms = read.map(({ line, value }) => ({ line, value: canonicalize(value) }));
   const [first] = forms;
   if (first === undefined) throw new HistoryError('malformed', 'the history contains no operations');
   return isEvent(first.value) ? parseEvents(forms) : parseOperations(forms);
+}
+
+/** Matches a comment of any common syntax, or a character that `isJson` looks for. */
+const FORMAT_HINT = /\/\*[\s\S]*?(?:\*\/|$)|(?:\/\/|;|# ).*|[{":]/g;
+
+/** The first field decides: JSON quotes its name, and EDN starts it with a colon. */
+function isJson(source: string): boolean {
+  let isInRecord = false;
+  for (const [hint] of source.matchAll(FORMAT_HINT)) {
+    if (hint === '{') isInRecord = true;
+    else if (isInRecord && (hint === '"' || hint === ':')) return hint === '"';
+  }
+  return false;
 }
 
 /** Formats operations as JSON lines, which `readHistory` and `coterie verify` accept. */
