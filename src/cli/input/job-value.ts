@@ -3,7 +3,7 @@ import { UsageError } from '../command.ts';
 
 /** Parses JSON that must be stored exactly. `what` names the input in the error. */
 export function parseJobValue(typed: string, what: string): unknown {
-  if (isNestedTooDeeply(typed)) throw new UsageError(NESTED_TOO_DEEPLY);
+  if (isNestedTooDeeply(typed)) throw new UsageError(`${what}: ${NESTED_TOO_DEEPLY}`);
   try {
     return JSON.parse(typed, (_key, value, context?: { source?: string }) =>
       refuseRoundedInteger(value, context?.source ?? '', what),

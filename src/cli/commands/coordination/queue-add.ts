@@ -1,4 +1,5 @@
 import { printable } from '../../../kernel/text/printable.ts';
+import { splitLines } from '../../../kernel/text/text-file.ts';
 import type { AddOptions, NewJob } from '../../../store/client/recipes/queue/producer/new-jobs.ts';
 import type { Queue } from '../../../store/client/recipes/queue/queue.ts';
 import { PRIORITY_MAX } from '../../../store/client/recipes/queue/records/job-keys.ts';
@@ -44,7 +45,11 @@ Example:
     const jobs = await parseJobs(given, terminal);
     const addAll = async (queue: Queue<unknown>, store: Store): Promise<void> => {
       const duplicates: string[] = [];
-      const ids = await queue.addMany(jobs, { onDuplicate: (id) => duplicates.push(id) });
+      const ids = await queue
+        .addMany([...jobs.values()], { onDuplicate: (id) => duplicates.push(id) })
+        .catch((error) => {
+          throw withPlace(error, [...jobs.keys()]);
+        });
       for (const id of duplicates) {
         printWarning(
           given,
@@ -102,19 +107,29 @@ function lastIndexesOf(duplicates: readonly string[], ids: readonly string[]): S
   return new Set(duplicates.flatMap((id) => indexesById.get(id)?.pop() ?? []));
 }
 
-async function parseJobs(given: Arguments, terminal: Terminal): Promise<NewJob<unknown>[]> {
+/** The library names a job by its index, which is not its line: lines count from 1, and may be blank. */
+function withPlace(error: unknown, places: readonly string[]): unknown {
+  if (error instanceof Error && 'jobIndex' in error)
+    error.message = error.message.replace(`jobs[${error.jobIndex}]`, `${places[Number(error.jobIndex)]}`);
+  return error;
+}
+
+/** Returns the jobs in order, each under the name that errors use for it. */
+async function parseJobs(given: Arguments, terminal: Terminal): Promise<Map<string, NewJob<unknown>>> {
   const options = parseAddOptions(given);
   if (given.at(1) !== '-') {
     if (given.has('with-options')) throw new UsageError('--with-options describes stdin, so VALUE must be -');
-    return [{ ...options, value: parseJobValue(given.at(1), 'VALUE') }];
+    return new Map([['the job', { ...options, value: parseJobValue(given.at(1), 'VALUE') }]]);
   }
   if (given.has('id')) throw new UsageError('--id names one job: use --with-options to give each line of stdin an id');
-  return (await terminal.input()).split('\n').flatMap((line, index) => {
-    if (line.trim() === '') return [];
+  const jobs = new Map<string, NewJob<unknown>>();
+  for (const [index, line] of splitLines(await terminal.input()).entries()) {
+    if (line.trim() === '') continue;
     const what = `line ${index + 1} of stdin`;
     const value = parseJobValue(line, what);
-    return [{ ...options, ...(given.has('with-options') ? asJob(value, what) : { value }) }];
-  });
+    jobs.set(what, { ...options, ...(given.has('with-options') ? asJob(value, what) : { value }) });
+  }
+  return jobs;
 }
 
 /** The library validates the values of the fields. */

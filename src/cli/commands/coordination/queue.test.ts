@@ -46,6 +46,35 @@ test('a delay may be negative or have a fraction', async (t) => {
   assert.partialDeepStrictEqual(await store.queue('mail').counts(), { waiting: 3, delayed: 1 });
 });
 
+test('a bad job is reported with its line of stdin, and no job is added', async (t) => {
+  const { printed, refused, run } = await setUp(t);
+  for (const bad of [
+    'nope',
+    '// a comment',
+    '{"value":1,"priority":"high"}',
+    '{"value":1,"priority":1,"group":"g"}',
+    '{"value":1,"id":""}',
+    '{"value":1,"id":"\\ud800"}',
+    '{"value":1,"group":null}',
+    '{"value":1,"delayMs":"5s"}',
+    '{"value":1,"timeoutMs":0}',
+    '{"value":1e999}',
+    `{"value":${'['.repeat(1_001)}${']'.repeat(1_001)}}`,
+    `{"value":"${'x'.repeat(5 * 2 ** 20)}"}`,
+  ]) {
+    for (const end of ['\n', '\r\n', '\r']) {
+      const input = `${`{"value":1}${end}${end}`.repeat(150)}${bad}${end}{"value":2}`;
+      const { code, stderr } = await run('queue add mail - --with-options', input);
+      assert.notEqual(code, 0);
+      assert.match(stderr, /line 301 of stdin/, bad.slice(0, 40));
+      assert.doesNotMatch(stderr, /jobs\[|\\r/);
+    }
+  }
+  await refused('queue add mail -', 2, /line 3 of stdin: a job's value/, '1\n\n1e999');
+  await refused('queue add mail 1e999', 2, /^coterie: the job: /);
+  assert.equal(await printed('queue list'), 'no queues\n');
+});
+
 test('jobs are added from stdin, shown, cancelled and paused', async (t) => {
   const { printed, refused } = await setUp(t);
   assert.equal(await printed('queue list'), 'no queues\n');

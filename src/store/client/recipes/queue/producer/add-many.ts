@@ -73,9 +73,7 @@ async function checkLargest(
   } catch (error) {
     if (isOutcomeUnknown(error)) throw new UnavailableError('not executed: no response arrived, and no job was added');
     if (!(error instanceof RefusedError) || !isTooLarge(error)) throw error;
-    throw new RefusedError(
-      error.code,
-      `${error.message}: jobs[${largest.index}] has about ${largest.bytes} bytes, and no job was added`,
-    );
+    const message = `${error.message}: jobs[${largest.index}] has about ${largest.bytes} bytes, and no job was added`;
+    throw Object.assign(new RefusedError(error.code, message), { jobIndex: largest.index });
   }
 }

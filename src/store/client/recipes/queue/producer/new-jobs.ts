@@ -105,7 +105,8 @@ export class NewJobs {
       return this.#build(toJson(job.value, "a job's value"), job);
     } catch (cause) {
       if (!(cause instanceof InvalidArgumentError)) throw cause;
-      throw new InvalidArgumentError(`jobs[${index}]: ${cause.message}`, { cause });
+      const error = new InvalidArgumentError(`jobs[${index}]: ${cause.message}`, { cause });
+      throw Object.assign(error, { jobIndex: index });
     }
   }
 
