@@ -102,6 +102,11 @@ export const spec = { invariants: { isKept: (world) => (isLost(world) ? 'it is l
     assert.equal((await check(explicit, '--faults', 'crashes=1')).code, 1);
   });
 
+  it('does not advise a change to the module of a catalogue entry', async () => {
+    for (const flags of [[], ['--faults', 'crashes=1']])
+      assert.doesNotMatch((await check('transport', ...flags)).stderr, /disk: 'explicit'/);
+  });
+
   it('exits with 0 if all holds within a bound that was asked for, and says which', async () => {
     for (const [limit, bound] of [
       [['--depth', '12'], 'at most 4 timers fire in a run; at most 12 steps per run'],

@@ -21,7 +21,7 @@ import {
   STATES_DEFAULT,
   searchOptions,
 } from '../../flags/search-options.ts';
-import { MISTAKE_FLAG, subjectOf } from '../../modules/catalogue.ts';
+import { entryFile, MISTAKE_FLAG, subjectOf } from '../../modules/catalogue.ts';
 import { blamingModule, type CheckableProcesses, furtherChecksOf, loadCheckable } from '../../modules/checkable.ts';
 import { trappingNondeterminism } from '../../modules/determinism.ts';
 import { type ExternalNodes, withExternalNodes } from '../../modules/external-nodes.ts';
@@ -149,7 +149,7 @@ async function checkProcesses(
   const { given, system, model, report } = shown;
   const { result } = report;
   await print(given, terminal, report, holds(shown) ? further : []);
-  warnAboutModule(terminal, system, model, result);
+  warnAboutModule(subjectOf(typed), terminal, system, model, result);
   if (!given.has('json')) await terminal.write(describeSearchWithFault(given, result, model.scope));
   const timers = system.budgets?.timers ?? (setsTimers(model) ? Number.POSITIVE_INFINITY : null);
   await suggest(given, terminal, result, {
@@ -186,12 +186,14 @@ function writes<H>({ cache: { states } }: ProcessModel<H>): boolean {
 
 /** Warns about likely mistakes in the user's protocol module, such as messages to unknown nodes or nondeterminism. */
 function warnAboutModule<H>(
+  subject: string,
   terminal: Terminal,
   { inputs = [], budgets = {}, disk }: ProcessModelOptions<H>,
   model: ProcessModel<H>,
   { violations }: Result<WorldState, Action>,
 ): void {
-  if (violations.length === 0 && disk === undefined && (budgets.crashes ?? 0) > 0 && writes(model)) {
+  const isEditable = entryFile(subject) === null;
+  if (isEditable && violations.length === 0 && disk === undefined && (budgets.crashes ?? 0) > 0 && writes(model)) {
     const others = "set `disk: 'explicit'` in the module's `check` to also test crashes that lose unsynced writes";
     terminal.warn(`crashes were tested only with all writes on disk: ${others}`);
   }
