@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { entries } from '../../src/cli/commands/lab/protocols.ts';
 import { protocolNamed } from '../../src/cli/modules/protocol-named.ts';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import {
   type Address,
   type AnyProcess,
@@ -156,4 +157,17 @@ test('the others elect another when the highest is killed, and it leads again wh
     if (leader === 'n7' && leaders.includes('n6')) return;
   }
   assert.fail(`they followed ${leaders}`);
+});
+
+test('run prints a goal once, although it is also a liveness property under another name', async () => {
+  const reached = Promise.withResolvers<void>();
+  let printed = '';
+  await runRecorded(['run', 'map-reduce'], {
+    write: async (text) => {
+      printed += text;
+      if (printed.includes("'counted' is reached")) reached.resolve();
+    },
+    interrupted: () => reached.promise,
+  });
+  assert.doesNotMatch(printed, /'jobCompletes' is reached/);
 });

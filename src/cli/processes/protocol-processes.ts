@@ -164,9 +164,13 @@ export class ProtocolProcesses {
     if (report.type === 'changed') {
       for (const change of report.changes) this.#print(node, { event: 'changed', change }, change);
       this.#world.note(node, report.fields);
+      // One predicate may be both a goal and a liveness property. Scripts get an event for each of its names.
+      const printed = new Set<Goal>();
       for (const [goal, isReached] of this.#goals) {
         if (!isReached(this.#world)) continue;
         this.#goals.delete(goal);
+        if (printed.has(isReached) && !this.#isJson) continue;
+        printed.add(isReached);
         this.#print('all', { event: 'reached', goal }, `'${goal}' is reached`);
       }
     }
