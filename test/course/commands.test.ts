@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
@@ -25,6 +25,8 @@ test('every lab has a handout that lists its tests, in every language', async (t
     for (const [language, solution] of [
       ['typescript', ['solution.ts']],
       ['python', ['solution.py']],
+      ['go', ['solution.go']],
+      ['java', ['src/main/java/Solution.java']],
       ['other', []],
     ]) {
       const directory = temporaryDirectory(t);
@@ -32,10 +34,7 @@ test('every lab has a handout that lists its tests, in every language', async (t
       assert.equal(code, 0, stderr);
       const handout = readFileSync(join(directory, 'README.md'), 'utf8');
       for (const each of tests) assert(handout.includes(`| \`${each.name}\` | ${each.points} |`));
-      assert.deepEqual(
-        readdirSync(directory).filter((file) => file.startsWith('solution.')),
-        solution,
-      );
+      assert.deepEqual(globSync('**/[Ss]olution.*', { cwd: directory }), solution);
     }
   }
 });
@@ -50,7 +49,7 @@ test('lab new never overwrites work', async (t) => {
 test('a wrong lab, language, test or directory is a usage error that says what to do', async (t) => {
   const directory = join(temporaryDirectory(t), 'work');
   assert.match(await refusal('new', 'rcp', directory), /did you mean rpc/);
-  assert.match(await refusal('new', 'rpc', directory, '--lang', 'go'), /--lang other/);
+  assert.match(await refusal('new', 'rpc', directory, '--lang', 'rust'), /--lang other/);
   assert(!existsSync(directory));
   assert.match(await refusal('test', directory), /is not a directory/);
   assert.match(await refusal('test', temporaryDirectory(t)), /has no lab\.json.*--lab/);

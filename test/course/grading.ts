@@ -1,7 +1,7 @@
 /** Grades reference solutions and their deliberately wrong variants, with the commands that a student uses. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -9,8 +9,8 @@ import { fileURLToPath } from 'node:url';
 import { COMPILE_CACHE, fillCompileCache } from '../../scripts/test/compile-cache.ts';
 import { loadLab } from '../../src/cli/course/load-lab.ts';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { buildSolution } from '../../src/lab/course/build.ts';
 import { runSeeds } from '../../src/lab/course/grade.ts';
-import { solutionCommand } from '../../src/lab/course/workspace.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
 import { IS_WIDE } from '../seeds.ts';
 import { skipWithout } from '../tools.ts';
@@ -45,13 +45,19 @@ export async function skeleton(t, lab, language = 'typescript'): Promise<string>
   return directory;
 }
 
-const languageOf = (lab, name) => (existsSync(join(SOLUTIONS, lab, name, 'solution.py')) ? 'python' : 'typescript');
-const skipFor = (language) => language === 'python' && skipWithout('python3');
+const TOOLS = { typescript: [], python: ['python3'], go: ['go'], java: ['javac', 'mvn'] };
+export const LANGUAGES = Object.keys(TOOLS);
+export const skipFor = (language) => skipWithout(...TOOLS[language]);
+/** A solution's folder is named after its language, or else it is in TypeScript. */
+const languageOf = (name) => (name in TOOLS ? name : 'typescript');
 
 /** Returns the files of `solutions/LAB/NAME`. Each edit replaces a text that occurs once in the solution. */
 function editedFiles(lab, name, edits: Mistake['edits']) {
   const source = join(SOLUTIONS, lab, name);
-  const files = readdirSync(source).map((file) => ({ file, text: readFileSync(join(source, file), 'utf8') }));
+  const files = globSync('**/*.*', { cwd: source }).map((file) => ({
+    file,
+    text: readFileSync(join(source, file), 'utf8'),
+  }));
   for (const [before, after] of edits) {
     const places = files.flatMap((each) => each.text.split(before).slice(1).fill(each));
     assert.equal(places.length, 1, `the solution must contain this once: ${before}`);
@@ -62,10 +68,10 @@ function editedFiles(lab, name, edits: Mistake['edits']) {
 
 /** Returns a new directory with `solutions/LAB/NAME`, after the edits. */
 export async function solution(t, lab, name, edits: Mistake['edits'] = []): Promise<string> {
-  const directory = await skeleton(t, lab, languageOf(lab, name));
+  const directory = await skeleton(t, lab, languageOf(name));
   for (const { file, text } of editedFiles(lab, name, edits)) writeFileSync(join(directory, file), text);
   // The grader starts a solution up to six times for each test, and kills it before Node has saved the compiled code.
-  if (languageOf(lab, name) === 'typescript') fillCompileCache([join(directory, 'solution.ts')]);
+  if (languageOf(name) === 'typescript') fillCompileCache([join(directory, 'solution.ts')]);
   return directory;
 }
 
@@ -83,7 +89,7 @@ export async function grade(directory, ...flags) {
 
 /** Declares the tests that the skeletons run, and earn nothing in the lab's first test. */
 export function testSkeletons(lab, firstTest) {
-  for (const language of ['typescript', 'python']) {
+  for (const language of LANGUAGES) {
     test(`the ${language} skeleton of ${lab} runs, and only lacks replies`, { skip: skipFor(language) }, async (t) => {
       const { score, tests } = await grade(await skeleton(t, lab, language), '--only', firstTest);
       assert.deepEqual([score, tests[0].failure.property], [0, 'progress'], tests[0].failure.message);
@@ -93,7 +99,7 @@ export function testSkeletons(lab, firstTest) {
 
 /** Declares the test that `solutions/LAB/NAME` earns all 100 points. */
 export function testReference(lab, name) {
-  test(`the ${name} solution of ${lab} earns all points`, { skip: skipFor(languageOf(lab, name)) }, async (t) => {
+  test(`the ${name} solution of ${lab} earns all points`, { skip: skipFor(languageOf(name)) }, async (t) => {
     const { score, maxScore, tests } = await grade(await solution(t, lab, name));
     const failures = tests.flatMap(({ name, failure }) => (failure === null ? [] : `${name}: ${failure.message}`));
     assert.deepEqual({ failures, score, maxScore }, { failures: [], score: 100, maxScore: 100 });
@@ -103,12 +109,13 @@ export function testReference(lab, name) {
 /** For a lab's second solution: `npm run hunt` grades it whole, and the long suite runs one seed of each simulation. */
 export function testSecondReference(labName, name) {
   if (IS_WIDE) return testReference(labName, name);
-  const language = languageOf(labName, name);
+  const language = languageOf(name);
   test(`the ${name} solution of ${labName} passes one seed of each simulation`, {
     skip: skipFor(language),
   }, async (t) => {
     const [lab, cwd] = [await loadLab(labName), await solution(t, labName, name)];
-    using program = startProgram(solutionCommand(cwd, language), { cwd, stepTimeoutMs: STEP_TIMEOUT_MS });
+    using executable = buildSolution(cwd, language);
+    using program = startProgram(executable.command, { cwd, stepTimeoutMs: STEP_TIMEOUT_MS });
     for (const labTest of lab.tests.filter((each) => !each.name.startsWith('search')))
       assert.equal(runSeeds(lab, { ...labTest, seeds: 1 }, program).failed?.failure.message, undefined, labTest.name);
   });
@@ -137,7 +144,7 @@ function addsKind(kinds: readonly string[]): boolean {
  * it, so the hunt shrinks one failure of each kind, and the long suite one of a simulation and one of a search.
  */
 export function testMistakes(lab, name, mistakes: readonly Mistake[]) {
-  const language = languageOf(lab, name);
+  const language = languageOf(name);
   const methodOf = (test: string) => `${lab} ${test.startsWith('search') ? 'search' : 'simulation'}`;
   for (const { what, edits, fails } of mistakes) {
     const isNewMethod = addsKind(Object.keys(fails).map(methodOf));
@@ -165,9 +172,10 @@ async function assertReported(directory, fails: Mistake['fails']) {
 async function assertCaught(directory, labName, language, fails: Mistake['fails']) {
   const lab = await loadLab(labName);
   const options = { cwd: directory, stepTimeoutMs: STEP_TIMEOUT_MS };
+  using executable = buildSolution(directory, language);
   for (const [name, property] of Object.entries(fails)) {
     const labTest = lab.tests.find((each) => each.name === name) ?? assert.fail(`${labName} has no test ${name}`);
-    using program = startProgram(solutionCommand(directory, language), options);
+    using program = startProgram(executable.command, options);
     const { failed } = runSeeds(lab, labTest, program);
     assert.equal(failed?.failure.property, property, `${name}: ${failed?.failure.message ?? 'passes'}`);
   }

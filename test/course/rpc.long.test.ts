@@ -3,6 +3,8 @@ import { testMistakes, testReference, testSkeletons } from './grading.ts';
 testSkeletons('rpc', 'one-client');
 testReference('rpc', 'typescript');
 testReference('rpc', 'python');
+testReference('rpc', 'go');
+testReference('rpc', 'java');
 
 const RETRY = 'onTimer: (node, state) => transmit(node, state),';
 const IGNORE_OLD = 'if (cached !== undefined && seq < cached.seq) return;';

@@ -1,7 +1,8 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { buildSolution, type Executable, uncompiled } from '../../lab/course/build.ts';
 import type { Lab } from '../../lab/course/lab.ts';
-import { detectLanguage, MANIFEST_FILE, readManifest, solutionCommand } from '../../lab/course/workspace.ts';
+import { detectLanguage, MANIFEST_FILE, readManifest } from '../../lab/course/workspace.ts';
 import type { Arguments } from '../arguments.ts';
 import { UsageError } from '../command.ts';
 import { isLabModule, loadLab } from './load-lab.ts';
@@ -9,7 +10,8 @@ import { isLabModule, loadLab } from './load-lab.ts';
 interface Solution {
   readonly directory: string;
   readonly lab: Lab;
-  readonly command: string | readonly string[];
+  /** Compiles the files as they are now, if the language needs it. */
+  readonly build: () => Executable;
 }
 
 /** Reads `--lab` and `--exec`, which replace what the directory's `lab.json` says. */
@@ -26,6 +28,10 @@ export async function findSolution(given: Arguments, directory: string): Promise
       `${resolve(directory)} has no ${MANIFEST_FILE}: name the directory that 'lab new' created, or add --lab LAB`,
     );
   const lab = await loadLab(name);
-  const command = given.text('exec') ?? solutionCommand(directory, manifest?.language ?? detectLanguage(directory));
-  return { directory, lab, command };
+  const command = given.text('exec');
+  const build = (): Executable =>
+    command === undefined
+      ? buildSolution(directory, manifest?.language ?? detectLanguage(directory))
+      : uncompiled(command);
+  return { directory, lab, build };
 }

@@ -44,16 +44,18 @@ async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
   const safetyCap = given.number('safety-cap', NOT_NEGATIVE);
   const [directory = '.', extra] = given.from(0);
   if (extra !== undefined) throw new UsageError(`lab test takes one directory: unexpected '${extra}'`);
-  const { lab: loaded, command } = await findSolution(given, directory);
+  const { lab: loaded, build } = await findSolution(given, directory);
   const lab = safetyCap === undefined ? loaded : { ...loaded, safetyCap };
   const tests = selectTests(lab, given.text('only'));
   const stepTimeoutMs = parseStepTimeout(given);
   const isText = !given.has('json') && !given.has('gradescope');
   const nameWidth = Math.max(...tests.map(({ name }) => name.length));
   const results: SavedResult[] = [];
+  terminal.progress('building the solution');
+  using executable = build();
   for (const test of tests) {
     // Each test has its own processes, so that its result does not depend on the tests before it.
-    using program = startSolution(command, {
+    using program = startSolution(executable.command, {
       cwd: directory,
       stepTimeoutMs,
       ...(given.has('logs') && { onStderr: (text: string) => terminal.warn(text.replace(/\r?\n$/, '')) }),

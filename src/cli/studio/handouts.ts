@@ -69,7 +69,7 @@ The lessons that lead to this lab: ${lessons.join(', ')}.
 [Install Coterie](../${SETUP_PAGE}), and create the lab's directory. That page also explains how to write and test a solution.
 
 \`\`\`sh
-coterie lab new ${lab.name} --lang python    # or typescript, or other
+coterie lab new ${lab.name} --lang python    # or typescript, go, java or other
 cd ${lab.name}
 coterie lab test
 \`\`\`
@@ -89,7 +89,7 @@ function lessonLink({ name, title }: ListedLesson): string {
 }
 
 function setup(): string {
-  const languages = { typescript: 'TypeScript', python: 'Python', other: 'another language' };
+  const languages = { typescript: 'TypeScript', python: 'Python', go: 'Go', java: 'Java', other: 'another language' };
   const sections = Object.entries(languages).map(([file, name]) =>
     commonText(file).replace(/^## .*/, (heading) => `${heading} in ${name}`),
   );

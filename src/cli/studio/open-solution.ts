@@ -48,7 +48,7 @@ export async function openSolution(given: Arguments, terminal: Terminal, trace: 
       `${file} is from an older version: run 'coterie lab test' again, or view it without --solution`,
     );
   requireSameSeed(given, trace);
-  const { directory, lab, command } = await findSolution(given, given.text('solution') ?? '.');
+  const { directory, lab, build } = await findSolution(given, given.text('solution') ?? '.');
   const test = lab.name === named.lab ? lab.tests.find(({ name }) => name === named.test) : undefined;
   if (test === undefined)
     throw new UsageError(
@@ -56,7 +56,7 @@ export async function openSolution(given: Arguments, terminal: Terminal, trace: 
     );
   const onStderr = given.has('logs') ? (text: string) => terminal.warn(text.replace(/\r?\n$/, '')) : undefined;
   const stepTimeoutMs = parseStepTimeout(given);
-  const solution = new ServedSolution({ cwd: directory, command, lab, test, trace, stepTimeoutMs, onStderr });
+  const solution = new ServedSolution({ cwd: directory, build, lab, test, trace, stepTimeoutMs, onStderr });
   const { warning } = solution.open();
   if (warning !== null) terminal.warn(warning);
   return solution;

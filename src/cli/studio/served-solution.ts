@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { NodeId } from '../../kernel/address.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
 import type { Trace } from '../../kernel/traces/trace.ts';
+import type { Executable } from '../../lab/course/build.ts';
 import { explanationOf, findFailure } from '../../lab/course/explanation.ts';
 import { type Lab, LabError, type LabTest } from '../../lab/course/lab.ts';
 import { executeSteps, findChangedStep, resumeProcess } from '../../lab/course/resume.ts';
@@ -23,7 +24,7 @@ import { readSolutionFiles } from './solution-files.ts';
 
 export interface SolutionOptions extends ProgramOptions {
   readonly cwd: string;
-  readonly command: string | readonly string[];
+  readonly build: () => Executable;
   readonly lab: Lab;
   readonly test: LabTest;
   readonly trace: Trace;
@@ -32,6 +33,7 @@ export interface SolutionOptions extends ProgramOptions {
 /** One version of the solution's files, and the program that was started from it. */
 interface Started {
   readonly info: SolutionInfo;
+  readonly executable: Executable;
   readonly program: RunningProgram;
   readonly nodes: ReadonlyMap<NodeId, NodeDefinition>;
 }
@@ -59,27 +61,31 @@ export class ServedSolution implements Disposable {
     }
   }
 
-  /** Starts the program, again if its files have changed, and compares its steps with those of the trace. */
+  /** Builds and starts the program, again if its files have changed, and compares its steps with those of the trace. */
   open(): SolutionInfo {
-    const { cwd, command, test, trace } = this.#options;
+    const { cwd, build, test, trace } = this.#options;
     const files = readSolutionFiles(cwd);
     const version = versionOf(files);
     if (this.#started?.info.version === version) return this.#started.info;
     this[Symbol.dispose]();
-    const program = startProgram(command, this.#options);
+    const executable = build();
+    const program = startProgram(executable.command, this.#options);
     const nodes = solutionNodes(test, program);
     try {
       const roles = new Map(Object.entries(test.nodes).map(([node, { role }]) => [node, role]));
-      this.#started = { program, nodes, info: { version, files, roles, warning: warningFor(nodes, trace) } };
-      return this.#started.info;
+      const info = { version, files, roles, warning: warningFor(nodes, trace) };
+      this.#started = { executable, program, nodes, info };
+      return info;
     } catch (error) {
       program[Symbol.dispose]();
+      executable[Symbol.dispose]();
       throw error;
     }
   }
 
   [Symbol.dispose](): void {
     this.#started?.program[Symbol.dispose]();
+    this.#started?.executable[Symbol.dispose]();
     this.#started = null;
   }
 

@@ -6,6 +6,7 @@ import { isObject } from '../../kernel/is-object.ts';
 import { nearest } from '../../kernel/text/nearest.ts';
 import { isTexts } from '../scenarios/fields.ts';
 import { APP, type Lab, LabError } from './lab.ts';
+import { TOOLCHAINS } from './workspace.ts';
 
 export type Rule = readonly [expected: string, isValid: (value: unknown) => boolean];
 
@@ -57,7 +58,7 @@ const TEST_RULES: Readonly<Record<string, Rule>> = {
 export function checkLab(value: unknown, file: string): Lab {
   checkFields(value, LAB_RULES, `the export 'lab' of ${file}`);
   const lab = value as Lab;
-  const skeletonRules = { typescript: optional(TEXT_SOURCE), python: optional(TEXT_SOURCE) };
+  const skeletonRules = Object.fromEntries(Object.keys(TOOLCHAINS).map((name) => [name, optional(TEXT_SOURCE)]));
   checkFields(lab.skeletons ?? {}, skeletonRules, `'skeletons' in ${file}`);
   const variationRules = { nodes: optional(BOOLEAN), values: optional(BOOLEAN), keys: optional(FUNCTION) };
   checkFields(lab.variation ?? {}, variationRules, `'variation' in ${file}`);

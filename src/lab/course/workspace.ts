@@ -1,11 +1,12 @@
 /** The directory in which a student works: the handout, the code, and `lab.json`, which names the lab and the language. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { errorMessage } from '../../kernel/realms.ts';
 import { withoutByteOrderMark } from '../../kernel/text/text-file.ts';
 import { type Lab, LabError, type TextSource } from './lab.ts';
 
-export const LANGUAGES = ['typescript', 'python', 'other'] as const;
+export const LANGUAGES = ['typescript', 'python', 'go', 'java', 'other'] as const;
 export type Language = (typeof LANGUAGES)[number];
 
 /** The content of `lab.json`. It cannot name a command: that comes from the language, or from the command line. */
@@ -25,26 +26,30 @@ export function courseFile(path: string): URL {
   return new URL(`course/${path}`, PACKAGE);
 }
 
-/** Returns the handout and skeletons of a built-in lab, which are in the package's `course` directory. */
-export function courseMaterials(name: string): Pick<Lab, 'handout' | 'skeletons'> {
-  const skeletons = { typescript: courseFile(`${name}/solution.ts`), python: courseFile(`${name}/solution.py`) };
-  return { handout: courseFile(`${name}/README.md`), skeletons };
-}
-
-const TOOLCHAINS = {
-  typescript: { extension: 'ts', interpreter: [process.execPath, '--disable-warning=ExperimentalWarning'] },
-  python: { extension: 'py', interpreter: [process.platform === 'win32' ? 'python' : 'python3', '-B'] },
+/** `marker` is the file by which the language is recognized. `ignored` is for `.gitignore`. */
+export const TOOLCHAINS = {
+  typescript: { marker: 'solution.ts', skeleton: 'solution.ts', ignored: 'node_modules/' },
+  python: { marker: 'solution.py', skeleton: 'solution.py', ignored: '__pycache__/' },
+  go: { marker: 'go.mod', skeleton: 'solution.go', ignored: '/lab' },
+  java: { marker: 'pom.xml', skeleton: 'src/main/java/Solution.java', ignored: 'target/' },
 } as const;
 
-/** Returns the command that runs the solution in `directory`, with that as the working directory. */
-export function solutionCommand(directory: string, language: Language): readonly string[] {
-  if (language === 'other')
-    throw new LabError('a solution in another language needs the command that runs it: add --exec COMMAND');
-  const { extension, interpreter } = TOOLCHAINS[language];
-  const file = `solution.${extension}`;
-  if (!existsSync(join(directory, file)))
-    throw new LabError(`${join(directory, file)} does not exist: restore it, or name your program with --exec COMMAND`);
-  return [...interpreter, file];
+/** Returns the handout and skeletons of a built-in lab, which are in the package's `course` directory. */
+export function courseMaterials(name: string): Pick<Lab, 'handout' | 'skeletons'> {
+  const skeletons = Object.entries(TOOLCHAINS).map(([language, { skeleton }]) => [
+    language,
+    courseFile(`${name}/${basename(skeleton)}`),
+  ]);
+  return { handout: courseFile(`${name}/README.md`), skeletons: Object.fromEntries(skeletons) };
+}
+
+/** Returns the files of a language's library and project, by their paths in the solution's directory. */
+function libraryOf(language: keyof typeof TOOLCHAINS): Record<string, TextSource> {
+  if (language === 'python') return { 'coterie.py': courseFile('common/coterie.py') };
+  if (language === 'typescript')
+    return { 'coterie.ts': courseFile('common/coterie.ts'), 'package.json': '{ "private": true, "type": "module" }\n' };
+  const paths = globSync('**/*.{go,mod,java,xml}', { cwd: fileURLToPath(courseFile(`common/${language}`)) });
+  return Object.fromEntries(paths.sort().map((path) => [path, courseFile(`common/${language}/${path}`)]));
 }
 
 /** Creates the directory, which must not contain anything yet. Returns the names of the files. */
@@ -56,16 +61,17 @@ export function createWorkspace(directory: string, lab: Lab, manifest: Manifest,
     ['README.md', handout(lab, language, program)],
     ['PROTOCOL.md', protocolPage()],
     [MANIFEST_FILE, `${JSON.stringify(manifest, null, 2)}\n`],
-    ['.gitignore', `${FAILURES_DIRECTORY}/\n__pycache__/\nnode_modules/\n`],
+    ['.gitignore', `${FAILURES_DIRECTORY}/\n${language === 'other' ? '' : `${TOOLCHAINS[language].ignored}\n`}`],
   ]);
   if (language !== 'other') {
-    const { extension } = TOOLCHAINS[language];
-    files.set(`solution.${extension}`, read(lab.skeletons?.[language] ?? courseFile(`common/solution.${extension}`)));
-    files.set(`coterie.${extension}`, read(courseFile(`common/coterie.${extension}`)));
+    const { skeleton } = TOOLCHAINS[language];
+    files.set(skeleton, read(lab.skeletons?.[language] ?? courseFile(`common/${basename(skeleton)}`)));
+    for (const [path, source] of Object.entries(libraryOf(language))) files.set(path, read(source));
   }
-  if (language === 'typescript') files.set('package.json', '{ "private": true, "type": "module" }\n');
-  mkdirSync(directory, { recursive: true });
-  for (const [name, text] of files) writeFileSync(join(directory, name), text, { flag: 'wx' });
+  for (const [name, text] of files) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), text, { flag: 'wx' });
+  }
   return [...files.keys()];
 }
 
@@ -125,12 +131,12 @@ export function readManifest(directory: string): Manifest | null {
 
 /** Guesses the language of a directory that has no `lab.json`, as a submission may not. */
 export function detectLanguage(directory: string): Language {
-  const found = (['typescript', 'python'] as const).filter((language) =>
-    existsSync(join(directory, `solution.${TOOLCHAINS[language].extension}`)),
-  );
-  const [language] = found;
-  if (language !== undefined && found.length === 1) return language;
+  const has = (language: keyof typeof TOOLCHAINS): boolean => existsSync(join(directory, TOOLCHAINS[language].marker));
+  // A script decides, because its directory may also hold a tool in another language.
+  const scripts = (['typescript', 'python'] as const).filter(has);
+  const [language, other] = scripts.length > 0 ? scripts : (['go', 'java'] as const).filter(has);
+  if (language !== undefined && other === undefined) return language;
   throw new LabError(
-    `${directory} must contain either solution.ts or solution.py; for another program, add --exec COMMAND`,
+    `${directory} must contain exactly one of solution.ts, solution.py, go.mod and pom.xml; for another program, add --exec COMMAND`,
   );
 }

@@ -39,14 +39,14 @@ Example:
   },
 };
 
-const ALIASES: Readonly<Record<string, string>> = { ts: 'typescript', py: 'python' };
+const ALIASES: Readonly<Record<string, string>> = { ts: 'typescript', py: 'python', golang: 'go' };
 
 const create: Command = {
   name: 'lab new',
   summary: 'Create a directory with the handout and skeleton of a lab',
   arguments: ['LAB'],
   more: 'DIRECTORY',
-  flags: { lang: { value: 'LANGUAGE', help: 'typescript (the default), python, or other for no skeleton' } },
+  flags: { lang: { value: 'LANGUAGE', help: 'typescript (the default), python, go, java, or other for no skeleton' } },
   notes: `
 LAB is a name from 'lab list', or the module of your own lab (see docs/lab/new-labs.md). DIRECTORY defaults to
 the lab's name, and must be new or empty.
@@ -62,7 +62,7 @@ Example:
     const language = LANGUAGES.find((known) => known === wanted || known === ALIASES[wanted]);
     if (language === undefined)
       throw new UsageError(
-        `--lang must be typescript or python (got '${wanted}'). For any other language, use --lang other, and test with --exec COMMAND`,
+        `--lang must be typescript, python, go or java (got '${wanted}'). For any other language, use --lang other, and test with --exec COMMAND`,
       );
     const name = given.at(0);
     const lab = await loadLab(name);
@@ -85,7 +85,7 @@ const test: Command = {
     seed: { value: 'N', help: "Derive other schedules, keys, values and nodes' parts from this number" },
     'safety-cap': { value: 'POINTS', help: 'The highest grade after a safety failure, such as a lost write' },
     logs: { help: 'Show what the solution writes to stderr' },
-    exec: { value: 'COMMAND', help: 'Run this shell command in DIRECTORY, instead of solution.ts or solution.py' },
+    exec: { value: 'COMMAND', help: 'Run this shell command in DIRECTORY, instead of the usual program' },
     lab: { value: 'LAB', help: 'Grade against this lab or module, instead of the one in lab.json' },
     gradescope: { help: "Print the result in the format of Gradescope's results.json" },
     'exec-timeout': { value: 'TIME', help: 'Real time after which one step counts as a hang (default: 10s)' },
@@ -94,7 +94,7 @@ const test: Command = {
 DIRECTORY defaults to the working directory. The trace of each failed test is saved in its folder 'failures'.
 The solution runs with your permissions: grade other people's code in a container (see docs/lab/course.md).
 
-Exit codes: 0 all tests pass, 1 a test fails, 2 usage error.
+Exit codes: 0 all tests pass, 1 a test fails, 2 usage error, or a solution in Go or Java that does not compile.
 
 Example:
 

@@ -26,8 +26,8 @@ const KEPT_STEPS_MAX = 128;
 const START = '{"event":"start"';
 
 const ADVICE =
-  'a reply may depend only on the event, so keep everything in "state" or in records, and not in global variables or files, ' +
-  'use no random numbers or clock, and sort a set or hash table before iterating over it';
+  'a reply may depend only on the event, so keep everything in "state" or in records, and not in global variables, static fields or files, ' +
+  'use no random numbers, clock, threads or identity hash codes, and sort a set or hash table, such as a Go map, before iterating over it';
 
 interface Step {
   readonly line: string;

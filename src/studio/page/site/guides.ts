@@ -14,7 +14,7 @@ export function Labs({ units }: CourseProps): VNode {
   return html`<${SiteHeader} current="labs" />
     <main class="home guide">
       <h1>Labs</h1>
-      <p class="lead">Build a sharded key-value store in four steps, in TypeScript, Python or any other language.</p>
+      <p class="lead">Build a sharded key-value store in four steps, in TypeScript, Python, Go, Java or any other language.</p>
       ${units.map(({ lab }) => lab !== null && html`<${LabLink} ...${lab} />`)}
       <h2>Start in a terminal</h2>
       <p>First <a href=${SETUP_PAGE}>install Coterie</a>. The <a href="#syllabus">syllabus</a> has the lessons that each lab needs.</p>

@@ -1,0 +1,146 @@
+package coterie;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import java.io.BufferedReader;
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.lang.reflect.InvocationTargetException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.zip.CRC32;
+
+/**
+ * Connects your handlers to Coterie. You do not need to change this package. PROTOCOL.md describes
+ * what it does.
+ */
+public final class Coterie {
+  private static final int FRAMES_MAX = 20;
+
+  /** A new thread inherits this variable, in its constructor, which is the place to refuse it. */
+  private static final ThreadLocal<Boolean> NO_THREADS =
+      new InheritableThreadLocal<>() {
+        @Override
+        protected Boolean childValue(Boolean parent) {
+          throw new IllegalStateException(
+              "a handler must not start threads, whose work would be lost or come in a random "
+                  + "order: do the work in the handler, or use setTimer");
+        }
+      };
+
+  private Coterie() {}
+
+  /** Runs Solution.main, with whatever it prints going to standard error from the start. */
+  public static void main(String[] args) throws Throwable {
+    System.setOut(System.err);
+    try {
+      Class.forName("Solution").getMethod("main", String[].class).invoke(null, (Object) args);
+    } catch (InvocationTargetException thrown) {
+      throw thrown.getCause();
+    }
+  }
+
+  /** Answers events until the input ends. Pass the class for each "role" in the configuration. */
+  public static void serve(Map<String, Class<? extends Node>> roles) {
+    // Standard output carries the protocol.
+    System.setOut(System.err);
+    NO_THREADS.set(true);
+    OutputStream output = new FileOutputStream(FileDescriptor.out);
+    BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8), 1 << 16);
+    try {
+      for (String line = input.readLine(); line != null; line = input.readLine()) {
+        String reply;
+        try {
+          reply = handle(roles, JsonParser.parseString(line).getAsJsonObject());
+        } catch (Throwable thrown) {
+          reply = "{\"error\":" + Step.quote(describe(thrown)) + "}";
+        }
+        output.write((reply + "\n").getBytes(UTF_8));
+      }
+    } catch (IOException cause) {
+      throw new UncheckedIOException(cause);
+    } finally {
+      NO_THREADS.remove();
+    }
+  }
+
+  /** Returns a short hash. Values that are equal have the same checksum. */
+  public static String checksum(Object... values) {
+    CRC32 hash = new CRC32();
+    for (Object value : values) {
+      Class<?> type = value != null && value.getClass().isArray() ? value.getClass() : Object.class;
+      hash.update(Encoder.encode(value, type, "the checksum's argument").getBytes(UTF_8));
+      hash.update(',');
+    }
+    return Long.toHexString(hash.getValue());
+  }
+
+  private static String handle(Map<String, Class<? extends Node>> roles, JsonObject event) {
+    JsonObject config = event.getAsJsonObject("config");
+    String role = config.get("role").getAsString();
+    Class<? extends Node> type = roles.get(role);
+    if (type == null) {
+      throw new IllegalArgumentException(
+          "there is no class for the role '" + role + "': add one in Coterie.serve");
+    }
+    String kind = event.get("event").getAsString();
+    Node node =
+        kind.equals("start")
+            ? Types.construct(type)
+            : (Node) Decoder.decode(event.get("state"), type, "the state");
+    Step step = new Step(event.get("node").getAsString(), config);
+    node.step = step;
+    try {
+      switch (kind) {
+        case "start" -> {
+          Object records = Decoder.decode(event.get("records"), List.class, "the records");
+          node.onStart(new ArrayList<>((List<?>) records));
+        }
+        case "message" -> deliver(node, event.getAsJsonObject("message"));
+        default -> node.onTimer(event.get("timer").getAsString());
+      }
+    } finally {
+      node.step = null;
+    }
+    return step.reply(Encoder.encodeState(node));
+  }
+
+  private static void deliver(Node node, JsonObject envelope) {
+    String src = envelope.get("src").getAsString();
+    Message message;
+    try {
+      message = (Message) Decoder.decode(envelope.get("body"), Message.class, "the message");
+    } catch (RuntimeException problem) {
+      if (src.equals("app")) {
+        throw problem;
+      }
+      // Encoder writes only what Decoder can read, so the network has changed this message.
+      System.err.println(node.id() + " drops a corrupted message from " + src + ": " + problem);
+      return;
+    }
+    node.onMessage(src, message);
+  }
+
+  /** Returns an exception and its causes, with the frames of the solution. */
+  private static String describe(Throwable thrown) {
+    StringBuilder text = new StringBuilder(thrown.toString());
+    int count = 0;
+    for (StackTraceElement frame : thrown.getStackTrace()) {
+      boolean isOwn = frame.getModuleName() == null && !frame.getClassName().startsWith("coterie.");
+      if (isOwn && !frame.getMethodName().equals("main") && count++ < FRAMES_MAX) {
+        text.append("\n    at ").append(frame);
+      }
+    }
+    if (thrown.getCause() != null) {
+      text.append("\nCaused by: ").append(describe(thrown.getCause()));
+    }
+    return new String(text.toString().getBytes(UTF_8), UTF_8);
+  }
+}

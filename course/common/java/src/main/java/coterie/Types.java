@@ -1,0 +1,311 @@
+package coterie;
+
+import java.io.File;
+import java.lang.reflect.Constructor;
+import java.lang.reflect.Field;
+import java.lang.reflect.GenericArrayType;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.RecordComponent;
+import java.lang.reflect.Type;
+import java.lang.reflect.TypeVariable;
+import java.lang.reflect.WildcardType;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.LinkedList;
+import java.util.List;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/** What Encoder and Decoder need to know about classes. */
+final class Types {
+  /** A restored HashMap. It loops in the saved order, whatever the hash codes of its keys are. */
+  static final class RestoredMap extends LinkedHashMap<Object, Object> {
+    private static final long serialVersionUID = 1;
+  }
+
+  /** A restored HashSet, likewise. */
+  static final class RestoredSet extends LinkedHashSet<Object> {
+    private static final long serialVersionUID = 1;
+  }
+
+  /** The collections that can be saved. The first that fits a declared type is its default. */
+  static final List<Class<?>> COLLECTIONS =
+      List.of(
+          ArrayList.class,
+          HashSet.class,
+          HashMap.class,
+          ArrayDeque.class,
+          TreeSet.class,
+          TreeMap.class,
+          LinkedHashSet.class,
+          LinkedHashMap.class,
+          LinkedList.class,
+          PriorityQueue.class);
+
+  static final Map<Class<?>, Class<?>> BOXES =
+      Map.of(
+          boolean.class, Boolean.class,
+          char.class, Character.class,
+          byte.class, Byte.class,
+          short.class, Short.class,
+          int.class, Integer.class,
+          long.class, Long.class,
+          float.class, Float.class,
+          double.class, Double.class);
+
+  private static final Map<Class<?>, Map<String, Field>> FIELDS = new HashMap<>();
+  private static final Map<Class<?>, Constructor<?>> CONSTRUCTORS = new HashMap<>();
+  private static final Map<Class<?>, String> NAMES = new HashMap<>();
+  private static final Map<String, List<Class<?>>> CLASSES = new HashMap<>();
+  private static final List<String> COMPILED = new ArrayList<>();
+  private static Object unsafe;
+  private static Method allocateInstance;
+
+  private Types() {}
+
+  /** Returns the class of a declared type, with a primitive type boxed. */
+  static Class<?> classOf(Type type) {
+    if (type instanceof Class<?> plain) {
+      return plain.isPrimitive() ? BOXES.get(plain) : plain;
+    } else if (type instanceof ParameterizedType generic) {
+      return (Class<?>) generic.getRawType();
+    } else if (type instanceof GenericArrayType array) {
+      return classOf(array.getGenericComponentType()).arrayType();
+    } else if (type instanceof WildcardType wildcard) {
+      return classOf(wildcard.getUpperBounds()[0]);
+    }
+    return classOf(((TypeVariable<?>) type).getBounds()[0]);
+  }
+
+  /** Returns the type of a collection's elements, or of a map's keys (0) or values (1). */
+  static Type argumentOf(Type type, int index) {
+    return type instanceof ParameterizedType generic && isCollection(classOf(type))
+        ? generic.getActualTypeArguments()[index]
+        : Object.class;
+  }
+
+  static Type elementOf(Type declared, Class<?> array) {
+    return declared instanceof GenericArrayType generic
+        ? generic.getGenericComponentType()
+        : array.getComponentType();
+  }
+
+  static boolean isCollection(Class<?> type) {
+    return Collection.class.isAssignableFrom(type) || Map.class.isAssignableFrom(type);
+  }
+
+  static boolean isFromJdk(Class<?> type) {
+    return type.getModule().isNamed();
+  }
+
+  /** Returns the class that JSON without a type stands for, in a place of the declared class. */
+  static Class<?> defaultFor(Class<?> declared) {
+    if (isCollection(declared)) {
+      for (Class<?> collection : COLLECTIONS) {
+        if (declared.isAssignableFrom(collection)) {
+          return collection;
+        }
+      }
+    }
+    return declared;
+  }
+
+  /** Returns whether a map with such keys is a JSON object. Any other map is a list of pairs. */
+  static boolean isObjectKey(Class<?> key) {
+    return key == String.class || key == Integer.class || key == Long.class || key.isEnum();
+  }
+
+  /** Returns the fields of a class and its superclasses, in the order of their declarations. */
+  static Map<String, Field> fieldsOf(Class<?> type) {
+    Map<String, Field> fields = FIELDS.get(type);
+    if (fields != null) {
+      return fields;
+    }
+    fields = new LinkedHashMap<>();
+    Class<?> parent = type.getSuperclass();
+    if (!isFromJdk(parent) && parent != Node.class) {
+      fields.putAll(fieldsOf(parent));
+    } else if (parent != Object.class && parent != Record.class && parent != Node.class) {
+      throw new IllegalArgumentException(
+          type.getName() + " cannot be saved, because it extends " + parent.getName());
+    }
+    for (Field field : type.getDeclaredFields()) {
+      String name = type.getSimpleName() + "." + field.getName();
+      if (Modifier.isStatic(field.getModifiers())) {
+        continue;
+      } else if (Modifier.isTransient(field.getModifiers())) {
+        throw new IllegalArgumentException(
+            name + " would be forgotten after this event: remove 'transient'");
+      } else if (fields.put(field.getName(), field) != null) {
+        throw new IllegalArgumentException(name + " hides a field of a superclass: rename it");
+      }
+      field.setAccessible(true);
+    }
+    FIELDS.put(type, fields);
+    return fields;
+  }
+
+  /** Returns the name of a class in snake case: GetOk and GetOK are get_ok. */
+  static String nameOf(Class<?> type) {
+    String name = NAMES.get(type);
+    if (name == null) {
+      name = snakeCase(type.getSimpleName());
+      NAMES.put(type, name);
+    }
+    return name;
+  }
+
+  private static String snakeCase(String name) {
+    StringBuilder words = new StringBuilder();
+    for (int i = 0; i < name.length(); i++) {
+      boolean endsAcronym = i + 1 < name.length() && Character.isLowerCase(name.charAt(i + 1));
+      if (i > 0
+          && Character.isUpperCase(name.charAt(i))
+          && (endsAcronym || !Character.isUpperCase(name.charAt(i - 1)))) {
+        words.append('_');
+      }
+      words.append(Character.toLowerCase(name.charAt(i)));
+    }
+    return words.toString();
+  }
+
+  /** Returns the one class of the solution that has this name and fits a declared class. */
+  static Class<?> find(String name, Class<?> declared) {
+    Class<?> found = null;
+    for (Class<?> each : classesNamed(name)) {
+      boolean isConcrete = each.isEnum() || !Modifier.isAbstract(each.getModifiers());
+      if (!isConcrete || !declared.isAssignableFrom(each)) {
+        continue;
+      } else if (found != null) {
+        String both = found.getName() + " and " + each.getName();
+        throw new IllegalArgumentException(both + " both have the type '" + name + "': rename one");
+      }
+      found = each;
+    }
+    if (found == null) {
+      throw new IllegalArgumentException(
+          ("the type '" + name + "' needs a record with that name in camel case")
+              + (declared == Object.class ? "" : " that implements " + declared.getSimpleName()));
+    }
+    return found;
+  }
+
+  private static List<Class<?>> classesNamed(String name) {
+    List<Class<?>> classes = CLASSES.get(name);
+    if (classes != null) {
+      return classes;
+    }
+    if (COMPILED.isEmpty()) {
+      for (String entry : System.getProperty("java.class.path").split(File.pathSeparator)) {
+        listClasses(new File(entry), "");
+      }
+    }
+    classes = new ArrayList<>();
+    for (String compiled : COMPILED) {
+      int start = Math.max(compiled.lastIndexOf('.'), compiled.lastIndexOf('$')) + 1;
+      while (start < compiled.length() && Character.isDigit(compiled.charAt(start))) {
+        start++;
+      }
+      if (snakeCase(compiled.substring(start)).equals(name)) {
+        try {
+          classes.add(Class.forName(compiled, false, Types.class.getClassLoader()));
+        } catch (ClassNotFoundException cause) {
+          throw new IllegalStateException(cause);
+        }
+      }
+    }
+    CLASSES.put(name, classes);
+    return classes;
+  }
+
+  private static void listClasses(File directory, String prefix) {
+    String[] names = directory.list();
+    if (names == null || prefix.equals("coterie.")) {
+      return;
+    }
+    for (String name : new TreeSet<>(List.of(names))) {
+      if (name.endsWith(".class")) {
+        COMPILED.add(prefix + name.substring(0, name.length() - ".class".length()));
+      } else {
+        listClasses(new File(directory, name), prefix + name + ".");
+      }
+    }
+  }
+
+  /** Calls a record's canonical constructor, or the constructor without parameters of a class. */
+  static <T> T construct(Class<T> type, Object... arguments) {
+    try {
+      Constructor<?> constructor = CONSTRUCTORS.get(type);
+      if (constructor == null) {
+        RecordComponent[] components = type.getRecordComponents();
+        Class<?>[] parameters = new Class<?>[arguments.length];
+        for (int i = 0; i < parameters.length; i++) {
+          parameters[i] = components[i].getType();
+        }
+        constructor = type.getDeclaredConstructor(parameters);
+        constructor.setAccessible(true);
+        CONSTRUCTORS.put(type, constructor);
+      }
+      return type.cast(constructor.newInstance(arguments));
+    } catch (InvocationTargetException thrown) {
+      throw new IllegalArgumentException(
+          "the constructor of " + type.getSimpleName() + " failed", thrown.getCause());
+    } catch (ReflectiveOperationException cause) {
+      throw new IllegalArgumentException(
+          type.getName() + " must be static, and have a constructor without parameters");
+    }
+  }
+
+  /** Creates an object without running a constructor, as Gson does. The caller sets each field. */
+  static Object allocate(Class<?> type) {
+    try {
+      if (unsafe == null) {
+        Field instance = Class.forName("sun.misc.Unsafe").getDeclaredField("theUnsafe");
+        instance.setAccessible(true);
+        unsafe = instance.get(null);
+        allocateInstance = unsafe.getClass().getMethod("allocateInstance", Class.class);
+      }
+      return allocateInstance.invoke(unsafe, type);
+    } catch (ReflectiveOperationException cause) {
+      throw new IllegalArgumentException("cannot create a " + type.getName(), cause);
+    }
+  }
+
+  /** Returns the collection as which a value is saved, or null if it cannot be. */
+  static Class<?> collectionOf(Object value) {
+    Class<?> type = value.getClass();
+    if (type == RestoredMap.class || type == RestoredSet.class) {
+      return type == RestoredMap.class ? HashMap.class : HashSet.class;
+    } else if (COLLECTIONS.contains(type)) {
+      return type;
+    } else if (value instanceof List && isFromJdk(type) && !isView(type)) {
+      return ArrayList.class;
+    } else if (isImmutable(value)) {
+      return value instanceof Set ? HashSet.class : HashMap.class;
+    }
+    return null;
+  }
+
+  private static boolean isView(Class<?> list) {
+    return list.getName().contains("SubList") && !list.getName().contains("Immutable");
+  }
+
+  /** Returns whether a collection is from a method such as List.of or Collections.emptyMap. */
+  static boolean isImmutable(Object collection) {
+    String name = collection.getClass().getName();
+    return name.startsWith("java.util.ImmutableCollections$")
+        || name.startsWith("java.util.Collections$Empty")
+        || name.startsWith("java.util.Collections$Singleton");
+  }
+}

@@ -1,0 +1,112 @@
+/** Turns a solution's directory into the command that runs it. Go and Java are compiled first. */
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { printableLines } from '../../kernel/text/printable.ts';
+import { withoutText } from '../source-text.ts';
+import { LabError } from './lab.ts';
+import { type Language, TOOLCHAINS } from './workspace.ts';
+
+/** Disposing removes what was compiled. */
+export interface Executable extends Disposable {
+  /** Runs with the solution's directory as the working directory. */
+  readonly command: string | readonly string[];
+}
+
+const JDK = 'a JDK 17 or later';
+const PACKAGES = { go: 'Go 1.23 or later', javac: JDK, java: JDK, mvn: 'Maven' };
+const LIST_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath';
+/** Each test starts several JVMs, so a quick start matters more than peak speed. */
+const QUICK_START = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePerfData'];
+/** The JVM's own warnings would go to stdout, which carries the protocol. */
+const LOG_TO_STDERR = ['-Xlog:disable', '-Xlog:all=warning:stderr'];
+
+export function uncompiled(command: Executable['command']): Executable {
+  return { command, [Symbol.dispose]() {} };
+}
+
+/**
+ * Compiles into a new temporary directory, because a submission may be read-only, or come with outdated binaries.
+ * @throws LabError if a tool is missing, or the solution does not compile
+ */
+export function buildSolution(directory: string, language: Language): Executable {
+  if (language === 'other')
+    throw new LabError('a solution in another language needs the command that runs it: add --exec COMMAND');
+  const { marker } = TOOLCHAINS[language];
+  if (!existsSync(join(directory, marker)))
+    throw new LabError(
+      `${join(directory, marker)} does not exist: restore it, or name your program with --exec COMMAND`,
+    );
+  if (language === 'typescript') return uncompiled([process.execPath, '--disable-warning=ExperimentalWarning', marker]);
+  if (language === 'python') return uncompiled([process.platform === 'win32' ? 'python' : 'python3', '-B', marker]);
+  const output = mkdtempSync(join(tmpdir(), 'coterie-build-'));
+  const remove = (): void => rmSync(output, { recursive: true, force: true });
+  try {
+    return { command: (language === 'go' ? buildGo : buildJava)(directory, output), [Symbol.dispose]: remove };
+  } catch (error) {
+    remove();
+    throw error;
+  }
+}
+
+function buildGo(directory: string, output: string): string[] {
+  const program = join(output, 'solution.exe');
+  runTool('go', ['build', '-buildvcs=false', '-buildmode=exe', '-o', program, '.'], directory);
+  // The library finds goroutines, but this one would start only after a test in virtual time is over.
+  for (const file of globSync('**/*.go', { cwd: directory, exclude: ['vendor', '**/*_test.go'] })) {
+    const lines = withoutText(readFileSync(join(directory, file), 'utf8')).split('\n');
+    const line = lines.findIndex((code) => /\btime\.AfterFunc\(/.test(code)) + 1;
+    if (line > 0)
+      throw new LabError(`${file}:${line}: time.AfterFunc would run after its handler has returned: use node.SetTimer`);
+  }
+  return [program];
+}
+
+/** Calls javac directly, which takes a third of Maven's time, and prints its errors with their source lines. */
+function buildJava(directory: string, output: string): string[] {
+  runTool('javac', ['-J-version'], directory);
+  const pom = readFileSync(join(directory, 'pom.xml'), 'utf8');
+  const classpath = `${output}${delimiter}${mavenClasspath(directory, pom, output)}`;
+  const [, release] = /<maven\.compiler\.release>\s*(\d+)/.exec(pom) ?? [];
+  const flags = [
+    ...QUICK_START.map((flag) => `-J${flag}`),
+    ...(release === undefined ? [] : ['--release', release]),
+    // By default, the JVM generates the code for each concatenation of strings again at every start.
+    '-XDstringConcat=inline',
+    ...['-g', '-encoding', 'UTF-8', '-cp', classpath, '-d', output],
+  ];
+  runTool('javac', [...flags, ...globSync('src/main/java/**/*.java', { cwd: directory }).sort()], directory);
+  if (!existsSync(join(output, 'Solution.class')))
+    throw new LabError(`${directory} must have the class Solution, without a package, in src/main/java/Solution.java`);
+  return ['java', ...QUICK_START, ...LOG_TO_STDERR, '-cp', classpath, 'coterie.Coterie'];
+}
+
+/** Maven runs once for each content of `pom.xml`, so later builds are quick, and need no network. */
+function mavenClasspath(directory: string, pom: string, output: string): string {
+  const caches = process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache');
+  const cache = join(caches, 'coterie', `classpath-${createHash('sha256').update(pom).digest('hex')}`);
+  const cached = existsSync(cache) ? readFileSync(cache, 'utf8') : '';
+  if (cached.split(delimiter).every((jar) => jar.endsWith('.jar') && existsSync(jar))) return cached;
+  const file = join(output, 'classpath');
+  runTool('mvn', ['--batch-mode', '--quiet', LIST_DEPENDENCIES, `-Dmdep.outputFile=${file}`], directory);
+  const classpath = readFileSync(file, 'utf8');
+  try {
+    mkdirSync(dirname(cache), { recursive: true });
+    writeFileSync(cache, classpath);
+  } catch {
+    // With a read-only home directory, Maven runs every time.
+  }
+  return classpath;
+}
+
+function runTool(tool: keyof typeof PACKAGES, words: readonly string[], cwd: string): void {
+  const { error, status, stdout, stderr } = spawnSync(tool, words, { cwd, encoding: 'utf8', maxBuffer: 1 << 26 });
+  if (error !== undefined)
+    throw new LabError(`cannot run '${tool}' (${error.message}): install ${PACKAGES[tool]}, and put it on the PATH`);
+  if (status !== 0)
+    throw new LabError(
+      `'${tool}' cannot build the solution in ${cwd}:\n${printableLines((stdout + stderr).trimEnd())}`,
+    );
+}
