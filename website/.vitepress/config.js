@@ -30,8 +30,11 @@ function extendMarkdown(markdown) {
     // Highlighting is slow, and the search index needs only the text.
     return env.isForSearch ? `<pre>${escapeHtml(content)}</pre>` : fence(tokens, index, options, env, renderer);
   };
-  // Without v-pre, Vue would evaluate {{ … }}.
-  rules.code_inline = (tokens, index) => `<code v-pre>${escapeHtml(tokens[index].content)}</code>`;
+  // Without v-pre, Vue would evaluate {{ … }}. A URL that cannot wrap would squeeze a table's other columns.
+  rules.code_inline = (tokens, index, _options, env) => {
+    const code = escapeHtml(tokens[index].content);
+    return `<code v-pre>${env.isForSearch ? code : code.replaceAll('://', '://<wbr>')}</code>`;
+  };
   // The course is not part of VitePress's application, whose router ignores links with a target.
   rules.link_open = (tokens, index, ...rest) => {
     const isCourse = tokens[index].attrGet('href').startsWith('/course/');

@@ -1,15 +1,34 @@
-// VitePress sends processTerm and boostDocument to the browser as text, so they cannot use anything outside themselves.
+// VitePress sends the functions below to the browser as text, so they cannot use anything outside themselves.
 
-/** Drops the filler words of a question, and makes "retries" match "retry" and "jobs" match "job". */
-function processTerm(term) {
+/** Drops filler words, and reduces "retries" and "retrying" to one stem. `field` is undefined for a word of a query. */
+function processTerm(term, field) {
   const word = term.toLowerCase();
-  if (/^(?:an?|and|are|can|do|does|for|how|i|in|is|it|my|of|on|or|the|to|what|when|why|with)$/.test(word)) return null;
-  return word.replace(/ies$/, 'y').replace(/(?<=\w\w[^s])s$/, '');
+  const filler =
+    /^(?:an?|and|are|can|do|does|for|how|i|in|is|it|my|of|on|or|should|the|to|what|when|where|which|why|with)$/;
+  if (filler.test(word)) return null;
+  const stem = word
+    .replace(/ie[sd]$/, 'y')
+    .replace(/(?<=\w\w[^s])s$/, '')
+    .replace(/(?<=\w\w)([gnpt])\1(?:ing|ed)$/, '$1')
+    .replace(/(?<=\w{4})(?:ing|ed|e|(?<=at)ion)$/, '');
+  // Operators say "node" where the manual says "member".
+  return field !== undefined && stem === 'member' ? [stem, 'node'] : stem;
 }
 
-/** Ranks explanations above the generated pages and the changelog, which mention everything. */
+/** Ranks task pages first, and last the generated pages and the changelog, which mention everything. */
 function boostDocument(url) {
-  return /\/(?:reference\/(?:api|cli)|repository\/|lab\/catalogue-entries)|\/#/.test(url) ? 0.25 : 1;
+  if (/\/(?:reference\/(?:api|cli)|repository\/|lab\/catalogue-entries)|\/#/.test(url)) return 0.25;
+  return url.includes('/reference/') ? 0.6 : 1;
+}
+
+/** Allows a typo only in a long word. Otherwise "node" would match "code" and "mode". */
+function fuzzy(term) {
+  return term.length > 5 ? 0.2 : false;
+}
+
+/** Only the last word can be unfinished. */
+function prefix(_term, index, terms) {
+  return index === terms.length - 1;
 }
 
 function renderForSearch(source, env, markdown) {
@@ -20,5 +39,8 @@ function renderForSearch(source, env, markdown) {
 
 export const search = {
   provider: 'local',
-  options: { _render: renderForSearch, miniSearch: { options: { processTerm }, searchOptions: { boostDocument } } },
+  options: {
+    _render: renderForSearch,
+    miniSearch: { options: { processTerm }, searchOptions: { boostDocument, fuzzy, prefix } },
+  },
 };

@@ -1,6 +1,9 @@
 import { useData, withBase } from 'vitepress';
 import { h, onMounted, ref, watch } from 'vue';
 
+/** Mermaid's dark theme puts grey text on grey boxes. */
+const DARK_COLORS = { noteTextColor: '#fff', edgeLabelBackground: '#1b1b1f', clusterBkg: '#2b2b31' };
+
 let loading;
 let nextId = 0;
 
@@ -27,6 +30,7 @@ export const MermaidDiagram = {
       mermaid.initialize({
         startOnLoad: false,
         theme: isDark.value ? 'dark' : 'neutral',
+        themeVariables: isDark.value ? DARK_COLORS : {},
         look: 'classic',
         // Compact enough to read on a phone.
         sequence: { mirrorActors: false, width: 90, height: 40, actorMargin: 20, diagramMarginX: 8 },
