@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { LABS } from '../../src/lab/course/labs/index.ts';
-import { temporaryDirectory } from './grading.ts';
+import { coterie, skeleton, temporaryDirectory } from './grading.ts';
 
 async function refusal(...words) {
   const { code, stderr } = await runRecorded(['lab', ...words]);
@@ -56,6 +56,15 @@ test('a wrong lab, language, test or directory is a usage error that says what t
   await runRecorded(['lab', 'new', 'rpc', directory, '--lang', 'other']);
   assert.match(await refusal('test', directory), /add --exec/);
   assert.match(await refusal('test', directory, '--exec', 'true', '--only', 'one-clint'), /did you mean one-client/);
+});
+
+test('a missing compiler is named, with what to install', async (t) => {
+  const PATH = temporaryDirectory(t);
+  for (const [language, advice] of Object.entries({ go: /'go'.*install Go/, java: /'javac'.*install a JDK/ })) {
+    const { code, stderr } = await coterie(['lab', 'test'], await skeleton(t, 'rpc', language), { PATH });
+    assert.equal(code, 2);
+    assert.match(stderr, advice);
+  }
 });
 
 test('lab.json cannot name a command', async (t) => {

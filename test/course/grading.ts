@@ -23,9 +23,10 @@ const STEP_TIMEOUT_MS = 120_000;
 // For the solutions' processes, also when a file is run without `npm test`.
 process.env['NODE_COMPILE_CACHE'] = COMPILE_CACHE;
 
-export function coterie(words, cwd?): Promise<{ code: number; stdout: string; stderr: string }> {
+export function coterie(words, cwd?, env?): Promise<{ code: number; stdout: string; stderr: string }> {
+  const options = { cwd, env: { ...process.env, ...env }, maxBuffer: 1 << 26 };
   return new Promise((resolve) => {
-    execFile(process.execPath, [MAIN, ...words], { cwd, maxBuffer: 1 << 26 }, (error, stdout, stderr) =>
+    execFile(process.execPath, [MAIN, ...words], options, (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     );
   });
@@ -46,7 +47,7 @@ export async function skeleton(t, lab, language = 'typescript'): Promise<string>
 }
 
 const TOOLS = { typescript: [], python: ['python3'], go: ['go'], java: ['javac', 'mvn'] };
-export const LANGUAGES = Object.keys(TOOLS);
+const LANGUAGES = Object.keys(TOOLS);
 export const skipFor = (language) => skipWithout(...TOOLS[language]);
 /** A solution's folder is named after its language, or else it is in TypeScript. */
 const languageOf = (name) => (name in TOOLS ? name : 'typescript');
@@ -66,10 +67,14 @@ function editedFiles(lab, name, edits: Mistake['edits']) {
   return files;
 }
 
+export function writeSolution(directory, lab, name, edits: Mistake['edits'] = []) {
+  for (const { file, text } of editedFiles(lab, name, edits)) writeFileSync(join(directory, file), text);
+}
+
 /** Returns a new directory with `solutions/LAB/NAME`, after the edits. */
 export async function solution(t, lab, name, edits: Mistake['edits'] = []): Promise<string> {
   const directory = await skeleton(t, lab, languageOf(name));
-  for (const { file, text } of editedFiles(lab, name, edits)) writeFileSync(join(directory, file), text);
+  writeSolution(directory, lab, name, edits);
   // The grader starts a solution up to six times for each test, and kills it before Node has saved the compiled code.
   if (languageOf(name) === 'typescript') fillCompileCache([join(directory, 'solution.ts')]);
   return directory;

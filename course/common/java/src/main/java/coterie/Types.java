@@ -267,8 +267,15 @@ final class Types {
     }
   }
 
-  /** Creates an object without running a constructor, as Gson does. The caller sets each field. */
+  /**
+   * Creates an object as Gson does, without a constructor if need be. The caller sets each field.
+   */
   static Object allocate(Class<?> type) {
+    for (Constructor<?> constructor : type.getDeclaredConstructors()) {
+      if (constructor.getParameterCount() == 0) {
+        return construct(type);
+      }
+    }
     try {
       if (unsafe == null) {
         Field instance = Class.forName("sun.misc.Unsafe").getDeclaredField("theUnsafe");

@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { skipWithout, tool } from '../tools.ts';
+import { coterie, skeleton, skipFor, solution, temporaryDirectory } from './grading.ts';
+
+const ROOT = fileURLToPath(new URL('../../', import.meta.url));
+const FILES = { go: 'solution.go', java: 'src/main/java/Solution.java' };
+const TEST = ['lab', 'test', '--only', 'one-client', '--exec-timeout=120s'];
+
+function edit(file, before, after) {
+  writeFileSync(file, readFileSync(file, 'utf8').replace(before, after));
+}
+
+async function run(cwd, program, ...words) {
+  const { stdout } = await promisify(execFile)(program, words, { cwd }).catch((error) =>
+    assert.fail(`${error.message}${error.stdout}`),
+  );
+  return stdout;
+}
+
+for (const [language, file] of Object.entries(FILES)) {
+  const skip = skipFor(language);
+
+  test(`a compiler error in ${language} is shown with its place, also to Gradescope`, { skip }, async (t) => {
+    const directory = await skeleton(t, 'rpc', language);
+    edit(join(directory, file), 'ending = message', 'ending = mesage');
+    const { code, stdout, stderr } = await coterie([...TEST, '--gradescope'], directory);
+    assert.equal(code, 2);
+    for (const text of [stderr, JSON.parse(stdout).output])
+      assert.match(text, new RegExp(`${file}:\\d+:.*mesage`, 's'));
+  });
+
+  test(`a submission in ${language} is graded without lab.json, and left as it is`, { skip }, async (t) => {
+    const [directory, TMPDIR] = [await solution(t, 'rpc', language), temporaryDirectory(t)];
+    rmSync(join(directory, 'lab.json'));
+    const before = readdirSync(directory, { recursive: true });
+    const { code, stderr } = await coterie([...TEST, '--lab', 'rpc'], directory, { TMPDIR });
+    assert.equal(code, 0, stderr);
+    assert.deepEqual(readdirSync(directory, { recursive: true }), before);
+    assert.deepEqual(globSync('coterie-build-*', { cwd: TMPDIR }), []);
+  });
+}
+
+test('Maven is needed for the first build in Java, and not afterwards', { skip: skipFor('java') }, async (t) => {
+  const [directory, PATH, XDG_CACHE_HOME] = [
+    await solution(t, 'rpc', 'java'),
+    temporaryDirectory(t),
+    temporaryDirectory(t),
+  ];
+  for (const name of ['java', 'javac', 'mkfifo', 'sh']) symlinkSync(tool(name), join(PATH, name));
+  assert.match((await coterie(TEST, directory, { PATH, XDG_CACHE_HOME })).stderr, /cannot run 'mvn'.*install Maven/);
+  assert.equal((await coterie(TEST, directory, { XDG_CACHE_HOME })).code, 0);
+  const { code, stdout, stderr } = await coterie(TEST, directory, { PATH, XDG_CACHE_HOME });
+  assert.equal(code, 0, stdout + stderr);
+});
+
+test('a real timer or a value receiver in Go is an error that says what to use', { skip: skipFor('go') }, async (t) => {
+  const directory = await solution(t, 'rpc', 'go');
+  const file = join(directory, 'solution.go');
+  edit(file, '(s *Server) OnMessage', '(s Server) OnMessage');
+  assert.match(
+    (await coterie(TEST, directory)).stdout,
+    /Server\.OnMessage has a value receiver.*declare it on \*Server/,
+  );
+  edit(file, 'c.seq++', 'time.AfterFunc(time.Second, func() {})');
+  assert.match((await coterie(TEST, directory)).stderr, /solution\.go:\d+: time\.AfterFunc .* use node\.SetTimer/);
+});
+
+test('the Go code of the course passes gofmt and go vet', { skip: skipFor('go') }, async (t) => {
+  assert.equal(await run(ROOT, 'gofmt', '-l', 'course', 'test/course'), '');
+  const module = await skeleton(t, 'rpc', 'go');
+  for (const file of globSync('{course/*,test/course/solutions/*/go}/*.go', { cwd: ROOT })) {
+    mkdirSync(join(module, file, '..'), { recursive: true });
+    cpSync(join(ROOT, file), join(module, file));
+  }
+  await run(module, 'go', 'vet', './...');
+});
+
+test('the Java code of the course compiles with Maven, and passes Checkstyle', { skip: skipFor('java') }, async (t) => {
+  const project = temporaryDirectory(t);
+  cpSync(join(ROOT, 'course/common/java'), project, { recursive: true });
+  cpSync(join(ROOT, 'course/common/Solution.java'), join(project, FILES.java));
+  await run(project, 'mvn', '--batch-mode', '--quiet', 'compiler:compile');
+  for (const file of globSync('{course/*/*,test/course/solutions/**/*}.java', { cwd: ROOT }))
+    cpSync(join(ROOT, file), join(project, 'src/main/java', file));
+  const rules = ['-Dcheckstyle.config.location=google_checks.xml', '-Dcheckstyle.violationSeverity=warning'];
+  const checkstyle = 'org.apache.maven.plugins:maven-checkstyle-plugin:3.6.0:check';
+  await run(project, 'mvn', '--batch-mode', checkstyle, ...rules);
+});
+
+test('the Python library and solutions pass Pyflakes', { skip: skipWithout('pyflakes3') }, async () => {
+  await run(ROOT, 'pyflakes3', 'course/common/coterie.py', 'test/course/solutions');
+});

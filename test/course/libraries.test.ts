@@ -1,0 +1,4 @@
+import { testLibrary } from './libraries.suite.ts';
+
+testLibrary('typescript');
+testLibrary('python');
