@@ -28,7 +28,8 @@ export function readSolutionFiles(directory: string): SolutionInfo['files'] {
       if (text !== null) files.push({ name, text });
     }
   }
-  const isMain = ({ name }: { readonly name: string }): number => Number(name.startsWith('solution.'));
+  const isMain = ({ name }: { readonly name: string }): number =>
+    Number(/^(?:src\/main\/java\/)?solution\./i.test(name));
   return files.toSorted((a, b) => isMain(b) - isMain(a));
 }
 

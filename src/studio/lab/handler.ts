@@ -21,7 +21,7 @@ const ENTRIES = { start: 'start', recover: 'start', message: 'message', timer: '
 export function sourceOfLabStep(files: readonly SourceFile[], role: string, step: ProcessStep): StepSource | null {
   const { event, error = '' } = step;
   const whole = files
-    .filter(({ name }) => !/^coterie\.\w+$/.test(name))
+    .filter(({ name }) => !/^(?:src\/main\/java\/)?coterie[./]/.test(name))
     .map((file): Block => {
       const lines = file.text.split('\n');
       return { file, lines, start: 0, end: lines.length };
@@ -62,13 +62,17 @@ function toMethod({ file, lines, start, end }: Block): ExecutedMethod {
   return { label, file, depth: 0, lines: numbers, isOverride: false };
 }
 
-/** Returns the arguments of the call `serve(client=Client)` or `serve({ client, server: replica })`, as role and name. */
+/**
+ * Returns the roles in `serve(client=Client)`, `serve({ client, server: replica })`, Go's `Roles{"client": &Client{}}` or
+ * Java's `Map.of("client", Client.class)`, each with the name of its code.
+ */
 function servedIn(whole: readonly Block[]): (readonly [role: string, name: string])[] {
   return whole.flatMap(({ file }) => {
     const [, listed = ''] = /^\s*serve\(([^)]*)\)/m.exec(file.text) ?? [];
-    return Array.from(listed.matchAll(/([\w-]+)['"]?(?:\s*[=:]\s*(\w+))?/g), ([, role = '', name = role]) => {
-      return [role, name] as const;
-    });
+    const found = /\.(?:go|java)$/.test(file.name)
+      ? file.text.matchAll(/"([\w-]+)"(?::\s*&|,\s*(?=[\w.]+\.class\b))(?:\w+\.)*?(\w+)(?:\{|\.class)/g)
+      : listed.matchAll(/([\w-]+)['"]?(?:\s*[=:]\s*(\w+))?/g);
+    return Array.from(found, ([, role = '', name = role]) => [role, name] as const);
   });
 }
 
@@ -76,28 +80,40 @@ function rolesIn(whole: readonly Block[]): string[] {
   return servedIn(whole).map(([role]) => role);
 }
 
+/** In Go, the code of a role is the methods of its struct. */
 function blocksOfRole(whole: readonly Block[], role: string): Block[] {
   const [, name] = servedIn(whole).find(([served]) => served === role) ?? [];
-  return name === undefined ? [] : blocksIn(whole, new RegExp(`^(?:export )?(?:class|const|function) ${name}\\b`));
+  const declarations = String.raw`(?:export )?(?:const|function) |\s*(?:\w+ )*class |func \(\w+ \*`;
+  return name === undefined ? [] : blocksIn(whole, new RegExp(`^(?:${declarations})${name}\\b`));
+}
+
+/** Matches `append_entries`, `appendEntries` and `AppendEntries`, in a pattern that ignores case. */
+function inAnyCase(type: string): string {
+  return type.replaceAll(/[^a-z\d]/gi, '').replaceAll(/./g, '$&_?');
 }
 
 /** Matches the definition of `on_append_entries`, `onAppendEntries` or `handleAppendEntries`, but not a call. */
 function definitionOf(type: string): RegExp {
-  const name = `_?(?:on|handle)_?${type.replaceAll(/[^a-z\d]/gi, '').replaceAll(/./g, '$&_?')}`;
-  return new RegExp(`^\\s*(?:(?:export )?(?:def|function) ${name}\\(|(?:private |#)?${name}(?:\\(.*\\{$|: ))`, 'i');
+  const name = `_?(?:on|handle)_?${inAnyCase(type)}`;
+  const keywords = String.raw`(?:export )?(?:def|function) |func (?:\([^)]*\) )?|(?:\w+ )*(?:void|boolean) `;
+  return new RegExp(`^\\s*(?:(?:${keywords})${name}\\(|(?:private |#)?${name}(?:\\(.*\\{$|: ))`, 'i');
 }
 
-/** Matches `case 'vote'`, and an `if` or `elif` that compares with `'vote'`. */
+/** Matches `case 'vote'`, an `if` or `elif` that compares with `'vote'`, and a test for the type `Vote` in Go or Java. */
 function branchOf(type: string): RegExp {
   const quoted = `['"]${type.replaceAll(/\W/g, '\\$&')}['"]`;
-  return new RegExp(`^\\s*(?:case .*${quoted}|(?:\\} )?(?:else if|elif|if)\\b.*(?:[^!=]===? *| in .*)${quoted})`);
+  const named = String.raw`(?:\w+\.)*\b${inAnyCase(type)}\b`;
+  const condition = String.raw`(?:(?:[^!=]===? *| in .*|\.equals\()${quoted}|(?:instanceof |\.\()${named})`;
+  const label = String.raw`case (?:.*${quoted}|(?:[\w.]+, )*${named})`;
+  return new RegExp(String.raw`^\s*(?:${label}|(?:\} )?(?:else if|elif|if)\b.*${condition})`, 'i');
 }
 
-/** Returns the line of the first frame of a Python or JavaScript stack trace that is in the solution. */
+/** Returns the line of the first frame of a stack trace that is in the solution. Java's frames name no directory. */
 function thrownAt(whole: readonly Block[], error: string): Block[] {
   return [...error.matchAll(/([^\s"(]+?)(?:", line |:)(\d+)/g)]
-    .flatMap(([, path = '', line]) => {
-      const block = whole.find(({ file }) => `/${path.replaceAll('\\', '/')}`.endsWith(`/${file.name}`));
+    .flatMap(([, frame = '', line]) => {
+      const path = `/${frame.replaceAll('\\', '/')}`;
+      const block = whole.find(({ file }) => path.endsWith(`/${file.name}`) || file.name.endsWith(path));
       return block === undefined || Number(line) > block.end
         ? []
         : { ...block, start: Number(line) - 1, end: Number(line) };

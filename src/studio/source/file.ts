@@ -23,6 +23,12 @@ const PYTHON_TEXT = /#.*|("""|''')[\s\S]*?\1|(['"])(?:\\.|(?!\2)[^\\\n])*\2/g;
 const PYTHON_KEYWORD =
   /(?<![\w.])(?:False|None|True|and|as|assert|break|case|class|continue|def|del|elif|else|except|finally|for|from|if|import|in|is|lambda|match|not|or|pass|raise|return|try|while|with|yield)(?!\w)/g;
 
+const GO_KEYWORD =
+  /(?<![\w.])(?:break|case|const|continue|default|defer|else|false|for|func|go|if|import|interface|map|nil|package|range|return|struct|switch|true|type|var)(?!\w)/g;
+const JAVA_KEYWORD =
+  /(?<![\w$.])(?:abstract|boolean|break|case|catch|class|continue|default|else|enum|extends|false|final|for|if|implements|import|instanceof|int|interface|long|new|null|package|private|protected|public|record|return|sealed|static|super|switch|this|throw|true|try|var|void|while)(?![\w$])/g;
+const KEYWORDS: Readonly<Record<string, RegExp>> = { py: PYTHON_KEYWORD, go: GO_KEYWORD, java: JAVA_KEYWORD };
+
 function isPython(name: string): boolean {
   return name.endsWith('.py');
 }
@@ -55,7 +61,7 @@ export function tokenize({ name, text, code }: SourceFile): Token[][] {
     if (character !== uncommented[at]) return 'comment';
     return character !== code[at] || /['"`]/.test(character) ? 'string' : 'plain';
   });
-  for (const { 0: word, index } of code.matchAll(isPython(name) ? PYTHON_KEYWORD : KEYWORD))
+  for (const { 0: word, index } of code.matchAll(KEYWORDS[name.slice(name.lastIndexOf('.') + 1)] ?? KEYWORD))
     kinds.fill('keyword', index, index + word.length);
   let at = 0;
   return text
