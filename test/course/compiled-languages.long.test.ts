@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { blocksOf, patternOf } from '../page.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { coterie, skeleton, skipFor, solution, temporaryDirectory } from './grading.ts';
 
@@ -57,6 +58,17 @@ test('Maven is needed for the first build in Java, and not afterwards', { skip: 
   assert.equal((await coterie(TEST, directory, { XDG_CACHE_HOME })).code, 0);
   const { code, stdout, stderr } = await coterie(TEST, directory, { PATH, XDG_CACHE_HOME });
   assert.equal(code, 0, stdout + stderr);
+});
+
+test("the course page's commands start a lab, and prepare a grading machine", {
+  skip: skipFor('go') || skipFor('java'),
+}, async (t) => {
+  const [start, output, , prepare] = blocksOf(readFileSync(join(ROOT, 'docs/lab/course.md'), 'utf8'));
+  const directory = temporaryDirectory(t);
+  const define = `coterie() { '${process.execPath}' '${join(ROOT, 'src/cli/main.ts')}' "$@"; }`;
+  const printed = await run(directory, 'sh', '-c', `${define}\n${start.text}true`);
+  assert.match(printed.slice(printed.indexOf('FAIL')), patternOf(output.text));
+  await run(directory, 'sh', '-ec', `${define}\n${prepare.text.replaceAll('/tmp/', '')}`);
 });
 
 test('a real timer or a value receiver in Go is an error that says what to use', { skip: skipFor('go') }, async (t) => {

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
+import { blocksOf, patternOf } from '../page.ts';
 import { skipWithout } from '../tools.ts';
 import { until } from './until.ts';
 
@@ -53,6 +54,10 @@ test("the manual's Perl node passes the manual's module", { skip: skipWithout('p
     'crashes=1',
   ]);
   assert.equal(code, 0, stdout + stderr);
+  assert.match(
+    stdout.replace(`${directory}/`, ''),
+    patternOf(blocksOf(page).find(({ language }) => language === 'text').text),
+  );
   assert.match(stdout, /'the sum is 3' is reached/);
 });
 

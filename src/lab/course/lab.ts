@@ -27,7 +27,12 @@ export interface Lab {
   /** The assignment, in Markdown. `lab new` appends the list of tests and how to run them. */
   readonly handout: TextSource;
   /** The starting code in each language. Without one, students start from an empty set of handlers. */
-  readonly skeletons?: { readonly [Language in 'typescript' | 'python' | 'go' | 'java']?: TextSource };
+  readonly skeletons?: {
+    readonly typescript?: TextSource;
+    readonly python?: TextSource;
+    readonly go?: TextSource;
+    readonly java?: TextSource;
+  };
   /** The sequential specification. The requests and replies of every run must be linearizable with respect to it. */
   readonly model: SequentialModel<unknown, Body, Body>;
   /** Returns what is wrong with the form of a reply, or null. Default: only `model` judges replies. */

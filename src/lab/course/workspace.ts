@@ -77,7 +77,7 @@ export function createWorkspace(directory: string, lab: Lab, manifest: Manifest,
 
 /** Returns the sections of the manual that specify the line protocol. */
 export function protocolPage(): string {
-  const sections = read(new URL('docs/lab/external-nodes.md', PACKAGE)).split(/^(?=## )/m);
+  const sections = read(new URL('docs/reference/line-protocol.md', PACKAGE)).split(/^(?=## )/m);
   const wanted = sections.filter((section) => /^## (?:The protocol|Failures)\r?\n/.test(section));
   return [commonText('protocol'), ...wanted].join('\n');
 }

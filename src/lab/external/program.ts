@@ -1,6 +1,6 @@
 import { printable } from '../../kernel/text/printable.ts';
 
-/** A program that implements nodes with the line protocol of `docs/lab/external-nodes.md`. */
+/** A program that implements nodes with the line protocol of `docs/reference/line-protocol.md`. */
 export interface Program {
   /**
    * Sends one event and waits for the reply. Both are JSON text without the line ending.
