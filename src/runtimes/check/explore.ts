@@ -5,7 +5,7 @@ import { Findings } from './findings.ts';
 import { collisionProbability, type Fingerprint } from './fingerprint.ts';
 import { BestFirst, type Frontier, type FrontierEntry, Queue, Stack } from './frontier.ts';
 import { Graph, NOWHERE } from './graph.ts';
-import { lastState, type Model, type PrintedModel, printed, type Run } from './model.ts';
+import { type Divergence, lastState, type Model, type PrintedModel, printed, type Run } from './model.ts';
 import { Deadline, type Options } from './options.ts';
 import { PackedQueue } from './packed-queue.ts';
 import type { Counts, Cut, Progress, Result } from './result.ts';
@@ -63,6 +63,7 @@ class ExhaustiveSearch<S, A> {
   readonly #appearances = new VisitedSet();
   readonly #frontier: Frontier<S>;
   readonly #graph: Graph<S, A> | null;
+  readonly #divergence: Divergence<S, A> | null;
   readonly #starts: readonly S[];
   readonly #fingerprint: Fingerprint = { high: 0, low: 0 };
   readonly #deadline: Deadline;
@@ -83,6 +84,7 @@ class ExhaustiveSearch<S, A> {
     this.#findings = new Findings(model, options, (number) => this.#runTo(number));
     this.#frontier = frontierFor(options.search ?? 'bfs', model);
     this.#graph = eventually === undefined ? null : new Graph(model, eventually);
+    this.#divergence = model.divergence?.() ?? null;
     this.#starts = options.from === undefined ? [...model.initial()] : [lastState(options.from)];
     this.#deadline = new Deadline(options);
     this.#depthMax = options.limits?.depth ?? Number.POSITIVE_INFINITY;
@@ -122,6 +124,8 @@ class ExhaustiveSearch<S, A> {
       this.#findings.cut('depth', 1);
       return;
     }
+    this.#checkDivergence(state, number);
+    if (this.#stopped) return;
     const isBounded = this.#model.isBounded?.(state) === true;
     if (isBounded) this.#findings.cut('bound', 1);
     const graph = isBounded ? null : this.#graph;
@@ -148,6 +152,15 @@ class ExhaustiveSearch<S, A> {
     if (graph !== null) for (const action of this.#model.delayed?.(state) ?? []) graph.edge(number, NOWHERE, action);
     graph?.close(number);
     if (!moved) this.#visitTerminal(state, number);
+  }
+
+  #checkDivergence(state: S, number: number): void {
+    const found = this.#divergence?.(state) ?? null;
+    if (found === null) return;
+    const { start, steps } = this.#runTo(number);
+    const { property, reason } = found;
+    this.#findings.report({ type: 'invariant', property, reason, run: { start, steps: [...steps, ...found.steps] } });
+    this.#stopped = this.#findings.isOver;
   }
 
   #next(state: S, action: A, number: number): S | null {

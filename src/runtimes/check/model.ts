@@ -66,6 +66,11 @@ export interface Model<S, A> {
    * @internal
    */
   readonly recheck?: () => void;
+  /**
+   * Returns a check for one exhaustive search, which applies it to each state that it expands.
+   * @internal
+   */
+  readonly divergence?: () => Divergence<S, A>;
   /** Describes an initial state in a counterexample, as lines of text. Default: prints the state. */
   readonly describeStart?: (start: S) => readonly string[];
   /** Names an action in a counterexample. Default: the action itself if it is a string, otherwise its JSON. */
@@ -80,6 +85,14 @@ export interface Model<S, A> {
   /** @deprecated Use `describeStep`. */
   readonly tellStep?: (before: S, action: A, after: S | null) => readonly string[];
 }
+
+/**
+ * Returns steps from `state` that should have come to an end and did not, or null.
+ * @internal
+ */
+export type Divergence<S, A> = (
+  state: S,
+) => { readonly property: string; readonly reason: string; readonly steps: readonly Step<S, A>[] } | null;
 
 /** A model whose `fingerprint` function is always present. */
 export interface PrintedModel<S, A> extends Model<S, A> {

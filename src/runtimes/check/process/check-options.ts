@@ -12,6 +12,7 @@ const KNOWN: { readonly [Name in keyof Required<ProcessModelOptions<unknown>>]: 
   disk: true,
   clocks: true,
   timely: true,
+  quiescent: true,
   listener: true,
   crashing: true,
   cuts: true,

@@ -51,6 +51,14 @@ export interface HistoryFold<H> {
   readonly next: (history: H, seen: Seen) => H;
 }
 
+/** @internal */
+export interface Quiescence {
+  /** Returns true for a message that may circulate forever from this state on. */
+  readonly except?: (message: Message, world: CheckedWorld<unknown>) => boolean;
+  /** The types of the timers that are part of passing a message on, and so must die out too. */
+  readonly timers?: readonly string[];
+}
+
 /** The system to check: its nodes, inputs, environment and fault budgets, and the state-space reductions to apply. */
 export interface SystemOptions {
   /** Node definitions by node name. */
@@ -85,6 +93,11 @@ export interface SystemOptions {
    * accurately. Default: false, so any message may be delayed past any timeout.
    */
   readonly timely?: boolean;
+  /**
+   * Requires that messages die out while no timer, input or fault adds to them. Default: they may circulate forever.
+   * @internal
+   */
+  readonly quiescent?: true | Quiescence;
   /** A process that receives the outputs of all other nodes as messages. Default: none. */
   readonly listener?: Address;
   /** The nodes that may crash, within `budgets.crashes`. Default: all nodes. */

@@ -15,6 +15,7 @@ import * as layout from './layout.ts';
 import { NEVER_BOOTED, type NodeState } from './node-state.ts';
 import { ObsoleteMessages } from './obsolete.ts';
 import type { ProcessModelOptions } from './options.ts';
+import { divergenceOf } from './quiescence.ts';
 import { scopeOf } from './scope-of.ts';
 import { Symmetry } from './symmetry.ts';
 import { TransitionCache } from './transition-cache.ts';
@@ -129,8 +130,8 @@ class ModelOfProcesses<H> {
 
   model(): ProcessModel<H> {
     const cache = this.#cache;
-    const { prune, budgets, timely } = this.#options;
-    return {
+    const { prune, budgets, timely, quiescent } = this.#options;
+    const model: ProcessModel<H> = {
       initial: () => this.#initial(),
       actions: (state) => this.#actions(state),
       next: (state, action) => this.#next(state, action),
@@ -161,6 +162,8 @@ class ModelOfProcesses<H> {
       }),
       cache,
     };
+    if (!quiescent) return model;
+    return { ...model, divergence: () => divergenceOf(model, quiescent === true ? {} : quiescent) };
   }
 
   #initial(): WorldState[] {

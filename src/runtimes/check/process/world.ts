@@ -33,7 +33,7 @@ export class StateView<H> extends World implements CheckedWorld<H> {
   }
 
   process(at: Address): AnyProcess | undefined {
-    return this.#node(nodeOf(at))?.processes.get(processOf(at));
+    return this.nodeState(nodeOf(at))?.processes.get(processOf(at));
   }
 
   /**
@@ -42,12 +42,13 @@ export class StateView<H> extends World implements CheckedWorld<H> {
    */
   during<T>(use: () => T): T {
     return withStorages(
-      (owner) => this.#node(nodeOf(owner))?.storages.get(processOf(owner)) ?? new MemoryStorage(),
+      (owner) => this.nodeState(nodeOf(owner))?.storages.get(processOf(owner)) ?? new MemoryStorage(),
       use,
     );
   }
 
-  #node(node: NodeId): NodeState | undefined {
+  /** Returns a node's timers and disk, which the catalogue's specifications judge. */
+  nodeState(node: NodeId): NodeState | undefined {
     const index = this.#cache.indexOf(node);
     return index === undefined ? undefined : this.#cache.states.get(this.#state[index] as number);
   }
