@@ -97,7 +97,7 @@ export function variantOf(module: Exports, subject: string): Exports {
   );
 }
 
-/** A further instance of an entry for the model checker. It has the entry's `spec`, but only its own goals. */
+/** A further instance of an entry for the model checker. It has the entry's `spec` and `quiescent`, but only its own goals. */
 interface Instance {
   readonly nodes?: Nodes;
   readonly inputs?: readonly Input[];
@@ -108,11 +108,12 @@ interface Instance {
  * Returns the `variants` of an entry's `checks.ts`, which `coterie check NAME` explores after the entry itself. One
  * instance with every fault and every role would be too large, so each of these has what the others leave out.
  */
-export function checksOf(entry: object, instances: Readonly<Record<string, Instance>>): Variants {
+export function checksOf(entry: { readonly check: Checked }, instances: Readonly<Record<string, Instance>>): Variants {
+  const { quiescent } = entry.check;
   return new Map(
     Object.entries(instances).map(([name, { check, ...rest }]) => [
       name,
-      { ...entry, ...rest, check: { goals: {}, ...check } },
+      { ...entry, ...rest, check: { goals: {}, quiescent, ...check } },
     ]),
   );
 }

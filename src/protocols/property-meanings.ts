@@ -13,6 +13,9 @@ export function meaningOf(subject: string, property: string): string {
 
 /** Properties that several entries have. */
 const SHARED: Meanings = {
+  messagesDieOut: 'No message is passed on forever.',
+  timeoutsAreLongEnough: 'No timeout is shorter than the delays that the protocol assumes.',
+  durableStateIsRecovered: 'At any time, a process would recover all its durable state from its disk.',
   alone: 'At most one process is in the critical section at a time.',
   allHadTheirTurns: 'Every process gets into the critical section as often as it wants.',
   grantedInOrder: 'Requests are granted in the order of their timestamps.',
@@ -206,6 +209,7 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
     aTimeoutAdaptsToIrregularHeartbeats: 'Irregular heartbeats lead to a much longer timeout.',
   },
   swim: {
+    oldNewsIsNotSpreadAgain: 'A member spreads only what is new to it.',
     nobodyUpIsDead: 'No running member is declared dead, as long as the timeouts are accurate.',
     piggybackingIsBounded: 'A message carries few updates, and each update is sent a limited number of times.',
     newsIsNeverReplacedByOlderNews: 'An older update about a member never replaces a newer one.',
@@ -368,6 +372,8 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
     conflictingVotes: 'The promises for one ballot report votes for different values.',
   },
   'log-compaction': {
+    entriesAreKept: 'A snapshot replaces only the entries that it covers.',
+    snapshotsAreComplete: 'A snapshot has every value, and the session of every client.',
     committedOnMajority: 'A majority of the servers has each committed entry, in its log or in its snapshot.',
     sameIndexSameState: 'Servers and snapshots that have reached the same index have the same state.',
     logIsCompacted: 'No server keeps more executed entries than its limit.',
@@ -394,6 +400,7 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
     allServersCatchUp: 'Every server applies every operation.',
   },
   'byzantine-generals': {
+    relaysEndAfterLastRound: 'An order is relayed at most m times.',
     allDoTheSame: 'All loyal lieutenants obey the same order.',
     aLoyalCommanderIsObeyed: 'If the commander is loyal, every loyal lieutenant obeys his order.',
     allDecide: 'All loyal lieutenants decide.',
@@ -403,6 +410,8 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
     decisionDespiteTraitorousCommander: 'A lieutenant decides although the commander is a traitor.',
   },
   pbft: {
+    timeoutBacksOff: 'Each view change doubles the timeout, until a view makes progress.',
+    newerMessagesAreKept: 'A replayed message does not replace one from a later view.',
     onePrepared: 'Correct replicas never prepare different requests with the same view and sequence number.',
     commitsFollowPrepares: 'A correct replica sends a commit only when it can prove that the request was prepared.',
     commitsSurviveViewChanges: 'A committed request keeps its sequence number in all later views.',
@@ -433,6 +442,7 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
     answered: 'Every request of a correct client is answered.',
   },
   blockchain: {
+    miningStops: 'A node mines only for its number of rounds.',
     chainsBeginAlike: "Every node's chain leads back to the same first block.",
     chainsAreValid: 'Every block has a proof of work, and every coin is spent at most once, by its owner.',
     informedPeersHaveHead: 'A node stops announcing its head to a peer only if that peer has stored it.',
@@ -458,6 +468,7 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
     fingersAreCorrect: 'Every finger points to the right node.',
   },
   'chunk-store': {
+    copiesHaveTime: 'A server does not abandon a copy before its sources can have answered.',
     linearizable: 'A read returns the latest acknowledged write, or a concurrent one, and never a stale version.',
     whatIsStoredIsThere: 'A stored chunk has all its replicas, except on servers that are down or have lost a disk.',
     acknowledgedWriteSurvives: 'The master keeps an acknowledged write until another write replaces it.',

@@ -1,4 +1,5 @@
 import type { Invariant, Spec, World } from '../../kernel/spec.ts';
+import { timeoutsOfAtLeast } from '../node-spec.ts';
 import { Clock, Leader } from './berkeley.ts';
 
 /** A clock that is off by more than this is faulty. */
@@ -15,6 +16,9 @@ function areSynchronized(world: World): boolean {
   return errors.length > 1 && !isAnyDown && Math.max(...errors) - Math.min(...errors) <= ROUND_TRIP_MS_MAX;
 }
 
+/** The leader waits for every reading that is fast enough to count. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Leader, () => ({ enough: ROUND_TRIP_MS_MAX }));
+
 export const spec: Spec = {
   invariants: {
     /** A faulty clock cannot move a nonfaulty one out of the nonfaulty range. */
@@ -22,6 +26,7 @@ export const spec: Spec = {
       const moved = world.all(Clock).find(([, clock]) => !isFaulty(clock) && Math.abs(clock.errorMs) > OUTLIER_MS);
       return moved === undefined ? null : `${moved[0]} is off by ${Math.round(moved[1].errorMs)} ms now`;
     },
+    timeoutsAreLongEnough,
   },
   goals: {
     faultyClockIsCorrected: (world) =>

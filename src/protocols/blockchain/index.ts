@@ -40,7 +40,12 @@ export const nodes: Nodes = { a: () => new Miner([address('b')], 2, 2), b: () =>
 export const inputs: readonly Input[] = [...submit(TO_BOB, ['a']), ...submit(TO_CID, ['b'])];
 
 /** Timers wait for the network, so it takes a lost message to make a fork. */
-export const check: Checked = { timely: true, budgets: { drops: 1, crashes: 1 }, inputOrder: 'listed' };
+export const check: Checked = {
+  timely: true,
+  budgets: { drops: 1, crashes: 1 },
+  inputOrder: 'listed',
+  quiescent: true,
+};
 
 const MINERS = ['a', 'b', 'c', 'd'];
 

@@ -1,5 +1,5 @@
 import { hashHex } from '../../kernel/data/hash.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
+import type { Invariant, Spec, World } from '../../kernel/spec.ts';
 import { Miner } from './blockchain.ts';
 import type { Block } from './ledger.ts';
 
@@ -38,6 +38,12 @@ export function oneChain(world: World): boolean {
   return miners.every(({ tries }) => tries <= 0) && new Set(miners.map(({ head }) => head.name)).size === 1;
 }
 
+/** The chains can settle only because mining stops. */
+const miningStops: Invariant = (world) => {
+  const [at] = world.all(Miner).find(([, { tries }]) => tries <= -1) ?? [];
+  return at === undefined ? null : `${at} mines after its last round`;
+};
+
 export const spec: Spec = {
   invariants: {
     chainsBeginAlike: (world) => {
@@ -72,6 +78,7 @@ export const spec: Spec = {
       }
       return null;
     },
+    miningStops,
   },
   goals: {
     forks: (world) => new Set(world.all(Miner).flatMap(([, { chain }]) => chain.slice(1, 2))).size > 1,

@@ -39,6 +39,7 @@ export const check: Checked = {
   budgets: { crashes: 3 },
   crashing: ['n3'],
   ...checkRecovery(liveness, 'n1'),
+  quiescent: true,
 };
 
 export const larger: Larger = {

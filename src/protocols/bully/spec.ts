@@ -1,4 +1,5 @@
-import type { Goal, Spec } from '../../kernel/spec.ts';
+import type { Goal, Invariant, Spec } from '../../kernel/spec.ts';
+import { REPLY_MS, timeoutsOfAtLeast } from '../node-spec.ts';
 import { Candidate } from './bully.ts';
 
 export const liveness: Readonly<Record<string, Goal>> = {
@@ -9,6 +10,9 @@ export const liveness: Readonly<Record<string, Goal>> = {
     return candidates.every(([, { status, coordinator }]) => status === 'normal' && coordinator === highest);
   },
 };
+
+/** The paper's T: silence proves a crash only after a whole round trip. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Candidate, () => ({ timeout: REPLY_MS }));
 
 export const spec: Spec = {
   invariants: {
@@ -29,6 +33,7 @@ export const spec: Spec = {
       }
       return null;
     },
+    timeoutsAreLongEnough,
   },
   steps: {
     noElectionWithoutACrash: (before, after) => {

@@ -43,6 +43,7 @@ export const check: Checked = {
   prune: areTooMany,
   goals: exhaustiveGoals,
   eventually: {},
+  quiescent: true,
 };
 
 /** OM(2). The faults strike while the orders are in flight. */

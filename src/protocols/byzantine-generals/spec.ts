@@ -1,4 +1,5 @@
-import type { Spec, World } from '../../kernel/spec.ts';
+import type { Invariant, Spec, World } from '../../kernel/spec.ts';
+import { timeoutsOfAtLeast } from '../node-spec.ts';
 import { Commander, Lieutenant, type Order } from './byzantine-generals.ts';
 
 function loyal<G extends Commander | Lieutenant>(generals: readonly (readonly [unknown, G])[]): G[] {
@@ -25,6 +26,14 @@ function loyalDecide(world: World): boolean {
   return loyal(world.all(Lieutenant)).every(({ decision }) => decision !== null);
 }
 
+/** The assumed bound on the delay of a message. */
+const ROUND_MS = 50;
+
+/** A missing order can be detected only after all m + 1 rounds. */
+export const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Lieutenant, ({ army }) => ({
+  deadline: (army.traitorsMax + 1) * ROUND_MS,
+}));
+
 export const spec: Spec = {
   invariants: {
     /** IC1: all loyal lieutenants obey the same order. */
@@ -36,6 +45,7 @@ export const spec: Spec = {
       const other = decisions(world).find((decision) => decision !== commander.order);
       return other === undefined ? null : `the order is ${commander.order}, and a loyal lieutenant decides to ${other}`;
     },
+    timeoutsAreLongEnough,
   },
   goals: {
     allDecide: (world) => !areTooMany(world) && loyalDecide(world),
@@ -52,4 +62,13 @@ export const exhaustiveGoals: Spec['goals'] = {
   attackDespiteMostTraitors: (world) => failuresLeft(world) === 0 && decisions(world).includes('attack'),
   decisionDespiteTraitorousCommander: (world) =>
     loyal(world.all(Commander)).length === 0 && decisions(world).length > 0,
+};
+
+/** OM(m) has m + 1 rounds. Only a forged path is longer. */
+export const relaysEndAfterLastRound: Invariant = (world) => {
+  for (const [at, { heard, army }] of world.all(Lieutenant)) {
+    const path = [...heard.keys()].find((each) => each.split(' ').length > army.traitorsMax + 1);
+    if (path !== undefined) return `${at} receives an order that went through ${path}`;
+  }
+  return null;
 };

@@ -1,4 +1,5 @@
-import type { Spec, World } from '../../kernel/spec.ts';
+import type { Invariant, Spec, World } from '../../kernel/spec.ts';
+import { timeoutsOfAtLeast } from '../node-spec.ts';
 import { Cache, Origin, Writer } from './cache.ts';
 
 const acknowledged = (world: World): number => world.all(Writer)[0]?.[1].written ?? 0;
@@ -48,3 +49,11 @@ export const spec: Spec = {
   },
   eventually: { allWritesComplete: (world) => world.all(Writer).some(([, { written, writes }]) => written === writes) },
 };
+
+/** A clock runs at most 5% fast or slow. */
+const CLOCK_RATIO_MAX = 1.05 / 0.95;
+
+/** The origin honours a lease for as long as its holder counts on it, even if their clocks drift apart. */
+export const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Origin, (_, world) =>
+  Object.fromEntries(world.all(Cache).map(([at, { untilMs }]) => [at, untilMs * CLOCK_RATIO_MAX])),
+);

@@ -21,7 +21,7 @@ const make: Make = (...given) => new CausalMember(...given);
 
 export const nodes: Nodes = group({ a: 1, b: 1, c: 0 }, make);
 
-export const check: Checked = { budgets: { crashes: 1 } };
+export const check: Checked = { budgets: { crashes: 1 }, quiescent: { timers: ['send'] } };
 
 export const larger: Larger = { nodes: group({ a: 4, b: 3, c: 3, d: 3 }, make), scenario: SENDER_CRASHES };
 

@@ -69,6 +69,7 @@ export const check: Checked = {
   budgets: { crashes: 1, timers: 2 },
   unordered: ['alive'],
   eventually: undefined,
+  quiescent: true,
 };
 
 export const larger: Larger = {

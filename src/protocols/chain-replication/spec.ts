@@ -1,6 +1,7 @@
 import type { Address } from '../../kernel/address.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
+import type { Invariant, Spec, World } from '../../kernel/spec.ts';
 import { allOperationsComplete, linearizable } from '../key-value-spec.ts';
+import { REPLY_MS, timeoutsOfAtLeast } from '../node-spec.ts';
 import { Replica } from './chain-replication.ts';
 import { Master } from './master.ts';
 import type { Update } from './messages.ts';
@@ -43,6 +44,14 @@ function survivesLossOf(world: World, index: number): boolean {
   return chain.length > 0 && chain.every(isRepaired);
 }
 
+/** The longest sync of the simulator's default disk. */
+const SYNC_MS_MAX = 5;
+
+/** Servers are fail-stop only if a live one never misses a round. A probe and its answer may each wait for a sync. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Master, () => ({
+  round: REPLY_MS + 2 * SYNC_MS_MAX,
+}));
+
 export const spec: Spec = {
   invariants: {
     /** The Update Propagation Invariant: a server's history is a prefix of that of every server before it. */
@@ -78,6 +87,7 @@ export const spec: Spec = {
       return ahead === undefined ? null : `${ahead[0]} is in a later epoch than the master's epoch ${epoch}`;
     },
     linearizable,
+    timeoutsAreLongEnough,
   },
   goals: {
     allIsWritten: allOperationsComplete,

@@ -27,7 +27,10 @@ function banks(names: readonly NodeId[], initiators: readonly NodeId[], payments
 
 export const nodes: Nodes = banks(['a', 'b', 'c'], ['a'], 1);
 
-export const check: Checked = { network: 'fifo' };
+export const check: Checked = {
+  network: 'fifo',
+  quiescent: true,
+};
 
 export const larger: Larger = { nodes: banks(['a', 'b', 'c', 'd', 'e'], ['a', 'd'], 20) };
 

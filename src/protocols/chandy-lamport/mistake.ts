@@ -18,8 +18,9 @@ export const lesson: Lesson = {
   walkthrough,
   bug: 'The code stays the same. The channels are no longer FIFO, so a marker can overtake a transfer.',
   diff: `
--export const check: Checked = { network: 'fifo' };
-+export const check: Checked = { network: 'multiset' };`,
+ export const check: Checked = {
+-  network: 'fifo',
++  network: 'multiset',`,
   goal: 'The snapshot has less money than the system.',
   question:
     'With this change, b sends 1 to a, records its balance, and sends a marker that overtakes the transfer. a has already recorded its balance. Where is that 1 in the snapshot?',
@@ -30,6 +31,8 @@ export const lesson: Lesson = {
   shown: 'the snapshot has 14',
 };
 
-export const check: Checked = { network: 'multiset' };
+export const check: Checked = {
+  network: 'multiset',
+};
 
 export const faults: readonly string[] = [...tolerated, 'reordering'];

@@ -1,6 +1,30 @@
+import { address } from '../../kernel/address.ts';
+import { type Message, Process } from '../../kernel/process.ts';
 import { checksOf, type Variants } from '../entry.ts';
 import { crashStop } from '../recovery.ts';
+import { Node } from './chord.ts';
+import { clockwiseFrom, IDENTIFIER_BITS, RING } from './identifiers.ts';
 import * as entry from './index.ts';
+
+const PLACES = { a: 5, b: 11, c: 20, d: 33, e: 40, f: 60 };
+const PEERS = Object.entries(PLACES).map(([name, place]) => ({ at: address(name), place }));
+
+function withFingers(...given: ConstructorParameters<typeof Node>): Node {
+  const node = new Node(...given);
+  node.fingers = node.fingers.map((_, index) => clockwiseFrom((node.own.place + 2 ** index) % RING, PEERS)[0] ?? null);
+  return node;
+}
+
+/** Sends one lookup, for any identifier, to any node. */
+class Asker extends Process<Message> {
+  override onStart(): void {
+    const id = this.choose(Array.from({ length: RING }, (_, each) => each));
+    const lookup = { type: 'lookup', id, origin: this.self, hops: 0, operation: { type: 'get' } };
+    this.send(this.choose(PEERS).at, lookup);
+  }
+
+  override onMessage(): void {}
+}
 
 export const variants: Variants = checksOf(entry, {
   /** d and e join between the same two members, and either may fail permanently. */
@@ -19,5 +43,13 @@ export const variants: Variants = checksOf(entry, {
       readers: ['a'],
     }),
     check: { timely: true },
+  },
+  /** Every lookup through complete finger tables ends. */
+  fingers: {
+    nodes: {
+      ...entry.ring(PLACES, [], IDENTIFIER_BITS, withFingers, { successorCount: PEERS.length - 1 }),
+      asker: () => new Asker(),
+    },
+    check: { budgets: { timers: 0 }, eventually: undefined },
   },
 });

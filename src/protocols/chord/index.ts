@@ -98,6 +98,7 @@ export const check: Checked = {
   budgets: { crashes: 1 },
   crashing: ['d'],
   ...checkRecovery(liveness, 'a'),
+  quiescent: true,
 };
 
 const PLACES = { a: 5, b: 20, c: 40, d: 50, e: 60, f: 1, g: 11, h: 33 };

@@ -1,6 +1,6 @@
 import type { Address } from '../../kernel/address.ts';
-import type { Goal, Spec, StepInvariant, World } from '../../kernel/spec.ts';
-
+import type { Goal, Invariant, Spec, StepInvariant, World } from '../../kernel/spec.ts';
+import { REPLY_MS, timeoutsOfAtLeast } from '../node-spec.ts';
 import { Node } from './chord.ts';
 import type { Peer } from './identifiers.ts';
 
@@ -128,6 +128,12 @@ function allIsFound(world: World): boolean {
 
 export const liveness: Readonly<Record<string, Goal>> = { allIsFound, ringIsIdeal, keysAreReplicated };
 
+/** Zave's proof assumes that only a dead node times out. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Node, () => ({
+  'successor timeout': REPLY_MS,
+  'predecessor timeout': REPLY_MS,
+}));
+
 export const spec: Spec = {
   invariants: {
     oneOrderedRing,
@@ -139,6 +145,7 @@ export const spec: Spec = {
       }
       return null;
     },
+    timeoutsAreLongEnough,
   },
   steps: { predecessorsOnlyGetCloser, newSuccessorsHaveAnswered },
   goals: {

@@ -1,13 +1,20 @@
+import { address } from '../../kernel/address.ts';
 import { checksOf, type Variants } from '../entry.ts';
+import { observed } from '../observed.ts';
 import { crashStop } from '../recovery.ts';
+import { ChunkServer } from './chunk-server.ts';
 import { FileService } from './chunk-store.ts';
+import { CODINGS } from './coding.ts';
 import * as entry from './index.ts';
+import { keyOf, type Name } from './messages.ts';
 import { destroy, read, write } from './requests.ts';
 import {
+  durableStateIsRecovered,
   everyChunkRegainsItsReplicas,
   isLostBeforeRepair,
   isOutOfTurn,
   judged,
+  masterAlone,
   operationsComplete,
   staleReplicasAreCollected,
   storedFileIsRead,
@@ -15,6 +22,21 @@ import {
 
 const IN_ORDER = { timely: true, network: 'fifo', inputOrder: 'listed' };
 const OVERWRITE = [write('bob', 'Dear Ann'), write('cid', 'Dear Bob'), read('ann')];
+
+const STALE: Name = { handle: 'x', version: 1, piece: 0 };
+const REPLICAS: readonly Name[] = [
+  STALE,
+  { ...STALE, version: 2 },
+  { ...STALE, version: 3 },
+  { ...STALE, version: 2, piece: 1 },
+  { ...STALE, handle: 'y' },
+];
+const KEEP_AND_DELETE = [
+  ...REPLICAS.map((name, at) => ({ type: 'keep', name, content: CODINGS.copies.pieceOf(`text ${at}`, name.piece) })),
+  { type: 'delete', keys: [keyOf(STALE)] },
+];
+
+const ObservedMaster = observed(FileService);
 
 export const variants: Variants = checksOf(entry, {
   /** Server a is silent from its first crash to its second. It misses a write, and returns with a stale replica. */
@@ -63,6 +85,26 @@ export const variants: Variants = checksOf(entry, {
       inputOrder: 'listed',
       budgets: { timers: 0 },
       ...judged(),
+    },
+  },
+  /** A server rewrites its disk to delete a replica, while it has other chunks, versions and pieces. */
+  checkpoint: {
+    nodes: { a: () => new ChunkServer() },
+    check: {
+      inputs: KEEP_AND_DELETE.map((message) => ({ from: address('files'), to: address('a'), message })),
+      invariants: { durableStateIsRecovered },
+    },
+  },
+  /** What the master logs, outputs and schedules. */
+  master: {
+    nodes: entry.service(['a', 'b', 'c'], (servers) => new ObservedMaster(servers, 'copies', 2)),
+    check: {
+      inputs: [{ type: 'monitor' }, { type: 'store', file: 'letter', text: 'Dear Ann' }].map((message) => ({
+        to: address('files'),
+        message,
+      })),
+      budgets: { timers: 0 },
+      ...masterAlone,
     },
   },
   /** A lost half is rebuilt from the other half and the parity. */

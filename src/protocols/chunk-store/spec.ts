@@ -1,10 +1,12 @@
 import type { Address } from '../../kernel/address.ts';
 import { equal } from '../../kernel/data/equal.ts';
 import { hashHex } from '../../kernel/data/hash.ts';
-import type { Goal, Spec, World } from '../../kernel/spec.ts';
+import type { Goal, Invariant, Spec, World } from '../../kernel/spec.ts';
 import { type KeyValueInput, keyValue } from '../../lab/histories/models.ts';
 import type { Checked, Input } from '../entry.ts';
 import { type History, notLinearizable, pendingOf, withInvocation, withResult } from '../history-spec.ts';
+import { intervalMs, REPLY_MS, recovers, timeoutsOfAtLeast } from '../node-spec.ts';
+import type { Observed } from '../observed.ts';
 import { ChunkServer } from './chunk-server.ts';
 import { FileService, type Metadata } from './chunk-store.ts';
 import type { Fetched, Message, Request, StoredPiece } from './messages.ts';
@@ -203,6 +205,47 @@ function acknowledgedWriteSurvives(world: World): string | null {
   return lost === undefined ? null : `the master has lost ${lost.client}'s acknowledged write to ${lost.file}`;
 }
 
+/** A live server answers the next heartbeat before the master gives up on it. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(FileService, (_, world) => ({
+  silence: intervalMs(world, 'again') + REPLY_MS,
+}));
+
+/** A copy outlasts the round trip to its sources. */
+const copiesHaveTime: Invariant = timeoutsOfAtLeast(ChunkServer, () => ({ abandon: REPLY_MS }));
+
+export const durableStateIsRecovered: Invariant = recovers(ChunkServer, () => new ChunkServer(), ['pieces']);
+
+interface MasterOutputs {
+  /** How often the heartbeat timer was set. */
+  readonly starts: number;
+  readonly replies: number;
+}
+
+type MasterWorld = World & { readonly history: MasterOutputs };
+
+/** Judges an `observed` master whose timers do not fire, and whose only requests are writes that name no client. */
+export const masterAlone: Checked = {
+  history: {
+    start: { starts: 0, replies: 0 },
+    next: ({ starts, replies }: MasterOutputs, { output }: Observed): MasterOutputs => ({
+      starts: starts + Number(output?.type === 'setTimer' && output.timer === 'again'),
+      replies: replies + Number(output !== undefined && 'file' in output),
+    }),
+  },
+  invariants: {
+    durableStateIsRecovered: recovers(FileService, ({ servers }) => new FileService(servers, 'copies', 1), [
+      'files',
+      'versions',
+      'isMonitoring',
+    ]),
+    /** Otherwise a steady stream of requests would prevent every repair. */
+    heartbeatsAreNotPostponed: ({ history }: MasterWorld) =>
+      history.starts > 1 ? 'a request restarts the heartbeat timer' : null,
+    onlyClientsAreAnswered: ({ history }: MasterWorld) =>
+      history.replies > 0 ? 'a write without a client is answered' : null,
+  },
+};
+
 /**
  * Returns model checker options that judge the requests that name a client, so that no read is stale. The `eventually`
  * properties count only from the first `fetch`. If that is the last input, it may come after every fault.
@@ -212,7 +255,7 @@ export function judged(eventually?: Readonly<Record<string, Goal>>): Checked {
   const afterFetch = (goal: Goal) => (world: World) => seenIn(world).isFetchRequested && goal(world);
   return {
     history: { start: NOTHING_SEEN, next: see },
-    invariants: { linearizable, acknowledgedWriteSurvives, ...spec.invariants },
+    invariants: { linearizable, acknowledgedWriteSurvives, ...spec.invariants, timeoutsAreLongEnough, copiesHaveTime },
     eventually:
       eventually && Object.fromEntries(Object.entries(eventually).map(([name, goal]) => [name, afterFetch(goal)])),
   };

@@ -41,6 +41,6 @@ export const SMALL: readonly string[] = ['to', 'be'];
 
 export const nodes: Nodes = cluster(['a', 'b'], SMALL, 'counts', make);
 
-export const check: Checked = { timely: true, budgets: { crashes: 1 }, crashing: ['a', 'b'] };
+export const check: Checked = { timely: true, budgets: { crashes: 1 }, crashing: ['a', 'b'], quiescent: true };
 
 export const larger: Larger = { nodes: cluster(['a', 'b', 'c', 'd'], LINES, 'often', make) };

@@ -43,7 +43,7 @@ const lowerFirst = ([left, right]: Forks, isLast: boolean): Forks => (isLast ? [
 
 export const nodes: Nodes = table(3, 1, lowerFirst);
 
-export const check: Checked = {};
+export const check: Checked = { quiescent: true };
 
 export const larger: Larger = { nodes: table(5, 20, lowerFirst) };
 

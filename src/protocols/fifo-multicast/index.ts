@@ -21,7 +21,7 @@ const make: Make = (...given) => new FifoMember(...given);
 
 export const nodes: Nodes = group({ a: 2, b: 0, c: 0 }, make);
 
-export const check: Checked = { budgets: { crashes: 1 } };
+export const check: Checked = { budgets: { crashes: 1 }, quiescent: { timers: ['send'] } };
 
 export const larger: Larger = { nodes: group({ a: 5, b: 4, c: 4, d: 4 }, make), scenario: SENDER_CRASHES };
 

@@ -37,7 +37,7 @@ export function members(
 
 export const nodes: Nodes = members(['a', 'b', 'c'], 'push');
 
-export const check: Checked = { timely: true, budgets: { duplicates: 1, crashes: 1 } };
+export const check: Checked = { timely: true, budgets: { duplicates: 1, crashes: 1 }, quiescent: true };
 
 export const larger: Larger = {
   nodes: members([...'abcdefghij'], 'both'),

@@ -1,5 +1,6 @@
 import type { Address } from '../../kernel/address.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
+import type { Invariant, Spec, World } from '../../kernel/spec.ts';
+import { intervalMs, REPLY_MS, timeoutsOfAtLeast } from '../node-spec.ts';
 import { Crashed, Machine, Player, SharedStorage } from './lockstep.ts';
 
 const live = (world: World): (readonly [Address, Machine])[] =>
@@ -13,6 +14,11 @@ function isLost(world: World): boolean {
   const winner = world.all(SharedStorage)[0]?.[1].winner;
   return crashed.length === 2 || crashed.some((at) => at === winner);
 }
+
+/** The next heartbeat, and its acknowledgement, arrive before a machine suspects the other. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Machine, (_, world) => ({
+  silence: intervalMs(world, 'tick') + REPLY_MS,
+}));
 
 export const spec: Spec = {
   invariants: {
@@ -39,6 +45,7 @@ export const spec: Spec = {
       if (first === undefined || first.done !== second?.done || first.sum === second.sum) return null;
       return `after roll ${first.done}, one machine has ${first.sum} and the other has ${second.sum}`;
     },
+    timeoutsAreLongEnough,
   },
   steps: {
     /** The Output Rule: the primary releases an output only when the backup has the log entry that produces it. */

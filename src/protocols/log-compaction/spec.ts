@@ -1,6 +1,7 @@
 import { equal } from '../../kernel/data/equal.ts';
-import type { Goal, Invariant, Spec } from '../../kernel/spec.ts';
+import type { Goal, Invariant, Spec, StepInvariant } from '../../kernel/spec.ts';
 import { allOperationsComplete, linearizable } from '../key-value-spec.ts';
+import { recovers } from '../node-spec.ts';
 import { Follower, Leader, Server } from './log-compaction.ts';
 
 /** Returns the last index that a server has, in its snapshot or in its log. */
@@ -36,10 +37,32 @@ const logIsCompacted: Invariant = (world) => {
   return null;
 };
 
+/** A snapshot replaces only the entries that it covers. */
+export const entriesAreKept: StepInvariant = (before, after) => {
+  for (const [at, earlier] of before.all<Server>(Server)) {
+    const server = after.process(at);
+    if (server instanceof Server && endOf(server) < endOf(earlier)) return `${at} discards entry ${endOf(earlier)}`;
+  }
+  return null;
+};
+
+/** A snapshot has every value and every session, in an instance whose clients each write one key of their own once. */
+export const snapshotsAreComplete: Invariant = (world) => {
+  for (const [at, { snapshot }] of world.all<Server>(Server)) {
+    const part = (['values', 'sessions'] as const).find(
+      (each) => Object.keys(snapshot.state[each]).length !== snapshot.index,
+    );
+    if (part !== undefined) return `the snapshot of ${at} lacks ${part} of its ${snapshot.index} entries`;
+  }
+  return null;
+};
+
 const followerHasSnapshot: Goal = (world) => world.all(Follower).some(([, { snapshot }]) => snapshot.index > 0);
 
+const durableStateIsRecovered: Invariant = recovers<Server>(Server, () => new Follower(1), ['snapshot', 'log']);
+
 export const spec: Spec = {
-  invariants: { linearizable, committedOnMajority, sameIndexSameState, logIsCompacted },
+  invariants: { linearizable, committedOnMajority, sameIndexSameState, logIsCompacted, durableStateIsRecovered },
   goals: { followerHasSnapshot },
   eventually: { allOperationsComplete },
 };

@@ -35,7 +35,7 @@ export function members(
 
 export const nodes: Nodes = members(['a', 'b', 'c'], 1);
 
-export const check: Checked = { network: 'fifo' };
+export const check: Checked = { network: 'fifo', quiescent: true };
 
 export const larger: Larger = { nodes: members([...'abcdefg'], 5) };
 

@@ -40,7 +40,7 @@ const broker = (bindings: Bindings): AnyProcess => new Broker(bindings);
 
 export const nodes: Nodes = market({ mailer: '*.new' }, ['orders.new', 'orders.paid', 'users.new'], broker);
 
-export const check: Checked = { timely: true, budgets: { crashes: 1 } };
+export const check: Checked = { timely: true, budgets: { crashes: 1 }, quiescent: true };
 
 const TOPICS = Array.from({ length: 4 }, () => ['orders.new', 'orders.paid', 'users.new']).flat();
 const BINDINGS = { mailer: '*.new', archive: 'orders.*', billing: 'orders.paid' };

@@ -36,6 +36,7 @@ export const check: Checked = {
   network: 'fifo',
   budgets: { crashes: 2 },
   ...checkRecovery(liveness, 'b'),
+  quiescent: true,
 };
 
 /** A crash of a, the first leader, is permanent. */

@@ -1,4 +1,5 @@
 import type { Goal, Invariant, Spec } from '../../kernel/spec.ts';
+import { REPLY_MS, timeoutsOfAtLeast } from '../node-spec.ts';
 import { Member } from './oldest-member.ts';
 
 export const liveness: Readonly<Record<string, Goal>> = {
@@ -12,6 +13,12 @@ export const liveness: Readonly<Record<string, Goal>> = {
     );
   },
 };
+
+/** Every live member answers a ping or a join in time. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Member, () => ({
+  timeout: REPLY_MS,
+  join: REPLY_MS,
+}));
 
 export const spec: Spec = {
   invariants: {
@@ -42,6 +49,7 @@ export const spec: Spec = {
       }
       return null;
     },
+    timeoutsAreLongEnough,
   },
   steps: {
     aMemberJoinsAsTheYoungest: (before, after) => {

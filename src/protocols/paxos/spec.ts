@@ -1,4 +1,5 @@
 import type { Goal, Invariant, Spec, World } from '../../kernel/spec.ts';
+import { REPLY_MS, timeoutsOfAtLeast } from '../node-spec.ts';
 import { Acceptor, Proposer, type Vote } from './paxos.ts';
 
 const proposersOf = (world: World): Proposer[] => world.all(Proposer).map(([, proposer]) => proposer);
@@ -95,6 +96,9 @@ export const conflictingVotes: Goal = (world) =>
 /** The consensus problem alone. The mistakes use it, so that their counterexamples run until two values are chosen. */
 export const consensus: Spec = { invariants: { agreement, validity }, goals: { chosen } };
 
+/** A proposer that gives up a ballot before both phases can end may never get a value chosen. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Proposer, () => ({ again: 2 * REPLY_MS }));
+
 /** Consensus, and the invariants of the paper's proof, which fail many steps before agreement does. */
 export const spec: Spec = {
   invariants: {
@@ -105,6 +109,7 @@ export const spec: Spec = {
     latestVoteIsAdopted,
     votesMatchProposals,
     chosenByMajority,
+    timeoutsAreLongEnough,
   },
   goals: { chosen, valueAdopted },
 };

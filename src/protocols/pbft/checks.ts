@@ -9,8 +9,16 @@ import * as entry from './index.ts';
 import { Silent } from './liar.ts';
 import type { Message } from './messages.ts';
 import { Replica } from './pbft.ts';
-import { CLIENT_SCRIPT, REPLICA_SCRIPT } from './script.ts';
-import { answered, linearizableResults, scriptIsAccepted } from './spec.ts';
+import {
+  AROUND_CHECKPOINT,
+  AROUND_VIEW_CHANGE,
+  CLIENT_SCRIPT,
+  type Delivery,
+  emptyView,
+  REPLICA_SCRIPT,
+  REQUEST,
+} from './script.ts';
+import { answered, durableStateIsRecovered, linearizableResults, scriptIsAccepted } from './spec.ts';
 
 /** A client with one request. It outputs that request, and the reply that makes it accept a result. */
 class ObservedClient extends Client {
@@ -56,6 +64,21 @@ const clients = [address('ann'), address('bob')];
 const [IsolatedReplica, IsolatedClient] = [isolated(Replica), isolated(Client)];
 const SCRIPTED: Checked = { network: 'fifo', timely: true };
 
+/** Gives each named replica its messages in every order. The other replicas are silent. */
+function inAnyOrder(scripts: Readonly<Record<string, readonly Delivery[]>>): { nodes: Nodes; check: Checked } {
+  const make = (at: Address) => () =>
+    at in scripts ? new Replica(replicas, { clients, retransmits: false }) : new Silent();
+  return {
+    nodes: Object.fromEntries(replicas.map((at) => [at, make(at)])),
+    check: {
+      inputs: Object.entries(scripts).flatMap(([to, script]) => script.map((each) => ({ ...each, to: address(to) }))),
+      obsolete: (_: Message, receiver: AnyProcess) => receiver instanceof Silent,
+      budgets: { timers: 1 },
+      invariants: { ...entry.spec.invariants, durableStateIsRecovered },
+    },
+  };
+}
+
 export const variants: Variants = checksOf(entry, {
   /** A replica goes through five views, and one message is replayed or edited. */
   'forged-messages': {
@@ -67,6 +90,12 @@ export const variants: Variants = checksOf(entry, {
     nodes: { forger: forgerOf(CLIENT_SCRIPT, clients), ann: () => new IsolatedClient(replicas, ['tea', 'milk']) },
     check: { ...SCRIPTED, goals: { answered } },
   },
+  /** A replica truncates its log, and must keep its view, and its pre-prepares and certificates after the checkpoint. */
+  checkpoint: inAnyOrder({ d: AROUND_CHECKPOINT }),
+  /** A replica joins a view change that others have started. */
+  'view-change': inAnyOrder({ d: AROUND_VIEW_CHANGE }),
+  /** Each of two replicas takes the other for the primary. */
+  'different-views': inAnyOrder({ b: [emptyView(2), REQUEST], c: [emptyView(5)] }),
   /** The primary or a backup crashes and restarts. */
   crash: {
     nodes: withSilent('b'),

@@ -53,6 +53,7 @@ export const check: Checked = {
   timely: true,
   unordered: ['votes', 'changes', 'replies'],
   budgets: { timers: 1 },
+  quiescent: true,
 };
 
 /** A timeout close to the network's latency causes many view changes, in every phase of a request. */

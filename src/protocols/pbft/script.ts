@@ -143,6 +143,38 @@ export const REPLICA_SCRIPT: Script = {
   overheard: [vote('prepare', 'd', tea), vote('commit', 'd', tea), checkpoint('d', 2), vote('commit', 'c', lostMilk)],
 };
 
+/** In different orders, these make a checkpoint stable in view 0, during a view change and in view 1, below two requests. */
+export const AROUND_CHECKPOINT: readonly Delivery[] = [
+  stableAt(2),
+  lostMilk,
+  vote('prepare', 'b', lostMilk),
+  gin,
+  vote('prepare', 'c', gin),
+  newView(1, [viewChange(1, 'a', [certificate(tea)]), viewChange(1, 'b'), viewChange(1, 'c')], [prePrepare(1, 1, TEA)]),
+  prePrepare(1, 3, MILK),
+].map((message) => ({ from: senderOf(message), message }));
+
+/** Two replicas ask for different views, while a state transfer executes a waiting request. */
+export const AROUND_VIEW_CHANGE: readonly Delivery[] = [
+  { type: 'request', request: TEA } as const,
+  viewChange(1, 'a'),
+  viewChange(2, 'a'),
+  viewChange(4, 'b'),
+  stableAt(2),
+].map((message) => ({ from: senderOf(message), message }));
+
+/** Starts a view that has nothing to propose again. */
+export function emptyView(view: number): Delivery {
+  const message = newView(
+    view,
+    [...'abc'].map((from) => viewChange(view, from)),
+    [],
+  );
+  return { from: message.from, message };
+}
+
+export const REQUEST: Delivery = { from: TEA.client, message: { type: 'request', request: TEA } };
+
 function reply(from: string, view: number, number: number, sequence: number): Delivery {
   return { from: address(from), message: { type: 'reply', view, number, result: STATE.slice(0, sequence).join(', ') } };
 }

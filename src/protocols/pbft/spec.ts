@@ -3,9 +3,10 @@ import type { Goal, Invariant, Spec, StepInvariant, World } from '../../kernel/s
 import { deterministic } from '../../lab/histories/sequential-model.ts';
 import type { Checked } from '../entry.ts';
 import { checkHistory } from '../history-spec.ts';
+import { recovers, timeoutsOfAtLeast } from '../node-spec.ts';
 import { Client } from './client.ts';
 import { BusyPrimary, Liar } from './liar.ts';
-import type { Message, PrePrepare } from './messages.ts';
+import type { Checkpoint, Message, PrePrepare, ViewChange, Vote } from './messages.ts';
 import { Replica } from './pbft.ts';
 import {
   faultsTolerated,
@@ -47,6 +48,13 @@ function conflict(a: PrePrepare, b: PrePrepare): boolean {
   return a.sequence === b.sequence && a.request !== b.request && nameOf(a.request) !== nameOf(b.request);
 }
 
+type Counted = Vote | Checkpoint | ViewChange;
+
+const viewOf = (message: Counted): number => ('view' in message ? message.view : 0);
+/** A replica keeps one message for each slot. */
+const slotOf = (message: Counted): string =>
+  `${message.type} ${message.from} ${'sequence' in message ? message.sequence : ''}`;
+
 /** Judges each step of a correct replica that is running both before and after it. */
 function eachStep(flawOf: (before: Replica, after: Replica) => string | null): StepInvariant {
   return (before, after) => {
@@ -66,6 +74,11 @@ export function answered(world: World): boolean {
 
 /** The replica has followed its script to the last view and the last checkpoint. */
 export const scriptIsAccepted: Goal = anyCorrect(({ view, lowWatermark }) => view === 4 && lowWatermark === 6);
+
+/** The timeout doubles with each view change, so that it eventually exceeds any message delay (section 4.5.2). */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Replica, ({ viewTimeoutMs, backoff }) => ({
+  impatient: viewTimeoutMs * 2 ** backoff,
+}));
 
 export const spec: Spec = {
   invariants: {
@@ -204,6 +217,7 @@ export const spec: Spec = {
       }
       return null;
     },
+    timeoutsAreLongEnough,
   },
   steps: {
     /** Fairness: while a replica's oldest request waits, nothing that the primary does postpones the view change. */
@@ -212,6 +226,22 @@ export const spec: Spec = {
       if (oldest === undefined || isChanging || next.view !== view || !next.waiting.has(oldest)) return null;
       if (next.timers.get('impatient') === timers.get('impatient')) return null;
       return `restarts its view-change timer, although '${oldest}' still waits`;
+    }),
+    /** Otherwise an attacker that keeps replaying old messages could keep a quorum from forming. */
+    newerMessagesAreKept: eachStep(({ votes, changes }, next) => {
+      if (votes === next.votes) return null;
+      const kept = [...next.votes.values(), ...next.changes.values()];
+      for (const message of [...votes.values(), ...changes.values()]) {
+        const older = kept.find((each) => viewOf(each) < viewOf(message) && slotOf(each) === slotOf(message));
+        if (older !== undefined)
+          return `replaces a ${older.type} of ${older.from} with one from the older view ${viewOf(older)}`;
+      }
+      return null;
+    }),
+    /** Each view change doubles the timeout, which shrinks only once a view has made progress (section 4.5.2). */
+    timeoutBacksOff: eachStep(({ view, backoff }, next) => {
+      const expected = next.view > view ? backoff + 1 : backoff;
+      return next.isChanging && next.backoff < expected ? `has too short a timeout for view ${next.view}` : null;
     }),
     /** Within a view, a replica accepts one pre-prepare for each sequence number, and keeps it until a checkpoint. */
     onePrePreparePerSequence: eachStep(({ log, view }, next) => {
@@ -288,3 +318,10 @@ export const linearizableResults: Checked = checkHistory(spec, appendOnlyList, {
   inputOf: (message: Message) => (message.type === 'request' ? nameOf(message.request) : null),
   resultOf: (message) => (message.type === 'reply' ? { output: message.result } : null),
 });
+
+export const durableStateIsRecovered: Invariant = recovers(Replica, ({ replicas }) => new Replica(replicas), [
+  'viewMessage',
+  'log',
+  'prepared',
+  'stable',
+]);

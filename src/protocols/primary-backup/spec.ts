@@ -1,6 +1,7 @@
 import { equal } from '../../kernel/data/equal.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
+import type { Invariant, Spec, World } from '../../kernel/spec.ts';
 import { allOperationsComplete, clientsIn, linearizable } from '../key-value-spec.ts';
+import { intervalMs, REPLY_MS, timeoutsOfAtLeast } from '../node-spec.ts';
 import { Server } from './primary-backup.ts';
 import { ViewService } from './view-service.ts';
 
@@ -24,6 +25,11 @@ function missingWrite(world: World, server: Server): string | null {
   }
   return null;
 }
+
+/** A live server's next ping arrives before the view service gives up on that server. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(ViewService, (_, world) => ({
+  silent: intervalMs(world, 'ping') + REPLY_MS,
+}));
 
 export const spec: Spec = {
   invariants: {
@@ -58,6 +64,7 @@ export const spec: Spec = {
       return clash === undefined ? null : `there are two different views with number ${clash.number}`;
     },
     linearizable,
+    timeoutsAreLongEnough,
   },
   steps: {
     /** The view changes only if one of its servers is suspected, or if it has no backup and gets one. */

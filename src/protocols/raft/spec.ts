@@ -1,7 +1,8 @@
 import type { Address } from '../../kernel/address.ts';
 import { equal } from '../../kernel/data/equal.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
+import type { Invariant, Spec, World } from '../../kernel/spec.ts';
 import { allOperationsComplete, linearizable } from '../key-value-spec.ts';
+import { intervalMs, REPLY_MS, timeoutsOfAtLeast } from '../node-spec.ts';
 import { type LogEntry, Server } from './raft.ts';
 
 type Named = readonly [Address, Server];
@@ -65,6 +66,11 @@ export function couldWin(candidate: Server, servers: readonly Named[]): boolean 
 const some = (world: World, test: (server: Server) => boolean): boolean =>
   world.all(Server).some(([, server]) => test(server));
 
+/** The timing requirement of section 5.6: a vote, and the leader's next heartbeat, arrive before the election timeout. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Server, (_, world) => ({
+  election: intervalMs(world, 'heartbeat') + REPLY_MS,
+}));
+
 /** The five properties of Figure 3, the lemmas behind them, and what clients observe. */
 export const spec: Spec = {
   invariants: {
@@ -125,6 +131,7 @@ export const spec: Spec = {
         return index === null ? null : `${b} lacks the entry at index ${index} that it has acknowledged to ${a}`;
       }),
     linearizable,
+    timeoutsAreLongEnough,
   },
   steps: {
     /** A leader never overwrites or deletes entries in its log. */

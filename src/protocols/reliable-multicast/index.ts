@@ -38,7 +38,7 @@ const make: Make = (...given) => new ReliableMember(...given);
 
 export const nodes: Nodes = group({ a: 1, b: 1, c: 0 }, make);
 
-export const check: Checked = { budgets: { crashes: 2 } };
+export const check: Checked = { budgets: { crashes: 2 }, quiescent: { timers: ['send'] } };
 
 export const larger: Larger = { nodes: group({ a: 4, b: 2, c: 2, d: 2, e: 2 }, make), scenario: SENDER_CRASHES };
 

@@ -24,7 +24,7 @@ export function candidates(names: readonly NodeId[], number: (index: number) => 
 
 export const nodes: Nodes = candidates(['a', 'b', 'c', 'd'], (index) => index);
 
-export const check: Checked = { budgets: { duplicates: 1 } };
+export const check: Checked = { budgets: { duplicates: 1 }, quiescent: true };
 
 /** Descending numbers are the worst case: n(n + 1) / 2 messages. */
 export const larger: Larger = { nodes: candidates([...'abcdefgh'], (index) => 8 - index) };

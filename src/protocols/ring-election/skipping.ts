@@ -4,6 +4,7 @@ import type { Goal, Spec, World } from '../../kernel/spec.ts';
 import type { Checked, Larger, Nodes } from '../entry.ts';
 import { checkRecovery, crashStop, simulateRecovery } from '../recovery.ts';
 import { SkippingCandidate } from './skipping-candidate.ts';
+import { timeoutsAreLongEnough } from './spec.ts';
 import { requireValidRing } from './valid-ring.ts';
 
 /** Creates a ring in the order of `names`. `number` returns the distinct number of the node at an index. */
@@ -28,6 +29,7 @@ const liveness: Readonly<Record<string, Goal>> = { agreed };
 
 export const spec: Spec = {
   invariants: {
+    timeoutsAreLongEnough,
     /** A node that has crashed may have been skipped, and takes over only after its restart. */
     theHighestWins: (world) => {
       const live = world.all(SkippingCandidate);
@@ -63,6 +65,7 @@ export const check: Checked = {
   budgets: { crashes: 2 },
   crashing: ['c'],
   ...checkRecovery(liveness, 'a'),
+  quiescent: { timers: ['ack timeout'] },
 };
 
 /** A crash of c, the highest node, is permanent. */

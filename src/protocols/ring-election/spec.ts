@@ -1,5 +1,7 @@
-import type { Spec } from '../../kernel/spec.ts';
+import type { Invariant, Spec } from '../../kernel/spec.ts';
+import { REPLY_MS, timeoutsOfAtLeast } from '../node-spec.ts';
 import { Candidate } from './ring-election.ts';
+import { SkippingCandidate } from './skipping-candidate.ts';
 
 export const spec: Spec = {
   invariants: {
@@ -18,3 +20,9 @@ export const spec: Spec = {
   },
   eventually: { elected: (world) => world.all(Candidate).some(([, { isLeader }]) => isLeader) },
 };
+
+/** Only a dead node may be skipped. */
+export const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(SkippingCandidate, () => ({
+  'ack timeout': REPLY_MS,
+  'leader timeout': REPLY_MS,
+}));

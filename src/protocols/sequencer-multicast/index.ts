@@ -29,7 +29,7 @@ export function group(names: readonly NodeId[], make: (others: OrderedMember['ot
 
 export const nodes: Nodes = group(['a', 'b'], (others) => new OrderedMember(others, 1));
 
-export const check: Checked = { timely: true, budgets: { crashes: 1, drops: 1 } };
+export const check: Checked = { timely: true, budgets: { crashes: 1, drops: 1 }, quiescent: true };
 
 export const larger: Larger = {
   nodes: group(['a', 'b', 'c', 'd'], (others) => new OrderedMember(others, 5)),

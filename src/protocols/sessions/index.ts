@@ -48,7 +48,7 @@ export function store(
 
 export const nodes: Nodes = store(['a', 'b'], ['ann'], ALL, 6);
 
-export const check: Checked = { timely: true, budgets: { crashes: 1 } };
+export const check: Checked = { timely: true, budgets: { crashes: 1 }, quiescent: true };
 
 export const larger: Larger = {
   nodes: store(['a', 'b', 'c'], ['ann', 'bob', 'cid'], ALL, 8),

@@ -41,6 +41,7 @@ export const check: Checked = {
   budgets: { crashes: 1, drops: 1 },
   crashing: ['c'],
   ...checkRecovery(liveness, 'a'),
+  quiescent: true,
 };
 
 /** A crash of g is permanent. Loss and pauses can make any member look dead, so accuracy is not required here. */

@@ -1,6 +1,8 @@
 import type { Address } from '../../kernel/address.ts';
+import { equal } from '../../kernel/data/equal.ts';
 import type { Goal, Invariant, Spec, StepInvariant, World } from '../../kernel/spec.ts';
 import type { Suspicion } from '../detector.ts';
+import { intervalMs, REPLY_MS, timeoutsOfAtLeast } from '../node-spec.ts';
 import { Member, type News } from './swim.ts';
 
 /** A step sends at most k = 2 messages, each with at most 3 updates. */
@@ -64,8 +66,15 @@ export function suspicionPrecedesDeath(outputs: readonly { readonly output: Susp
   return null;
 }
 
+/** A period has room for a direct probe and an indirect one. A suspect has λ log n periods to refute the suspicion. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Member, ({ sendCountMax }, world) => ({
+  'ack timeout': REPLY_MS,
+  period: intervalMs(world, 'ack timeout') + 2 * REPLY_MS,
+  'suspicion timeout': sendCountMax * intervalMs(world, 'period'),
+}));
+
 export const spec: Spec = {
-  invariants: { nobodyUpIsDead },
+  invariants: { nobodyUpIsDead, timeoutsAreLongEnough },
   steps: {
     piggybackingIsBounded: (before, after) => {
       for (const [at, member] of after.all(Member)) {
@@ -77,6 +86,20 @@ export const spec: Spec = {
           sent += Math.max(0, count - (earlier.sendCounts.get(other) ?? 0));
         }
         if (sent > UPDATES_PER_STEP_MAX) return `${at} piggybacks ${sent} updates in one step`;
+      }
+      return null;
+    },
+    /** Otherwise members would infect each other forever. A later incarnation is repeated to a sender that lacks it. */
+    oldNewsIsNotSpreadAgain: (before, after) => {
+      for (const [at, member] of after.all(Member)) {
+        const earlier = before.process(at);
+        if (!(earlier instanceof Member) || earlier === member) continue;
+        for (const [other, count] of member.sendCounts) {
+          if (count >= (earlier.sendCounts.get(other) ?? member.sendCountMax)) continue;
+          const news = member.news.get(other);
+          if (news?.incarnation === 1 && equal(news, earlier.news.get(other)))
+            return `${at} spreads old news of ${other} again`;
+        }
       }
       return null;
     },

@@ -45,7 +45,7 @@ export const FOUR: Readonly<Record<NodeId, NodeId | null>> = { a: null, b: 'c', 
 
 export const nodes: Nodes = machines(FOUR);
 
-export const check: Checked = {};
+export const check: Checked = { quiescent: { timers: ['finish'] } };
 
 export const larger: Larger = { nodes: machines({ a: null, b: 'e', c: 'a', d: 'f', e: 'c', f: 'b', g: 'd' }) };
 

@@ -12,7 +12,12 @@ showsItself('termination-detection', {
 
 test('a crash of the holder loses the token', async () => {
   assert.equal(
-    await violatedWith('termination-detection', { ...ONE_CRASH, crashing: ['c'], invariants: {} }),
+    await violatedWith('termination-detection', {
+      ...ONE_CRASH,
+      crashing: ['c'],
+      invariants: {},
+      quiescent: undefined,
+    }),
     'isDetected',
   );
 });

@@ -23,7 +23,7 @@ export const nodes: Nodes = {
   c: () => new TimedMember([address('a'), address('b')], 0),
 };
 
-export const check: Checked = { timely: true, budgets: { crashes: 1 } };
+export const check: Checked = { timely: true, budgets: { crashes: 1 }, quiescent: true };
 
 export const larger: Larger = {
   nodes: peers(['a', 'b', 'c', 'd'], (others) => new TimedMember(others, 4)),

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../kernel/address.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { tokenRing } from './ring.ts';
+import { isIdleToken } from './spec.ts';
 import { Member } from './token-ring.ts';
 
 export { spec } from './spec.ts';
@@ -26,7 +27,11 @@ export function members(names: readonly NodeId[], turns: number): Nodes {
 export const nodes: Nodes = members(['a', 'b', 'c'], 1);
 
 /** Timeouts may fire at any time, also while the token is merely slow. */
-export const check: Checked = { network: 'fifo', budgets: { drops: 1, crashes: 1, timers: 4 } };
+export const check: Checked = {
+  network: 'fifo',
+  budgets: { drops: 1, crashes: 1, timers: 4 },
+  quiescent: { except: isIdleToken },
+};
 
 export const larger: Larger = { nodes: members(['a', 'b', 'c', 'd', 'e'], 5) };
 

@@ -1,4 +1,5 @@
-import type { Spec } from '../../kernel/spec.ts';
+import type { Message } from '../../kernel/process.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { spec as exclusion } from '../contender-spec.ts';
 import { Member } from './token-ring.ts';
 
@@ -18,3 +19,8 @@ export const spec: Spec = {
     },
   },
 };
+
+/** Only the token circulates forever, and only while no member wants it. */
+export function isIdleToken({ type }: Message, world: World): boolean {
+  return type === 'token' && world.all(Member).every(([, { turnsLeft }]) => turnsLeft === 0);
+}

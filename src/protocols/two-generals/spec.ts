@@ -1,5 +1,11 @@
-import type { Spec } from '../../kernel/spec.ts';
+import type { Invariant, Spec } from '../../kernel/spec.ts';
+import { DELAY_MS_MAX, timeoutsOfAtLeast } from '../node-spec.ts';
 import { General } from './two-generals.ts';
+
+/** Without losses, the last messenger arrives before dawn. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(General, ({ plan }) => ({
+  dawn: plan.messengers * DELAY_MS_MAX + 1,
+}));
 
 export const spec: Spec = {
   invariants: {
@@ -16,6 +22,7 @@ export const spec: Spec = {
       }
       return null;
     },
+    timeoutsAreLongEnough,
   },
   goals: { bothAttack: (world) => world.all(General).every(([, { attacks }]) => attacks === true) },
   eventually: { decided: (world) => world.all(General).every(([, { attacks }]) => attacks !== null) },

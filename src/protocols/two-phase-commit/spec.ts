@@ -1,4 +1,5 @@
 import type { Goal, Invariant, Spec, StepInvariant, World } from '../../kernel/spec.ts';
+import { REPLY_MS, timeoutsOfAtLeast } from '../node-spec.ts';
 import { Coordinator, type Outcome, Participant } from './two-phase-commit.ts';
 
 const participantsOf = (world: World): readonly Participant[] => world.all(Participant).map(([, each]) => each);
@@ -94,9 +95,14 @@ const settled: Goal = (world) => {
 /** Agreement alone. The mistake uses it, so that its counterexample runs until the participants disagree. */
 export const atomicity: Spec = { invariants: { atomic } };
 
+/** Without failures, the coordinator does not abort a transaction for which all vote yes. */
+const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Coordinator, () => ({
+  'votes are late': REPLY_MS,
+}));
+
 /** The goal `committed` rules out the trivial solution, which always aborts. */
 export const spec: Spec = {
-  invariants: { atomic, commitIsUnanimous, coordinatorRemembers, onlyRequested },
+  invariants: { atomic, commitIsUnanimous, coordinatorRemembers, onlyRequested, timeoutsAreLongEnough },
   steps: { irrevocable },
   goals: { committed: allHave('committed'), aborted: allHave('aborted'), blocked },
   eventually: { settled },

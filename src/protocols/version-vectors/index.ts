@@ -38,7 +38,7 @@ const make: Make = (others) => new Replica(others);
 
 export const nodes: Nodes = store(['a', 'b'], { ann: 'a', bob: 'a', cid: 'b' }, make);
 
-export const check: Checked = { timely: true, budgets: { crashes: 1 }, crashing: ['b'] };
+export const check: Checked = { timely: true, budgets: { crashes: 1 }, crashing: ['b'], quiescent: true };
 
 const clients = { ann: 'a', bob: 'a', cid: 'b', dan: 'b', eve: 'c', fay: 'c', gus: 'a', hal: 'b' };
 

@@ -1,0 +1,11 @@
+import { checksOf, type Variants } from '../entry.ts';
+import * as entry from './index.ts';
+import { ReliableMember } from './reliable-multicast.ts';
+
+export const variants: Variants = checksOf(entry, {
+  /** A relay skips the sender and the previous member, so it takes three receivers to form a cycle. */
+  'four-members': {
+    nodes: entry.group({ a: 1, b: 0, c: 0, d: 0 }, (...given) => new ReliableMember(...given)),
+    check: {},
+  },
+});
