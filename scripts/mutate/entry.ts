@@ -8,6 +8,8 @@ import { protocolFiles } from './sources.ts';
 /** A mutant may take this multiple of the states and steps of the original, plus `BOUND_SLACK`. */
 const BOUND_FACTOR = 4;
 const BOUND_SLACK: Size = { states: 50_000, steps: 20_000 };
+/** A mutant that is listed as harmless may take this many times more states, because an optimization saves states. */
+const LISTED_FACTOR = 4;
 const NO_BOUND: Size = { states: Number.POSITIVE_INFINITY, steps: Number.POSITIVE_INFINITY };
 
 export interface Score {
@@ -61,8 +63,9 @@ export async function mutateEntry(folder: string, runner: Runner, options: Entry
 
   for (const mutant of mutants) {
     if (only.length > 0 && !only.some((text) => mutant.key.includes(text))) continue;
-    const { verdict } = await runner.run({ folder, mutant, bound });
     const isListed = Object.hasOwn(harmless, mutant.key);
+    const statesMax = isListed ? LISTED_FACTOR * bound.states : bound.states;
+    const { verdict } = await runner.run({ folder, mutant, bound: { ...bound, states: statesMax } });
     const outcome = verdict.type === 'survived' && isListed ? 'harmless' : verdict.type;
     score[outcome] += 1;
     if (outcome !== 'caught' || verbose) {

@@ -410,6 +410,7 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
     decisionDespiteTraitorousCommander: 'A lieutenant decides although the commander is a traitor.',
   },
   pbft: {
+    checkpointsArePeriodic: 'A stable checkpoint is at a multiple of the checkpoint period.',
     timeoutBacksOff: 'Each view change doubles the timeout, until a view makes progress.',
     newerMessagesAreKept: 'A replayed message does not replace one from a later view.',
     onePrepared: 'Correct replicas never prepare different requests with the same view and sequence number.',

@@ -11,6 +11,7 @@ import { destroy, read, write } from './requests.ts';
 import {
   durableStateIsRecovered,
   everyChunkRegainsItsReplicas,
+  isFetchedAfterTwoLosses,
   isLostBeforeRepair,
   isOutOfTurn,
   judged,
@@ -80,6 +81,11 @@ export const variants: Variants = checksOf(entry, {
   },
   /** Messages about the old version arrive after the new one is current. */
   'late-messages': {
+    nodes: {
+      files: () => new FileService([address('a'), address('b')], 'copies', 2),
+      a: () => new ChunkServer(),
+      b: () => new ChunkServer(),
+    },
     check: {
       inputs: [write('bob', 'Dear Ann'), read('ann'), write('cid', 'Dear Bob'), read('dan')],
       inputOrder: 'listed',
@@ -105,6 +111,17 @@ export const variants: Variants = checksOf(entry, {
       })),
       budgets: { timers: 0 },
       ...masterAlone,
+    },
+  },
+  /** A fourth piece is a whole copy, which replaces two lost pieces of the parity coding. */
+  'parity-and-copy': {
+    nodes: entry.service(['a', 'b', 'c', 'd'], (servers) => new FileService(servers, 'parity', 4)),
+    check: {
+      ...IN_ORDER,
+      inputs: [write('bob', 'Dear Ann'), destroy('a'), destroy('b'), read('ann')],
+      budgets: { timers: 0 },
+      ...judged(),
+      goals: { isFetchedAfterTwoLosses },
     },
   },
   /** A lost half is rebuilt from the other half and the parity. */

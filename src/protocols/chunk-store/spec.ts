@@ -151,6 +151,10 @@ export const isFetchedAfterMasterRestart: Goal = master(
   ({ hasRecovered, fetched }) => hasRecovered && fetched.size > 0,
 );
 
+export const isFetchedAfterTwoLosses: Goal = master(
+  ({ fetched }, world) => fetched.size > 0 && seenIn(world).lost.length === 2,
+);
+
 export const isCopying: Goal = (world) => liveServers(world).some(({ copies }) => copies.size > 0);
 
 /** Whether a stored chunk is on no live server, because its servers were lost with no time for a repair in between. */
@@ -216,8 +220,9 @@ const copiesHaveTime: Invariant = timeoutsOfAtLeast(ChunkServer, () => ({ abando
 export const durableStateIsRecovered: Invariant = recovers(ChunkServer, () => new ChunkServer(), ['pieces']);
 
 interface MasterOutputs {
-  /** How often the heartbeat timer was set. */
-  readonly starts: number;
+  readonly hasReceived: boolean;
+  /** How often a message has set the heartbeat timer. */
+  readonly restarts: number;
   readonly replies: number;
 }
 
@@ -226,9 +231,10 @@ type MasterWorld = World & { readonly history: MasterOutputs };
 /** Judges an `observed` master whose timers do not fire, and whose only requests are writes that name no client. */
 export const masterAlone: Checked = {
   history: {
-    start: { starts: 0, replies: 0 },
-    next: ({ starts, replies }: MasterOutputs, { output }: Observed): MasterOutputs => ({
-      starts: starts + Number(output?.type === 'setTimer' && output.timer === 'again'),
+    start: { hasReceived: false, restarts: 0, replies: 0 },
+    next: ({ hasReceived, restarts, replies }: MasterOutputs, { output }: Observed): MasterOutputs => ({
+      hasReceived: hasReceived || output?.type === 'receive',
+      restarts: restarts + Number(hasReceived && output?.type === 'setTimer' && output.timer === 'again'),
       replies: replies + Number(output !== undefined && 'file' in output),
     }),
   },
@@ -240,7 +246,7 @@ export const masterAlone: Checked = {
     ]),
     /** Otherwise a steady stream of requests would prevent every repair. */
     heartbeatsAreNotPostponed: ({ history }: MasterWorld) =>
-      history.starts > 1 ? 'a request restarts the heartbeat timer' : null,
+      history.restarts > 0 ? 'a request restarts the heartbeat timer' : null,
     onlyClientsAreAnswered: ({ history }: MasterWorld) =>
       history.replies > 0 ? 'a write without a client is answered' : null,
   },

@@ -164,6 +164,9 @@ export const spec: Spec = {
         ? null
         : `logs sequence number ${outside.sequence} with low watermark ${lowWatermark}`;
     }),
+    checkpointsArePeriodic: eachCorrect(({ lowWatermark, checkpointPeriod }) =>
+      lowWatermark % checkpointPeriod === 0 ? null : `has a checkpoint at ${lowWatermark}, within a period`,
+    ),
     /** Waiting for a request that is null or already executed would cause view changes without end. */
     waitsOnlyForPendingRequests: eachCorrect(({ waiting, executed }) => {
       const needless = [...waiting.keys()].find((digest) => digest === NULL_REQUEST || executed.includes(digest));
