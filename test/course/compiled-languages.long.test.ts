@@ -71,6 +71,21 @@ test("the course page's commands start a lab, and prepare a grading machine", {
   await run(directory, 'sh', '-ec', `${define}\n${prepare.text.replaceAll('/tmp/', '')}`);
 });
 
+test('state in a static field is reported, and no test sees that of an earlier one', {
+  skip: skipFor('java'),
+}, async (t) => {
+  const counts = await solution(t, 'rpc', 'java', [['    long seq;', '    static long seq;']]);
+  assert.match((await coterie(TEST, counts)).stdout, /two different replies.*static fields/);
+
+  const prints = await solution(t, 'rpc', 'java', [
+    ['  record Config', '  static int runs;\n  record Config'],
+    ['Coterie.serve(', 'System.out.println("run " + ++runs);\nCoterie.serve('],
+  ]);
+  const { code, stderr } = await coterie([...TEST.with(3, 'one-client,many-clients'), '--logs'], prints);
+  assert.equal(code, 0);
+  assert.match(stderr, /^run 1\nrun 1\n(?:run 1\n)?$/);
+});
+
 test('a real timer or a value receiver in Go is an error that says what to use', { skip: skipFor('go') }, async (t) => {
   const directory = await solution(t, 'rpc', 'go');
   const file = join(directory, 'solution.go');

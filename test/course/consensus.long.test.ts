@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { IS_WIDE } from '../seeds.ts';
 import { grade, solution, testMistakes, testReference, testSecondReference, testSkeletons } from './grading.ts';
 
 testSkeletons('consensus', 'one-client');
@@ -352,5 +353,25 @@ testMistakes('consensus', 'paxos', [
     what: 'leaves its accepted proposals out of a checkpoint',
     edits: [["...kept.map((proposal) => ({ type: 'accepted', proposal })),", '']],
     fails: { 'restart-after-checkpoint': 'linearizability' },
+  },
+]);
+
+for (const language of IS_WIDE ? ['go', 'java'] : []) {
+  for (const seed of ['7', '20261229']) testReference('consensus', language, '--seed', seed);
+}
+
+testMistakes('consensus', 'go', [
+  {
+    what: 'votes by the length of the log alone, in Go,',
+    edits: [['m.Last.atLeast(r.log.last())', 'm.Last.Index >= r.log.last().Index']],
+    fails: { 'stale-server': 'linearizability' },
+  },
+]);
+
+testMistakes('consensus', 'java', [
+  {
+    what: 'leaves the reply cache out of a snapshot, in Java,',
+    edits: [['Map.copyOf(latestByClient)', 'Map.of()']],
+    fails: { 'retry-after-snapshot': 'linearizability' },
   },
 ]);

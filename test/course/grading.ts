@@ -103,9 +103,11 @@ export function testSkeletons(lab, firstTest) {
 }
 
 /** Declares the test that `solutions/LAB/NAME` earns all 100 points. */
-export function testReference(lab, name) {
-  test(`the ${name} solution of ${lab} earns all points`, { skip: skipFor(languageOf(name)) }, async (t) => {
-    const { score, maxScore, tests } = await grade(await solution(t, lab, name));
+export function testReference(lab, name, ...flags) {
+  test([`the ${name} solution of ${lab} earns all points`, ...flags].join(' '), {
+    skip: skipFor(languageOf(name)),
+  }, async (t) => {
+    const { score, maxScore, tests } = await grade(await solution(t, lab, name), ...flags);
     const failures = tests.flatMap(({ name, failure }) => (failure === null ? [] : `${name}: ${failure.message}`));
     assert.deepEqual({ failures, score, maxScore }, { failures: [], score: 100, maxScore: 100 });
   });

@@ -53,14 +53,16 @@ async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
   const results: SavedResult[] = [];
   terminal.progress('building the solution');
   using executable = build();
+  using program = startSolution(executable.command, {
+    cwd: directory,
+    stepTimeoutMs,
+    restartLine: executable.restartLine,
+    ...(given.has('logs') && { onStderr: (text: string) => terminal.warn(text.replace(/\r?\n$/, '')) }),
+  });
   for (const test of tests) {
-    // Each test has its own processes, so that its result does not depend on the tests before it.
-    using program = startSolution(executable.command, {
-      cwd: directory,
-      stepTimeoutMs,
-      ...(given.has('logs') && { onStderr: (text: string) => terminal.warn(text.replace(/\r?\n$/, '')) }),
-    });
     const result = gradeTest(lab, test, program, { gradingSeed, onProgress: (text) => terminal.progress(text) });
+    // A test's result must not depend on the tests before it.
+    program.restart();
     terminal.progress(null);
     const traceFile = saveTrace(directory, result, (why) => printWarning(given, terminal, why));
     const studio = traceFile && commandToDebug(given, traceFile, directory);

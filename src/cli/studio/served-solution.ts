@@ -69,7 +69,7 @@ export class ServedSolution implements Disposable {
     if (this.#started?.info.version === version) return this.#started.info;
     this[Symbol.dispose]();
     const executable = build();
-    const program = startProgram(executable.command, this.#options);
+    const program = startProgram(executable.command, { ...this.#options, restartLine: executable.restartLine });
     const nodes = solutionNodes(test, program);
     try {
       const roles = new Map(Object.entries(test.nodes).map(([node, { role }]) => [node, role]));

@@ -13,12 +13,14 @@ import { type Language, TOOLCHAINS } from './workspace.ts';
 export interface Executable extends Disposable {
   /** Runs with the solution's directory as the working directory. */
   readonly command: string | readonly string[];
+  /** The line at which the program resets itself, if it can do so faster than a new process starts. */
+  readonly restartLine?: string;
 }
 
 const JDK = 'a JDK 17 or later';
 const PACKAGES = { go: 'Go 1.23 or later', javac: JDK, java: JDK, mvn: 'Maven' };
 const LIST_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath';
-/** Each test starts several JVMs, so a quick start matters more than peak speed. */
+/** A grade is too short to gain from the JVM's optimizing compiler. */
 const QUICK_START = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePerfData'];
 /** The JVM's own warnings would go to stdout, which carries the protocol. */
 const LOG_TO_STDERR = ['-Xlog:disable', '-Xlog:all=warning:stderr'];
@@ -44,7 +46,8 @@ export function buildSolution(directory: string, language: Language): Executable
   const output = mkdtempSync(join(tmpdir(), 'coterie-build-'));
   const remove = (): void => rmSync(output, { recursive: true, force: true });
   try {
-    return { command: (language === 'go' ? buildGo : buildJava)(directory, output), [Symbol.dispose]: remove };
+    if (language === 'go') return { command: buildGo(directory, output), [Symbol.dispose]: remove };
+    return { command: buildJava(directory, output), restartLine: 'restart', [Symbol.dispose]: remove };
   } catch (error) {
     remove();
     throw error;
@@ -80,7 +83,9 @@ function buildJava(directory: string, output: string): string[] {
   runTool('javac', [...flags, ...globSync('src/main/java/**/*.java', { cwd: directory }).sort()], directory);
   if (!existsSync(join(output, 'Solution.class')))
     throw new LabError(`${directory} must have the class Solution, without a package, in src/main/java/Solution.java`);
-  return ['java', ...QUICK_START, ...LOG_TO_STDERR, '-cp', classpath, 'coterie.Coterie'];
+  // Java 17 would generate code for each reflective constructor, again after each restart.
+  const reflection = '-Dsun.reflect.inflationThreshold=2147483647';
+  return ['java', ...QUICK_START, ...LOG_TO_STDERR, reflection, '-cp', classpath, 'coterie.Coterie'];
 }
 
 /** Maven runs once for each content of `pom.xml`, so later builds are quick, and need no network. */

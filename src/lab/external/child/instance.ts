@@ -30,10 +30,12 @@ export class Instance {
   readonly #launch: Launch;
   readonly #timeoutMs: number;
   readonly #onStderr: (text: string) => void;
+  readonly #restartLine: string | undefined;
   #running: Running | null = null;
 
-  constructor(launch: Launch, timeoutMs: number, onStderr: (text: string) => void) {
+  constructor(launch: Launch, timeoutMs: number, onStderr: (text: string) => void, restartLine?: string) {
     this.#launch = launch;
+    this.#restartLine = restartLine;
     this.#timeoutMs = timeoutMs;
     this.#onStderr = onStderr;
   }
@@ -83,6 +85,18 @@ export class Instance {
     if (extra !== null) {
       const problem = `the program printed more lines than it received events, such as ${firstLineOf(extra)}`;
       throw this.#stopWith('garbage', `${problem}; ${LOG_TO_STDERR}`);
+    }
+    this.stop();
+  }
+
+  /** Makes the next event find a program that has seen no other. */
+  restart(): void {
+    if (this.#running !== null && this.#restartLine !== undefined) {
+      try {
+        if (this.ask(this.#restartLine) === '') return;
+      } catch (error) {
+        if (!(error instanceof ProgramError)) throw error;
+      }
     }
     this.stop();
   }

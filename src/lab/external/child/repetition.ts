@@ -26,8 +26,8 @@ const KEPT_STEPS_MAX = 128;
 const START = '{"event":"start"';
 
 const ADVICE =
-  'a reply may depend only on the event, so keep everything in "state" or in records, and not in global variables, static fields or files, ' +
-  'use no random numbers, clock, threads or identity hash codes, and sort a set or hash table, such as a Go map, before iterating over it';
+  'a reply may depend only on the event, so keep everything in "state" or in records, and not in global variables or files, ' +
+  'use no static fields, random numbers, clock, threads or identity hash codes, and sort a set or hash table, such as a Go map, before iterating over it';
 
 interface Step {
   readonly line: string;
@@ -68,7 +68,7 @@ export class RepetitionCheck {
     this.#samples += 1;
     // Early in a run, the second instance has seen most steps, and so has the same global variables as the first.
     const isRestart = RESTARTS.includes(this.#samples) || (isRecovery && this.#recoveries === 1);
-    if (isRestart) this.#second.stop();
+    if (isRestart) this.#second.restart();
     const earlier = this.#kept[this.#samples % Math.max(1, this.#kept.length)] ?? step;
     try {
       // The second instance may have seen as many steps as the first, so a counter shows only if a step comes twice.

@@ -31,11 +31,21 @@ export interface ProgramOptions {
    * @internal
    */
   readonly checksRestarts?: boolean;
+  /**
+   * A line at which the program resets itself, and prints an empty line. Default: a reset takes a new process.
+   * @internal
+   */
+  readonly restartLine?: string | undefined;
 }
 
 export interface RunningProgram extends Program, Disposable {
   /** The number of events sent to the program, without cached steps and repetitions. */
   readonly calls: number;
+  /**
+   * Forgets all events so far, as if the program had just been started.
+   * @internal
+   */
+  restart(): void;
 }
 
 /**
@@ -51,23 +61,34 @@ class ChildProgram implements RunningProgram {
   calls = 0;
   readonly #first: Instance;
   readonly #second: Instance;
-  readonly #repetition: RepetitionCheck;
-  readonly #cache = new StepCache();
+  readonly #checksRestarts: boolean;
+  #repetition: RepetitionCheck;
+  #cache = new StepCache();
   /** The events since the last repeated step. An extra line that looks like a reply may have displaced their replies. */
   #unconfirmed: string[] = [];
   #isDisposed = false;
 
   constructor(command: string | readonly string[], options: ProgramOptions) {
-    const { cwd = process.cwd(), stepTimeoutMs = STEP_TIMEOUT_MS, onStderr = ignore } = options;
+    const { cwd = process.cwd(), stepTimeoutMs = STEP_TIMEOUT_MS, onStderr = ignore, restartLine } = options;
     if (!(stepTimeoutMs > 0)) throw new RangeError(`stepTimeoutMs must be positive: got ${stepTimeoutMs}`);
     const env = { ...process.env, ...REPRODUCIBLE, ...options.env };
-    this.#first = new Instance({ command, cwd, env }, stepTimeoutMs, onStderr);
+    this.#first = new Instance({ command, cwd, env }, stepTimeoutMs, onStderr, restartLine);
     this.#second = new Instance(
       { command, cwd, env: { ...env, ...SECOND_INSTANCE, ...options.secondEnv } },
       stepTimeoutMs,
       ignore,
+      restartLine,
     );
-    this.#repetition = new RepetitionCheck(this.#first, this.#second, options.checksRestarts ?? false);
+    this.#checksRestarts = options.checksRestarts ?? false;
+    this.#repetition = new RepetitionCheck(this.#first, this.#second, this.#checksRestarts);
+  }
+
+  restart(): void {
+    this.#first.restart();
+    this.#second.restart();
+    this.#repetition = new RepetitionCheck(this.#first, this.#second, this.#checksRestarts);
+    this.#cache = new StepCache();
+    this.#unconfirmed = [];
   }
 
   call(line: string): string {

@@ -12,6 +12,7 @@ import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -35,15 +36,32 @@ public final class Coterie {
         }
       };
 
+  /** With this line, 'coterie lab test' asks for a new instance. It is not part of PROTOCOL.md. */
+  private static final String RESTART = "restart";
+
+  /** Leaves Solution.main without running the rest of it. */
+  private static final class Restart extends Error {
+    private static final long serialVersionUID = 1;
+  }
+
   private Coterie() {}
 
   /** Runs Solution.main, with whatever it prints going to standard error from the start. */
   public static void main(String[] args) throws Throwable {
     System.setOut(System.err);
-    try {
-      Class.forName("Solution").getMethod("main", String[].class).invoke(null, (Object) args);
-    } catch (InvocationTargetException thrown) {
-      throw thrown.getCause();
+    while (true) {
+      SolutionLoader.current = new SolutionLoader(true);
+      Types.clearCaches();
+      Method main = SolutionLoader.current.loadClass("Solution").getMethod("main", String[].class);
+      main.setAccessible(true);
+      try {
+        main.invoke(null, (Object) args);
+        return;
+      } catch (InvocationTargetException thrown) {
+        if (!(thrown.getCause() instanceof Restart)) {
+          throw thrown.getCause();
+        }
+      }
     }
   }
 
@@ -56,6 +74,10 @@ public final class Coterie {
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8), 1 << 16);
     try {
       for (String line = input.readLine(); line != null; line = input.readLine()) {
+        if (line.equals(RESTART)) {
+          output.write('\n');
+          throw new Restart();
+        }
         String reply;
         try {
           reply = handle(roles, JsonParser.parseString(line).getAsJsonObject());

@@ -1,6 +1,5 @@
 package coterie;
 
-import java.io.File;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
 import java.lang.reflect.GenericArrayType;
@@ -67,8 +66,6 @@ final class Types {
   private static final Map<Class<?>, Map<String, Field>> FIELDS = new HashMap<>();
   private static final Map<Class<?>, Constructor<?>> CONSTRUCTORS = new HashMap<>();
   private static final Map<Class<?>, String> NAMES = new HashMap<>();
-  private static final Map<String, List<Class<?>>> CLASSES = new HashMap<>();
-  private static final List<String> COMPILED = new ArrayList<>();
   private static Object unsafe;
   private static Method allocateInstance;
 
@@ -166,7 +163,7 @@ final class Types {
     return name;
   }
 
-  private static String snakeCase(String name) {
+  static String snakeCase(String name) {
     StringBuilder words = new StringBuilder();
     for (int i = 0; i < name.length(); i++) {
       boolean endsAcronym = i + 1 < name.length() && Character.isLowerCase(name.charAt(i + 1));
@@ -183,7 +180,7 @@ final class Types {
   /** Returns the one class of the solution that has this name and fits a declared class. */
   static Class<?> find(String name, Class<?> declared) {
     Class<?> found = null;
-    for (Class<?> each : classesNamed(name)) {
+    for (Class<?> each : SolutionLoader.current.classesOfType(name)) {
       boolean isConcrete = each.isEnum() || !Modifier.isAbstract(each.getModifiers());
       if (!isConcrete || !declared.isAssignableFrom(each)) {
         continue;
@@ -201,46 +198,11 @@ final class Types {
     return found;
   }
 
-  private static List<Class<?>> classesNamed(String name) {
-    List<Class<?>> classes = CLASSES.get(name);
-    if (classes != null) {
-      return classes;
-    }
-    if (COMPILED.isEmpty()) {
-      for (String entry : System.getProperty("java.class.path").split(File.pathSeparator)) {
-        listClasses(new File(entry), "");
-      }
-    }
-    classes = new ArrayList<>();
-    for (String compiled : COMPILED) {
-      int start = Math.max(compiled.lastIndexOf('.'), compiled.lastIndexOf('$')) + 1;
-      while (start < compiled.length() && Character.isDigit(compiled.charAt(start))) {
-        start++;
-      }
-      if (snakeCase(compiled.substring(start)).equals(name)) {
-        try {
-          classes.add(Class.forName(compiled, false, Types.class.getClassLoader()));
-        } catch (ClassNotFoundException cause) {
-          throw new IllegalStateException(cause);
-        }
-      }
-    }
-    CLASSES.put(name, classes);
-    return classes;
-  }
-
-  private static void listClasses(File directory, String prefix) {
-    String[] names = directory.list();
-    if (names == null || prefix.equals("coterie.")) {
-      return;
-    }
-    for (String name : new TreeSet<>(List.of(names))) {
-      if (name.endsWith(".class")) {
-        COMPILED.add(prefix + name.substring(0, name.length() - ".class".length()));
-      } else {
-        listClasses(new File(directory, name), prefix + name + ".");
-      }
-    }
+  /** Lets the classes of an earlier loader be collected. */
+  static void clearCaches() {
+    FIELDS.clear();
+    CONSTRUCTORS.clear();
+    NAMES.clear();
   }
 
   /** Calls a record's canonical constructor, or the constructor without parameters of a class. */

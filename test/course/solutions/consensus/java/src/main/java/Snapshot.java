@@ -1,0 +1,2 @@
+/** The state machine just after the entry at {@code last}. */
+record Snapshot(Position last, Object state) {}
