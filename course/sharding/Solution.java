@@ -15,7 +15,13 @@ public final class Solution {
       Map<String, List<String>> groups,
       Configuration initial) {}
 
-  record Configuration(int number, List<String> members, List<String> owners) {}
+  // With immutable lists, the state may have one record in several places.
+  record Configuration(int number, List<String> members, List<String> owners) {
+    Configuration {
+      members = List.copyOf(members);
+      owners = List.copyOf(owners);
+    }
+  }
 
   // The requests from "app", and their replies. new Get("x") is {"type": "get", "key": "x"}.
   record Get(String key) implements Message {}
@@ -30,9 +36,17 @@ public final class Solution {
 
   record AppendOk(String value) implements Message {}
 
-  record Transaction(List<Message> operations) implements Message {}
+  record Transaction(List<Message> operations) implements Message {
+    Transaction {
+      operations = List.copyOf(operations);
+    }
+  }
 
-  record TransactionOk(List<Message> results) implements Message {}
+  record TransactionOk(List<Message> results) implements Message {
+    TransactionOk {
+      results = List.copyOf(results);
+    }
+  }
 
   record Join(String group) implements Message {}
 
@@ -42,13 +56,33 @@ public final class Solution {
 
   record Query() implements Message {}
 
-  record JoinOk(int number, List<String> members, List<String> owners) implements Message {}
+  record JoinOk(int number, List<String> members, List<String> owners) implements Message {
+    JoinOk {
+      members = List.copyOf(members);
+      owners = List.copyOf(owners);
+    }
+  }
 
-  record LeaveOk(int number, List<String> members, List<String> owners) implements Message {}
+  record LeaveOk(int number, List<String> members, List<String> owners) implements Message {
+    LeaveOk {
+      members = List.copyOf(members);
+      owners = List.copyOf(owners);
+    }
+  }
 
-  record MoveOk(int number, List<String> members, List<String> owners) implements Message {}
+  record MoveOk(int number, List<String> members, List<String> owners) implements Message {
+    MoveOk {
+      members = List.copyOf(members);
+      owners = List.copyOf(owners);
+    }
+  }
 
-  record QueryOk(int number, List<String> members, List<String> owners) implements Message {}
+  record QueryOk(int number, List<String> members, List<String> owners) implements Message {
+    QueryOk {
+      members = List.copyOf(members);
+      owners = List.copyOf(owners);
+    }
+  }
 
   record Refused() implements Message {}
 

@@ -19,7 +19,7 @@ import { parseBoolean } from './values/boolean.ts';
 /** Matches the flags that show a command line to be etcd's. */
 const ETCD_FLAG = /^--?(data-dir|config-file|listen-|initial-|advertise-client-urls)/;
 
-/** Runs a command line and returns its exit code. Errors are printed as one line on stderr. */
+/** Runs a command line and returns its exit code. Errors are printed as one line on stderr, except for a compiler's output. */
 export async function run(typed: readonly string[], unescaped: Terminal): Promise<number> {
   const escaped = withEscapedOutput(unescaped);
   const terminal = { ...escaped, env: withoutCarriageReturns(escaped) };
@@ -34,7 +34,8 @@ export async function run(typed: readonly string[], unescaped: Terminal): Promis
       return runWithSettings(command, given, terminal);
     });
   } catch (error) {
-    const message = resolveDocPaths(await completeCommands(oneLine(error), suggest));
+    const isVerbatim = error instanceof Error && 'isVerbatim' in error;
+    const message = isVerbatim ? error.message : resolveDocPaths(await completeCommands(oneLine(error), suggest));
     const frames = userFrames(error);
     if (!asksForJson(typed))
       warnLines(terminal, `coterie: ${message.replace(/^coterie: /, '')}\n${describeFrames(frames)}`);

@@ -33,7 +33,7 @@ for (const [language, file] of Object.entries(FILES)) {
     const { code, stdout, stderr } = await coterie([...TEST, '--gradescope'], directory);
     assert.equal(code, 2);
     for (const text of [stderr, JSON.parse(stdout).output])
-      assert.match(text, new RegExp(`${file}:\\d+:.*mesage`, 's'));
+      assert.match(text, new RegExp(`^(?:\\./)?${file}:\\d+:[^]*mesage`, 'm'));
   });
 
   test(`a submission in ${language} is graded without lab.json, and left as it is`, { skip }, async (t) => {
@@ -84,6 +84,15 @@ test('state in a static field is reported, and no test sees that of an earlier o
   const { code, stderr } = await coterie([...TEST.with(3, 'one-client,many-clients'), '--logs'], prints);
   assert.equal(code, 0);
   assert.match(stderr, /^run 1\nrun 1\n(?:run 1\n)?$/);
+});
+
+test('a Java solution that opens a file gets a new process for each restart', { skip: skipFor('java') }, async (t) => {
+  const logs =
+    'static { try { new java.util.logging.FileHandler("debug.log"); } catch (Exception e) { throw new Error(e); } }';
+  const directory = await solution(t, 'rpc', 'java', [['  record Config', `${logs} record Config`]]);
+  assert.equal((await coterie(TEST, directory)).code, 0);
+  // A handler takes the next name while an earlier one holds its lock, and only two instances run at a time.
+  assert.deepEqual(globSync('debug.log.[2-9]', { cwd: directory }), []);
 });
 
 test('a real timer or a value receiver in Go is an error that says what to use', { skip: skipFor('go') }, async (t) => {

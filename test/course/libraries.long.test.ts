@@ -3,9 +3,9 @@ import { message, start, testLibrary, timer } from './libraries.suite.ts';
 
 /** What the role `trap` does for each timer, and the error that must name it. */
 const COMMON_TRAPS = {
-  shared: /second in the state is the same .* as another part of the state/,
+  shared: /second in the state (?:is the same object as|shares its memory with) another part of the state/,
   function: /(?:callback|anything) in the state (?:has the type func|is a lambda)/,
-  'identity key': /pointers as keys|Identity has an identity hash code/,
+  'identity key': /a pointer in a key|Identity has an identity hash code/,
   'left out': /count would be forgotten/i,
   'half a character': /anything in the state .* between characters/,
   thread: /goroutine running|must not start threads/,
@@ -23,7 +23,8 @@ const typedTests = (traps) => async (t, run) => {
   await t.test('names what it cannot save or run', () => {
     const expected = Object.entries({ ...COMMON_TRAPS, ...traps });
     const replies = run('trap', ...expected.map(([name]) => timer(name)));
-    for (const [index, [name, error]] of expected.entries()) assert.match(replies[index].error ?? name, error);
+    for (const [index, [name, error]] of expected.entries())
+      assert.match(replies[index].error ?? JSON.stringify(replies[index].send), error, name);
     const [, later] = run('trap', timer('global node'), timer('global node'));
     assert.match(later.error, /an event that is over|a later event/);
   });
@@ -42,6 +43,8 @@ const typedTests = (traps) => async (t, run) => {
 testLibrary(
   'go',
   typedTests({
+    'pointer to an element': /latest in the state shares its memory/,
+    'pointer to nil': /list in the state points to nil/,
     unregistered: /main\.ballot, which is not registered/,
     'int64 in an interface': /is a int64 in an interface/,
     'pointer to a message': /remove the &/,
@@ -50,5 +53,15 @@ testLibrary(
 );
 testLibrary(
   'java',
-  typedTests({ 'timer thread': /must not start threads/, future: /thread/, comparator: /has a comparator/ }),
+  typedTests({
+    'timer thread': /must not start threads/,
+    future: /must not start threads/,
+    'common pool': /must not start threads/,
+    'shared by records': /identity in the state is the same object/,
+    view: /first in the state is a .*Unmodifiable/,
+    'access order': /ordered by access/,
+    assertion: /planted/,
+    'views in a message': /"list":\[2\].*\["a"\]/,
+    comparator: /has a comparator/,
+  }),
 );

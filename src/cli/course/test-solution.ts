@@ -32,6 +32,7 @@ export async function testSolution(given: Arguments, terminal: Terminal): Promis
   try {
     return await grade(given, terminal);
   } catch (error) {
+    terminal.progress(null);
     // Gradescope shows a student nothing but the results file.
     if (given.has('gradescope') && error instanceof LabError)
       await terminal.write(toJsonLine({ score: 0, output: error.message, tests: [] }));
@@ -53,6 +54,7 @@ async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
   const results: SavedResult[] = [];
   terminal.progress('building the solution');
   using executable = build();
+  terminal.progress(null);
   using program = startSolution(executable.command, {
     cwd: directory,
     stepTimeoutMs,

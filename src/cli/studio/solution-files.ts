@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import type { SolutionInfo } from '../../studio/lab/solution.ts';
 
 const SOURCE =
-  /\.(?:py|[cm]?[jt]s|go|rs|java|kt|scala|cs|c|cc|cpp|h|hpp|rb|pl|php|lua|exs?|erl|hs|ml|clj|swift|zig|sh)$/;
+  /\.(?:py|[cm]?[jt]s|go|rs|java|kt|scala|cs|c|cc|cpp|h|hpp|rb|pl|php|lua|exs?|erl|hs|ml|clj|swift|zig|sh)$|^(?:pom\.xml|go\.mod)$/;
 /** Hidden directories, dependencies and build output. */
 const SKIPPED = /^(?:\..*|node_modules|__pycache__|venv|vendor|target|build|dist)$/;
-const DEPTH_MAX = 6;
+const DEPTH_MAX = 10;
 const DIRECTORIES_MAX = 200;
 const FILES_MAX = 100;
 const FILE_BYTES_MAX = 512 * 1024;

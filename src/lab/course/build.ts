@@ -1,9 +1,9 @@
 /** Turns a solution's directory into the command that runs it. Go and Java are compiled first. */
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
+import { delimiter, dirname, join, resolve } from 'node:path';
 import { printableLines } from '../../kernel/text/printable.ts';
 import { withoutText } from '../source-text.ts';
 import { LabError } from './lab.ts';
@@ -25,6 +25,11 @@ const QUICK_START = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePer
 /** The JVM's own warnings would go to stdout, which carries the protocol. */
 const LOG_TO_STDERR = ['-Xlog:disable', '-Xlog:all=warning:stderr'];
 
+/** The message has a tool's output, whose lines must stay as they are. */
+class BuildError extends LabError {
+  readonly isVerbatim = true;
+}
+
 export function uncompiled(command: Executable['command']): Executable {
   return { command, [Symbol.dispose]() {} };
 }
@@ -43,8 +48,17 @@ export function buildSolution(directory: string, language: Language): Executable
     );
   if (language === 'typescript') return uncompiled([process.execPath, '--disable-warning=ExperimentalWarning', marker]);
   if (language === 'python') return uncompiled([process.platform === 'win32' ? 'python' : 'python3', '-B', marker]);
-  const output = mkdtempSync(join(tmpdir(), 'coterie-build-'));
-  const remove = (): void => rmSync(output, { recursive: true, force: true });
+  const output = mkdtempSync(resolve(tmpdir(), 'coterie-build-'));
+  // No signal handler can run during a grade, so after Ctrl-C a shell removes the directory, when its input ends.
+  const watcher = spawn('/bin/sh', ['-c', 'read line; rm -rf "$0"', output], {
+    detached: true,
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
+  watcher.on('error', () => {});
+  const remove = (): void => {
+    watcher.kill('SIGKILL');
+    rmSync(output, { recursive: true, force: true });
+  };
   try {
     if (language === 'go') return { command: buildGo(directory, output), [Symbol.dispose]: remove };
     return { command: buildJava(directory, output), restartLine: 'restart', [Symbol.dispose]: remove };
@@ -85,7 +99,7 @@ function buildJava(directory: string, output: string): string[] {
     throw new LabError(`${directory} must have the class Solution, without a package, in src/main/java/Solution.java`);
   // Java 17 would generate code for each reflective constructor, again after each restart.
   const reflection = '-Dsun.reflect.inflationThreshold=2147483647';
-  return ['java', ...QUICK_START, ...LOG_TO_STDERR, reflection, '-cp', classpath, 'coterie.Coterie'];
+  return ['java', ...QUICK_START, ...LOG_TO_STDERR, reflection, '-ea', '-cp', classpath, 'coterie.Coterie'];
 }
 
 /** Maven runs once for each content of `pom.xml`, so later builds are quick, and need no network. */
@@ -111,7 +125,7 @@ function runTool(tool: keyof typeof PACKAGES, words: readonly string[], cwd: str
   if (error !== undefined)
     throw new LabError(`cannot run '${tool}' (${error.message}): install ${PACKAGES[tool]}, and put it on the PATH`);
   if (status !== 0)
-    throw new LabError(
+    throw new BuildError(
       `'${tool}' cannot build the solution in ${cwd}:\n${printableLines((stdout + stderr).trimEnd())}`,
     );
 }

@@ -11,6 +11,8 @@ import (
 
 // decoder turns parsed JSON into typed values. It is the inverse of encoder.
 type decoder struct {
+	// state is nil unless a state is restored.
+	state                Handlers
 	ignoresUnknownFields bool
 	what                 string
 }
@@ -32,6 +34,10 @@ func (d decoder) decodeInto(pointer any, data any, what string) {
 
 func (d *decoder) value(target reflect.Value, data any) {
 	if data == nil {
+		return
+	}
+	if data == backPointer && d.state != nil && reflect.TypeOf(d.state).AssignableTo(target.Type()) {
+		target.Set(reflect.ValueOf(d.state))
 		return
 	}
 	switch target.Kind() {

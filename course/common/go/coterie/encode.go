@@ -10,10 +10,12 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
-	"unsafe"
 )
 
 const depthMax = 150
+
+// backPointer stands for a pointer to the state, inside that state.
+const backPointer = "$this"
 
 // encoder writes a value as JSON from which decoder restores an equal value, or else it panics.
 // json.Marshal would silently leave out unexported fields, and the types of values in interfaces.
@@ -22,13 +24,17 @@ type encoder struct {
 	out  []byte
 	// path has the names and indexes that lead to the current value.
 	path []any
-	// seen has the maps and structs written so far. It is nil if they may be shared.
-	seen map[reference]bool
+	// state is nil for a message or a record, which is a copy by design and may share its parts.
+	state Handlers
+	// regions has the memory that the pointers, maps and slices of the state refer to, so far.
+	regions []region
+	isInKey bool
 }
 
-type reference struct {
-	address unsafe.Pointer
-	to      reflect.Type
+type region struct {
+	start, end uintptr
+	kind       reflect.Kind
+	isScalar   bool
 }
 
 // encode returns the JSON of a value. Pass a pointer to an interface to get its "type" too.
@@ -38,9 +44,8 @@ func encode(value any, what string) json.RawMessage {
 	return e.out
 }
 
-// encodeState also refuses sharing. A message or a record is a copy by design.
 func encodeState(state Handlers) json.RawMessage {
-	e := encoder{what: "the state", seen: map[reference]bool{}}
+	e := encoder{what: "the state", state: state}
 	e.value(reflect.ValueOf(state))
 	return e.out
 }
@@ -67,11 +72,16 @@ func (e *encoder) value(value reflect.Value) {
 		e.fail("has the type %v, which cannot be saved: use structs, maps, slices, strings, numbers and booleans", value.Type())
 	case value.IsNil():
 		e.write("null")
+	case e.isBackPointer(value):
+		e.string(backPointer)
 	case kind == reflect.Interface:
 		e.dynamic(value.Elem())
 	case kind == reflect.Pointer:
 		e.requireUnshared(value)
-		e.value(value.Elem())
+		start := len(e.out)
+		if e.value(value.Elem()); string(e.out[start:]) == "null" {
+			e.fail("points to nil, and would come back as nil itself: use make, or no pointer")
+		}
 	case kind == reflect.Map:
 		e.requireUnshared(value)
 		e.table(value)
@@ -86,6 +96,9 @@ func (e *encoder) value(value reflect.Value) {
 func (e *encoder) dynamic(value reflect.Value) {
 	switch value.Type() {
 	case reflect.TypeFor[string](), reflect.TypeFor[int](), reflect.TypeFor[bool]():
+		if value.Interface() == backPointer {
+			e.fail("is the string %q in an interface, which is reserved: wrap it in a struct", backPointer)
+		}
 		e.value(value)
 		return
 	}
@@ -127,6 +140,9 @@ func (e *encoder) object(value reflect.Value, typeName string) {
 }
 
 func (e *encoder) list(value reflect.Value) {
+	if value.Kind() == reflect.Slice {
+		e.requireUnshared(value)
+	}
 	e.write("[")
 	for i := range value.Len() {
 		e.separate()
@@ -142,13 +158,12 @@ func (e *encoder) table(value reflect.Value) {
 		value reflect.Value
 	}
 	keyKind := value.Type().Key().Kind()
-	if keyKind == reflect.Pointer {
-		e.fail("has pointers as keys, and a restored pointer has another address: use a name, a number or a struct")
-	}
 	entries := make([]entry, 0, value.Len())
 	for iterator := value.MapRange(); iterator.Next(); {
 		start := len(e.out)
+		e.isInKey = true
 		e.value(iterator.Key())
+		e.isInKey = false
 		entries = append(entries, entry{bytes.Clone(e.out[start:]), iterator.Value()})
 		e.out = e.out[:start]
 	}
@@ -174,18 +189,39 @@ func (e *encoder) table(value reflect.Value) {
 	e.write(end)
 }
 
-// requireUnshared refuses a second reference to a map or a struct, because each would be restored as a separate copy.
+// requireUnshared refuses a second way to the same memory, because each would be restored as a separate copy.
+// Two slices, or two pointers to one string or number, are usually meant as copies.
 func (e *encoder) requireUnshared(value reflect.Value) {
-	target := value.Type().Elem()
-	if e.seen == nil || value.Kind() == reflect.Pointer && (target.Kind() != reflect.Struct || target.Size() == 0) {
+	if e.isInKey && value.Kind() == reflect.Pointer {
+		e.fail("has a pointer in a key, and a restored pointer has another address: use the value itself")
+	}
+	if e.state == nil {
 		return
 	}
-	shared := reference{value.UnsafePointer(), value.Type()}
-	if e.seen[shared] {
-		e.fail("is the same %v as another part of the state, but the next event would get two copies: "+
-			"keep it in one place, or use coterie.Clone", value.Type())
+	target := value.Type().Elem()
+	next := region{start: value.Pointer(), end: value.Pointer() + 1, kind: value.Kind()}
+	if next.kind == reflect.Slice {
+		next.end = next.start + uintptr(value.Len())*target.Size()
+	} else if next.kind == reflect.Pointer {
+		next.end = next.start + target.Size()
+		next.isScalar = target.Kind() == reflect.String || target.Kind() <= reflect.Float64
 	}
-	e.seen[shared] = true
+	for _, other := range e.regions {
+		overlaps := max(next.start, other.start) < min(next.end, other.end)
+		if overlaps && !(next.isScalar && other.isScalar) && !(next.kind == reflect.Slice && other.kind == reflect.Slice) {
+			e.fail("shares its memory with another part of the state, but the next event would get two copies: " +
+				"keep it in one place and pass it as an argument, or use coterie.Clone")
+		}
+	}
+	e.regions = append(e.regions, next)
+}
+
+// isBackPointer reports whether a part of the state points to the whole.
+func (e *encoder) isBackPointer(value reflect.Value) bool {
+	if value.Kind() == reflect.Interface {
+		value = value.Elem()
+	}
+	return len(e.path) > 0 && !e.isInKey && value.Kind() == reflect.Pointer && value.Interface() == e.state
 }
 
 func (e *encoder) child(step any, value reflect.Value) {

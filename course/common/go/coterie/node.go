@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"runtime"
 	"time"
 )
 
@@ -29,6 +30,8 @@ type Node struct {
 
 	config  any
 	effects *reply
+	// hasGoroutine is true if the handler left a goroutine running.
+	hasGoroutine bool
 }
 
 // Config returns the node's configuration as a struct, which may leave out fields.
@@ -86,6 +89,10 @@ func (n *Node) Checkpoint(records ...any) {
 }
 
 func (n *Node) pending() *reply {
+	if n.hasGoroutine {
+		// The error has been reported. A panic would end the program during another node's event.
+		runtime.Goexit()
+	}
 	if n.effects == nil {
 		fail("this *Node is from an event that is over: keep it out of goroutines and global variables")
 	}

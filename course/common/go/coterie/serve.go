@@ -133,6 +133,7 @@ func handle(roles Roles, event event) (effects reply) {
 		state.OnTimer(node, event.Timer)
 	}
 	if runtime.NumGoroutine() > goroutines {
+		node.hasGoroutine = true
 		fail("the handler left a goroutine running, whose work would be lost: do it in the handler, or use SetTimer")
 	}
 	effects.State = encodeState(state)
@@ -156,7 +157,7 @@ func restore(roles Roles, event event) Handlers {
 		saved = parse(encodeState(initial))
 	}
 	state := reflect.New(pointer.Elem()).Interface().(Handlers)
-	decoder{}.decodeInto(state, saved, "the state")
+	decoder{state: state}.decodeInto(state, saved, "the state")
 	return state
 }
 

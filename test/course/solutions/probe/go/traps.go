@@ -55,14 +55,15 @@ type Rich struct {
 	idle
 	node     *coterie.Node
 	contents *contents
+	whole    coterie.Handlers
 }
 
 func (r *Rich) OnStart(node *coterie.Node, records []any) {
-	r.node, r.contents = node, newContents()
+	r.node, r.contents, r.whole = node, newContents(), r
 }
 
 func (r *Rich) OnTimer(_ *coterie.Node, name string) {
-	if !reflect.DeepEqual(r.contents, newContents()) || !reflect.DeepEqual(coterie.Clone(r.contents), r.contents) {
+	if r.whole != r || !reflect.DeepEqual(r.contents, newContents()) || !reflect.DeepEqual(coterie.Clone(r.contents), r.contents) {
 		panic(fmt.Sprintf("the state came back as %+v", r.contents))
 	}
 	for peer := range map[string]bool{"a": true, "b": true, "c": true, "d": true, "e": true} {
@@ -78,7 +79,10 @@ type Trap struct {
 	first, second map[string]int
 	anything      any
 	callback      *func()
-	pointers      map[*ballot]int
+	pointers      map[struct{ to *ballot }]int
+	ballots       []ballot
+	latest        *ballot
+	list          *[]int
 	skipped       *struct {
 		Count int `json:"-"`
 	}
@@ -91,6 +95,11 @@ func (t *Trap) OnTimer(node *coterie.Node, name string) {
 	case "shared":
 		t.first = map[string]int{}
 		t.second = t.first
+	case "pointer to an element":
+		t.ballots = make([]ballot, 2)
+		t.latest = &t.ballots[1]
+	case "pointer to nil":
+		t.list = new([]int)
 	case "unregistered":
 		t.anything = ballot{}
 	case "int64 in an interface":
@@ -100,7 +109,7 @@ func (t *Trap) OnTimer(node *coterie.Node, name string) {
 	case "function":
 		t.callback = new(func())
 	case "identity key":
-		t.pointers = map[*ballot]int{{}: 1}
+		t.pointers = map[struct{ to *ballot }]int{{&ballot{}}: 1}
 	case "left out":
 		t.skipped = &struct {
 			Count int `json:"-"`

@@ -25,17 +25,6 @@ import java.util.zip.CRC32;
 public final class Coterie {
   private static final int FRAMES_MAX = 20;
 
-  /** A new thread inherits this variable, in its constructor, which is the place to refuse it. */
-  private static final ThreadLocal<Boolean> NO_THREADS =
-      new InheritableThreadLocal<>() {
-        @Override
-        protected Boolean childValue(Boolean parent) {
-          throw new IllegalStateException(
-              "a handler must not start threads, whose work would be lost or come in a random "
-                  + "order: do the work in the handler, or use setTimer");
-        }
-      };
-
   /** With this line, 'coterie lab test' asks for a new instance. It is not part of PROTOCOL.md. */
   private static final String RESTART = "restart";
 
@@ -52,7 +41,8 @@ public final class Coterie {
     while (true) {
       SolutionLoader.current = new SolutionLoader(true);
       Types.clearCaches();
-      Method main = SolutionLoader.current.loadClass("Solution").getMethod("main", String[].class);
+      Method main =
+          SolutionLoader.current.loadClass("Solution").getDeclaredMethod("main", String[].class);
       main.setAccessible(true);
       try {
         main.invoke(null, (Object) args);
@@ -62,6 +52,11 @@ public final class Coterie {
           throw thrown.getCause();
         }
       }
+      // Without an answer, the grader starts a new process.
+      if (SolutionLoader.current.mayHoldResources || Thread.activeCount() > 1) {
+        return;
+      }
+      new FileOutputStream(FileDescriptor.out).write('\n');
     }
   }
 
@@ -69,13 +64,12 @@ public final class Coterie {
   public static void serve(Map<String, Class<? extends Node>> roles) {
     // Standard output carries the protocol.
     System.setOut(System.err);
-    NO_THREADS.set(true);
+    NoThreads.enforce(true);
     OutputStream output = new FileOutputStream(FileDescriptor.out);
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8), 1 << 16);
     try {
       for (String line = input.readLine(); line != null; line = input.readLine()) {
         if (line.equals(RESTART)) {
-          output.write('\n');
           throw new Restart();
         }
         String reply;
@@ -89,11 +83,11 @@ public final class Coterie {
     } catch (IOException cause) {
       throw new UncheckedIOException(cause);
     } finally {
-      NO_THREADS.remove();
+      NoThreads.enforce(false);
     }
   }
 
-  /** Returns a short hash. Values that are equal have the same checksum. */
+  /** Returns a short hash. Equal values of the same classes have the same checksum. */
   public static String checksum(Object... values) {
     CRC32 hash = new CRC32();
     for (Object value : values) {

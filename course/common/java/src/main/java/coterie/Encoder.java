@@ -13,6 +13,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
@@ -40,16 +41,15 @@ final class Encoder {
   /** The node whose state is written, or null for a message or a record. */
   private final Node node;
 
-  /** The mutable objects in the state so far, and whether each was inside a record. */
-  private final Map<Object, Boolean> seen;
+  /** The mutable objects in the state so far. */
+  private final Set<Object> seen;
 
-  private int recordDepth;
   private int keyDepth;
 
   private Encoder(String what, Node node) {
     this.what = what;
     this.node = node;
-    this.seen = node == null ? null : new IdentityHashMap<>();
+    this.seen = node == null ? null : Collections.newSetFromMap(new IdentityHashMap<>());
   }
 
   static String encode(Object value, Type declared, String what) {
@@ -132,11 +132,10 @@ final class Encoder {
     }
     if (!type.isRecord()) {
       requireUsableAsKey(type);
-      if (value != node && hasMutableField(fields.values())) {
+      if (value != node && (hasMutableField(fields.values()) || Types.hasIdentity(type))) {
         requireUnshared(value);
       }
     }
-    recordDepth += type.isRecord() ? 1 : 0;
     for (Field field : fields.values()) {
       separate();
       out.append('"').append(field.getName()).append("\":");
@@ -146,7 +145,6 @@ final class Encoder {
         throw new IllegalStateException(cause);
       }
     }
-    recordDepth -= type.isRecord() ? 1 : 0;
     out.append('}');
   }
 
@@ -176,7 +174,7 @@ final class Encoder {
   }
 
   private void collection(Object value, Type declared) {
-    Class<?> type = Types.collectionOf(value);
+    Class<?> type = Types.collectionOf(value, node == null);
     Class<?> expected = Types.classOf(declared);
     if (type == null || !expected.isAssignableFrom(type)) {
       throw failure(
@@ -186,6 +184,8 @@ final class Encoder {
         || value instanceof SortedSet<?> set && set.comparator() != null
         || value instanceof PriorityQueue<?> queue && queue.comparator() != null) {
       throw failure("has a comparator, which cannot be saved: make the elements Comparable");
+    } else if (value instanceof LinkedHashMap<?, ?> map && isAccessOrdered(map)) {
+      throw failure("is ordered by access, which cannot be saved: remove and put the key instead");
     } else if (!Types.isImmutable(value)) {
       requireUnshared(value);
     }
@@ -267,14 +267,10 @@ final class Encoder {
   }
 
   private void requireUsableAsKey(Class<?> type) {
-    try {
-      if (keyDepth > 0 && type.getMethod("hashCode").getDeclaringClass() == Object.class) {
-        throw failure(
-            ("is in a key of a map or set, but " + type.getSimpleName() + " has an identity hash ")
-                + "code, so a restored key would never be found: use a record, a List or a String");
-      }
-    } catch (NoSuchMethodException cause) {
-      throw new IllegalStateException(cause);
+    if (keyDepth > 0 && Types.hasIdentity(type)) {
+      throw failure(
+          ("is in a key of a map or set, but " + type.getSimpleName() + " has an identity hash ")
+              + "code, so a restored key would never be found: use a record, a List or a String");
     }
   }
 
@@ -287,14 +283,29 @@ final class Encoder {
     return false;
   }
 
-  /** Records are values, so they may share their parts with each other. */
   private void requireUnshared(Object value) {
-    Boolean wasInRecord = seen == null ? null : seen.put(value, recordDepth > 0);
-    if (wasInRecord != null && !(wasInRecord && recordDepth > 0)) {
-      throw failure(
-          "is the same object as another part of the state, but the next event would get two "
-              + "copies: keep it in one place, or copy it");
+    if (seen == null || seen.add(value)) {
+      return;
+    } else if (path.get(path.size() - 1).toString().startsWith("this$")) {
+      throw failure("is the outer object of an inner class: make that class static");
     }
+    throw failure(
+        "is the same object as another part of the state, but the next event would get two copies: "
+            + "keep it in one place, copy it, or make it immutable, as a record whose "
+            + "constructor calls List.copyOf is");
+  }
+
+  private static boolean isAccessOrdered(LinkedHashMap<?, ?> map) {
+    if (map.getClass() != LinkedHashMap.class) {
+      return false;
+    }
+    @SuppressWarnings("unchecked")
+    Map<Object, Object> probe = (Map<Object, Object>) map.clone();
+    probe.clear();
+    probe.put(1, 1);
+    probe.put(2, 2);
+    probe.get(1);
+    return probe.keySet().iterator().next().equals(2);
   }
 
   private void child(Object step, Object value, Type declared) {

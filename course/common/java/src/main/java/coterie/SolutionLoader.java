@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 
 /**
  * Loads the solution's classes afresh, and so with new static fields. A grade restarts a solution
@@ -21,6 +22,16 @@ final class SolutionLoader extends ClassLoader {
 
   /** The loader of the running solution. Without main, its classes are on the class path. */
   static SolutionLoader current = new SolutionLoader(false);
+
+  /** The classes with which a solution cannot open a file or a socket, or set up a logger. */
+  private static final Pattern PURE =
+      Pattern.compile(
+          "(coterie|jdk.internal|com.google.gson|java.lang|java.math|java.nio.charset)[.].*"
+              + "|java.util(.function|.stream|.regex|.concurrent.*)?[.][^.]*"
+              + "|java.io.(PrintStream|Serializable|.*Exception)");
+
+  /** Whether the solution may have left something behind that only a new process is rid of. */
+  boolean mayHoldResources;
 
   private final boolean isFresh;
   private final Map<String, List<Class<?>>> classesByType = new HashMap<>();
@@ -60,6 +71,7 @@ final class SolutionLoader extends ClassLoader {
   @Override
   protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
     if (!isFresh || !FILES.containsKey(name)) {
+      mayHoldResources |= !PURE.matcher(name).matches();
       return super.loadClass(name, resolve);
     }
     Class<?> loaded = findLoadedClass(name);

@@ -66,6 +66,7 @@ final class Types {
   private static final Map<Class<?>, Map<String, Field>> FIELDS = new HashMap<>();
   private static final Map<Class<?>, Constructor<?>> CONSTRUCTORS = new HashMap<>();
   private static final Map<Class<?>, String> NAMES = new HashMap<>();
+  private static final Map<Class<?>, Boolean> IDENTITIES = new HashMap<>();
   private static Object unsafe;
   private static Method allocateInstance;
 
@@ -203,6 +204,7 @@ final class Types {
     FIELDS.clear();
     CONSTRUCTORS.clear();
     NAMES.clear();
+    IDENTITIES.clear();
   }
 
   /** Calls a record's canonical constructor, or the constructor without parameters of a class. */
@@ -251,23 +253,36 @@ final class Types {
     }
   }
 
-  /** Returns the collection as which a value is saved, or null if it cannot be. */
-  static Class<?> collectionOf(Object value) {
+  /**
+   * Returns the collection as which a value is saved, or null if it cannot be. A view such as
+   * keySet would lose the link to its source, so it can be saved only where a copy is meant.
+   */
+  static Class<?> collectionOf(Object value, boolean isCopy) {
     Class<?> type = value.getClass();
-    if (type == RestoredMap.class || type == RestoredSet.class) {
-      return type == RestoredMap.class ? HashMap.class : HashSet.class;
-    } else if (COLLECTIONS.contains(type)) {
+    boolean isSet = value instanceof Set;
+    boolean isMap = value instanceof Map;
+    if (COLLECTIONS.contains(type)) {
       return type;
-    } else if (value instanceof List && isFromJdk(type) && !isView(type)) {
-      return ArrayList.class;
-    } else if (isImmutable(value)) {
-      return value instanceof Set ? HashSet.class : HashMap.class;
+    } else if (type == RestoredMap.class || type == RestoredSet.class || isImmutable(value)) {
+      return isSet ? HashSet.class : isMap ? HashMap.class : ArrayList.class;
+    } else if (isCopy && isFromJdk(type) || type.getName().equals("java.util.Arrays$ArrayList")) {
+      return isSet ? LinkedHashSet.class : isMap ? LinkedHashMap.class : ArrayList.class;
     }
     return null;
   }
 
-  private static boolean isView(Class<?> list) {
-    return list.getName().contains("SubList") && !list.getName().contains("Immutable");
+  /** Returns whether a class has the equals and hashCode of Object. */
+  static boolean hasIdentity(Class<?> type) {
+    Boolean hasIdentity = IDENTITIES.get(type);
+    if (hasIdentity == null) {
+      try {
+        hasIdentity = type.getMethod("hashCode").getDeclaringClass() == Object.class;
+      } catch (NoSuchMethodException cause) {
+        throw new IllegalStateException(cause);
+      }
+      IDENTITIES.put(type, hasIdentity);
+    }
+    return hasIdentity;
   }
 
   /** Returns whether a collection is from a method such as List.of or Collections.emptyMap. */
