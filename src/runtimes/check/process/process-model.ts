@@ -130,7 +130,7 @@ class ModelOfProcesses<H> {
 
   model(): ProcessModel<H> {
     const cache = this.#cache;
-    const { prune, budgets, timely, quiescent } = this.#options;
+    const { prune, budgets, timely, quiescent, network } = this.#options;
     const model: ProcessModel<H> = {
       initial: () => this.#initial(),
       actions: (state) => this.#actions(state),
@@ -162,7 +162,8 @@ class ModelOfProcesses<H> {
       }),
       cache,
     };
-    if (!quiescent) return model;
+    // A `set` network keeps every message in flight.
+    if (!quiescent || network === 'set') return model;
     return { ...model, divergence: () => divergenceOf(model, quiescent === true ? {} : quiescent) };
   }
 

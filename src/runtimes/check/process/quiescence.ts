@@ -13,9 +13,12 @@ import type { WorldState } from './layout.ts';
 import type { Quiescence } from './options.ts';
 import type { CheckedWorld } from './world.ts';
 
-const STEPS_MAX = 100;
+/** A correct run can be long: a ring election among 20 nodes takes 210 steps, and a client's workload adds to that. */
+const STEPS_MAX = 5_000;
+/** The counterexample has only the start of the run. */
+const SHOWN_STEPS = 100;
 
-type Steps = Pick<PrintedModel<WorldState, Action>, 'actions' | 'next' | 'fingerprint'> & {
+type Steps = Pick<PrintedModel<WorldState, Action>, 'actions' | 'next' | 'fingerprint' | 'prune'> & {
   readonly inFlight: (state: WorldState) => readonly SentMessage[];
   readonly world: (state: WorldState) => CheckedWorld<unknown>;
 };
@@ -40,16 +43,16 @@ export function divergenceOf(model: Steps, { except, timers = [] }: Quiescence):
     const lastTaken = new Map<unknown, number>();
     const turnOf = (action: Action): number => lastTaken.get(sourceOf(action)) ?? -1;
     let state = start;
-    while (!isKnownToEnd(state) && !isExempt(state)) {
+    for (let count = 1; !isKnownToEnd(state) && !isExempt(state) && !model.prune?.(state); count += 1) {
       const enabled = model.actions(state).filter((action) => passesOn(action, timers));
       if (enabled.length === 0) break;
       const action = enabled.reduce((a, b) => (turnOf(b) < turnOf(a) ? b : a));
-      lastTaken.set(sourceOf(action), steps.length);
+      lastTaken.set(sourceOf(action), count);
       state = model.next(state, action) ?? state;
-      steps.push({ action, state });
-      if (steps.length < STEPS_MAX) continue;
+      if (count <= SHOWN_STEPS) steps.push({ action, state });
+      if (count < STEPS_MAX) continue;
       hasDiverged = true;
-      const reason = `messages have been passed on for the last ${STEPS_MAX} steps, and still circulate`;
+      const reason = `messages have been passed on for the last ${SHOWN_STEPS} steps, and still circulate ${STEPS_MAX - SHOWN_STEPS} steps later`;
       return { property: 'messagesDieOut', reason, steps };
     }
     silentCount = seen.size;
