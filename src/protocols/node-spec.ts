@@ -1,5 +1,5 @@
 /** Properties of a node's timers and disk. Only the model checker shows those: in a simulation, the properties hold trivially. */
-import { type NodeId, nodeOf, processOf } from '../kernel/address.ts';
+import { type Address, type NodeId, nodeOf, processOf } from '../kernel/address.ts';
 import { equal } from '../kernel/data/equal.ts';
 import type { AnyProcess, Timer } from '../kernel/process.ts';
 import type { Invariant, ProcessClass, World } from '../kernel/spec.ts';
@@ -28,10 +28,13 @@ export const DELAY_MS_MAX = 10;
 /** The shortest timeout that no reply can miss. */
 export const REPLY_MS: number = 2 * DELAY_MS_MAX + 1;
 
-/** Returns the longest duration of the pending timers of a type, such as the interval between heartbeats, or 0. */
-export function intervalMs(world: World, type: string): number {
+const timersOf = (world: Inspectable, at: Address): PendingTimer[] =>
+  world.nodeState(nodeOf(at)).timers.filter(({ process }) => process === processOf(at));
+
+/** Returns the longest duration of a class's pending timers of a type, such as the interval between heartbeats, or 0. */
+export function intervalMs(world: World, kind: ProcessClass<AnyProcess>, type: string): number {
   if (!isInspectable(world)) return 0;
-  const timers = [...world.processes()].flatMap(([at]) => world.nodeState(nodeOf(at)).timers);
+  const timers = world.all(kind).flatMap(([at]) => timersOf(world, at));
   return Math.max(0, ...timers.filter(({ timer }) => typeOf(timer) === type).map(({ maxMs }) => maxMs));
 }
 
@@ -48,9 +51,9 @@ export function timeoutsOfAtLeast<P extends AnyProcess>(
     if (!isInspectable(world)) return null;
     for (const [at, process] of world.all(kind)) {
       const bounds = boundsOf(process, world);
-      for (const { process: owner, timer, minMs } of world.nodeState(nodeOf(at)).timers) {
+      for (const { timer, minMs } of timersOf(world, at)) {
         const boundMs = bounds[typeOf(timer)] ?? 0;
-        if (owner !== processOf(at) || minMs >= boundMs) continue;
+        if (minMs >= boundMs) continue;
         return `the timer '${typeOf(timer)}' of ${at} may fire after ${minMs} ms, but must wait at least ${boundMs} ms`;
       }
     }

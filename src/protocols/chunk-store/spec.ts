@@ -211,7 +211,7 @@ function acknowledgedWriteSurvives(world: World): string | null {
 
 /** A live server answers the next heartbeat before the master gives up on it. */
 const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(FileService, (_, world) => ({
-  silence: intervalMs(world, 'again') + REPLY_MS,
+  silence: intervalMs(world, FileService, 'again') + REPLY_MS,
 }));
 
 /** A copy outlasts the round trip to its sources. */

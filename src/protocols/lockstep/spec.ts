@@ -17,7 +17,7 @@ function isLost(world: World): boolean {
 
 /** The next heartbeat, and its acknowledgement, arrive before a machine suspects the other. */
 const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Machine, (_, world) => ({
-  silence: intervalMs(world, 'tick') + REPLY_MS,
+  silence: intervalMs(world, Machine, 'tick') + REPLY_MS,
 }));
 
 export const spec: Spec = {

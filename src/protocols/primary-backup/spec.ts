@@ -28,7 +28,7 @@ function missingWrite(world: World, server: Server): string | null {
 
 /** A live server's next ping arrives before the view service gives up on that server. */
 const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(ViewService, (_, world) => ({
-  silent: intervalMs(world, 'ping') + REPLY_MS,
+  silent: intervalMs(world, Server, 'ping') + REPLY_MS,
 }));
 
 export const spec: Spec = {

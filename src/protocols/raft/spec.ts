@@ -68,7 +68,7 @@ const some = (world: World, test: (server: Server) => boolean): boolean =>
 
 /** The timing requirement of section 5.6: a vote, and the leader's next heartbeat, arrive before the election timeout. */
 const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Server, (_, world) => ({
-  election: intervalMs(world, 'heartbeat') + REPLY_MS,
+  election: intervalMs(world, Server, 'heartbeat') + REPLY_MS,
 }));
 
 /** The five properties of Figure 3, the lemmas behind them, and what clients observe. */

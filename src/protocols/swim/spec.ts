@@ -69,8 +69,8 @@ export function suspicionPrecedesDeath(outputs: readonly { readonly output: Susp
 /** A period has room for a direct probe and an indirect one. A suspect has λ log n periods to refute the suspicion. */
 const timeoutsAreLongEnough: Invariant = timeoutsOfAtLeast(Member, ({ sendCountMax }, world) => ({
   'ack timeout': REPLY_MS,
-  period: intervalMs(world, 'ack timeout') + 2 * REPLY_MS,
-  'suspicion timeout': sendCountMax * intervalMs(world, 'period'),
+  period: intervalMs(world, Member, 'ack timeout') + 2 * REPLY_MS,
+  'suspicion timeout': sendCountMax * intervalMs(world, Member, 'period'),
 }));
 
 export const spec: Spec = {
