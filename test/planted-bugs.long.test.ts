@@ -105,6 +105,13 @@ const BUGS: Readonly<Record<string, readonly PlantedBug[]>> = {
       caughtBy: 'checks/wrap-around: keysAreReplicated',
     },
     {
+      entry: 'blockchain',
+      bug: 'a coin without an owner can be spent',
+      file: 'blockchain/ledger.ts',
+      change: ['owner === undefined || ', ''],
+      caughtBy: 'checks/forged-messages: chainsAreValid',
+    },
+    {
       entry: 'compare-and-set',
       bug: 'the register logs the old value',
       change: ['this.persist(this.value);', 'this.persist(message.from);'],
@@ -846,6 +853,21 @@ const BUGS: Readonly<Record<string, readonly PlantedBug[]>> = {
         'this.sendCounts.set(member, 0);\n    if (!overrides(news, this.newsOf(member))) return;',
       ],
       caughtBy: 'check: oldNewsIsNotSpreadAgain',
+    },
+    {
+      entry: 'log-compaction',
+      bug: 'the leader answers a repeated acknowledgement',
+      change: ['?? 0)) return;', '?? 0)) return this.replicate(follower, index);'],
+      caughtBy: 'check: messagesDieOut',
+    },
+    {
+      entry: 'two-phase-commit',
+      bug: 'a participant answers an outcome with an inquiry',
+      change: [
+        'this.record(message.outcome, number);',
+        "this.record(message.outcome, number);\n    if (type === 'outcome') this.send(this.coordinator, { type: 'outcome?', number });",
+      ],
+      caughtBy: 'checks/two-transactions: messagesDieOut',
     },
     {
       entry: 'token-ring',

@@ -18,7 +18,7 @@ export const about: About = {
 
 export const nodes: Nodes = service(['b', 'c'], TWO_APPENDS, 2);
 
-export const check: Checked = { budgets: { timers: 0, crashes: 1 }, crashing: ['a', 'b', 'c'] };
+export const check: Checked = { budgets: { timers: 0, crashes: 1 }, crashing: ['a', 'b', 'c'], quiescent: true };
 
 export const larger: Larger = {
   nodes: service(['b', 'c', 'd', 'e'], mixedWorkload(['ann', 'bob', 'cid'], 10, 300), 3),

@@ -36,6 +36,6 @@ export function participants(
 export const nodes: Nodes = participants(['a', 'b'], 1);
 
 /** Any message may be lost or duplicated, and any one node may crash. */
-export const check: Checked = { network: 'set', budgets: { crashes: 1 } };
+export const check: Checked = { network: 'set', budgets: { crashes: 1 }, quiescent: true };
 
 export const larger: Larger = { nodes: participants(['a', 'b', 'c', 'd'], 20) };
