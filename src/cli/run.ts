@@ -13,7 +13,7 @@ import { SuggestedCommands } from './output/suggestions.ts';
 import { describeFrames, userFrames } from './output/thrown.ts';
 import { resolveDocPaths, withProgramName } from './program-name.ts';
 import { runWithSettings } from './settings.ts';
-import type { Terminal } from './terminal.ts';
+import { type Terminal, warnLines } from './terminal.ts';
 import { parseBoolean } from './values/boolean.ts';
 
 /** Matches the flags that show a command line to be etcd's. */
@@ -42,10 +42,6 @@ export async function run(typed: readonly string[], unescaped: Terminal): Promis
     else terminal.warn(JSON.stringify({ code: codeOf(error), message, ...(frames.length > 0 && { frames }) }));
     return EXIT_OF.get(codeOf(error)) ?? EXIT.failed;
   }
-}
-
-function warnLines(terminal: Terminal, text: string): void {
-  for (const line of text.trimEnd().split('\n')) terminal.warn(line);
 }
 
 function asksForJson(typed: readonly string[]): boolean {

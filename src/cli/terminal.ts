@@ -101,3 +101,7 @@ export const processTerminal: Terminal = {
   notifyParent: (event) => void process.send?.(event),
   exit: (code) => process.exit(code),
 };
+
+export function warnLines(terminal: Terminal, text: string): void {
+  for (const line of text.trimEnd().split(/\r?\n/)) terminal.warn(line);
+}

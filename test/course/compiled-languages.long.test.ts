@@ -95,6 +95,11 @@ test('a Java solution that opens a file gets a new process for each restart', { 
   assert.deepEqual(globSync('debug.log.[2-9]', { cwd: directory }), []);
 });
 
+test('endless recursion in Go is named, with its place', { skip: skipFor('go') }, async (t) => {
+  const directory = await solution(t, 'rpc', 'go', [['c.seq++', 'c.OnMessage(node, src, message)']]);
+  assert.match((await coterie(TEST, directory)).stdout, /fatal error: stack overflow.*solution\.go:\d+/s);
+});
+
 test('a real timer or a value receiver in Go is an error that says what to use', { skip: skipFor('go') }, async (t) => {
   const directory = await solution(t, 'rpc', 'go');
   const file = join(directory, 'solution.go');

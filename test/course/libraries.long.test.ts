@@ -45,6 +45,7 @@ testLibrary(
   typedTests({
     'pointer to an element': /latest in the state shares its memory/,
     'pointer to nil': /list in the state points to nil/,
+    'map order': /two different results.*the order of a map/s,
     unregistered: /main\.ballot, which is not registered/,
     'int64 in an interface': /is a int64 in an interface/,
     'pointer to a message': /remove the &/,

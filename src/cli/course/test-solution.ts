@@ -14,7 +14,7 @@ import { EXIT, type ExitCode, UsageError } from '../command.ts';
 import { parseStepTimeout } from '../flags/exec.ts';
 import { printWarning, toJsonLine } from '../output/json.ts';
 import { programName } from '../program-name.ts';
-import type { Terminal } from '../terminal.ts';
+import { type Terminal, warnLines } from '../terminal.ts';
 import { findSolution } from './find-solution.ts';
 import {
   describeFailure,
@@ -59,7 +59,7 @@ async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
     cwd: directory,
     stepTimeoutMs,
     restartLine: executable.restartLine,
-    ...(given.has('logs') && { onStderr: (text: string) => terminal.warn(text.replace(/\r?\n$/, '')) }),
+    ...(given.has('logs') && { onStderr: (text: string) => warnLines(terminal, text) }),
   });
   for (const test of tests) {
     const result = gradeTest(lab, test, program, { gradingSeed, onProgress: (text) => terminal.progress(text) });

@@ -7,7 +7,7 @@ import { type Flag, UsageError } from '../command.ts';
 import { findSolution } from '../course/find-solution.ts';
 import { parseStepTimeout } from '../flags/exec.ts';
 import { readTrace } from '../input/trace-file.ts';
-import type { Terminal } from '../terminal.ts';
+import { type Terminal, warnLines } from '../terminal.ts';
 import { ServedSolution } from './served-solution.ts';
 
 /** Like `--exec`, these are not settings, so that only the command line can name what runs. */
@@ -54,7 +54,7 @@ export async function openSolution(given: Arguments, terminal: Terminal, trace: 
     throw new UsageError(
       `${file} is from the test '${named.test}' of the lab ${named.lab}, which the solution's lab ${lab.name} does not have: name the right directory, or add --lab LAB`,
     );
-  const onStderr = given.has('logs') ? (text: string) => terminal.warn(text.replace(/\r?\n$/, '')) : undefined;
+  const onStderr = given.has('logs') ? (text: string) => warnLines(terminal, text) : undefined;
   const stepTimeoutMs = parseStepTimeout(given);
   const solution = new ServedSolution({ cwd: directory, build, lab, test, trace, stepTimeoutMs, onStderr });
   const { warning } = solution.open();

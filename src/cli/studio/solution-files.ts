@@ -25,11 +25,10 @@ export function readSolutionFiles(directory: string): SolutionInfo['files'] {
       if (!entry.isFile() || !SOURCE.test(name) || files.length === FILES_MAX) continue;
       const path = join(directory, name);
       const text = unlessFailing(() => (statSync(path).size > FILE_BYTES_MAX ? null : readFileSync(path, 'utf8')));
-      if (text !== null) files.push({ name, text });
+      if (text !== null) files.push({ name: name.replace(/^src\/main\/java\//, ''), text });
     }
   }
-  const isMain = ({ name }: { readonly name: string }): number =>
-    Number(/^(?:src\/main\/java\/)?solution\./i.test(name));
+  const isMain = ({ name }: { readonly name: string }): number => Number(/^solution\./i.test(name));
   return files.toSorted((a, b) => isMain(b) - isMain(a));
 }
 

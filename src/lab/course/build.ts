@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { printableLines } from '../../kernel/text/printable.ts';
 import { withoutText } from '../source-text.ts';
 import { LabError } from './lab.ts';
@@ -124,8 +125,8 @@ function runTool(tool: keyof typeof PACKAGES, words: readonly string[], cwd: str
   const { error, status, stdout, stderr } = spawnSync(tool, words, { cwd, encoding: 'utf8', maxBuffer: 1 << 26 });
   if (error !== undefined)
     throw new LabError(`cannot run '${tool}' (${error.message}): install ${PACKAGES[tool]}, and put it on the PATH`);
-  if (status !== 0)
-    throw new BuildError(
-      `'${tool}' cannot build the solution in ${cwd}:\n${printableLines((stdout + stderr).trimEnd())}`,
-    );
+  const text = stripVTControlCharacters(stdout + stderr)
+    .replaceAll('\t', ' '.repeat(8))
+    .trimEnd();
+  if (status !== 0) throw new BuildError(`'${tool}' cannot build the solution in ${cwd}:\n${printableLines(text)}`);
 }

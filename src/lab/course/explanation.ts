@@ -2,8 +2,15 @@
 import { isRecord } from '../../kernel/is-object.ts';
 import type { Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import type { Operation } from '../histories/history.ts';
-import { checkLinearizability } from '../histories/linearizability.ts';
-import { type ClientEvent, checkDestination, checkHistory, checkReply, pendingRequest, showJson } from './history.ts';
+import {
+  type ClientEvent,
+  checkDestination,
+  checkHistory,
+  checkReply,
+  findViolation,
+  pendingRequest,
+  showJson,
+} from './history.ts';
 import { APP, type Body, type Lab, type LabTest, TestFailure } from './lab.ts';
 import { clientEventsOf, type TracedEvent, tracedOperations } from './traced-history.ts';
 
@@ -159,8 +166,8 @@ function findWrongReply(lab: Lab, events: readonly TracedEvent[]): LocatedFailur
   const failure = checkHistory(lab, events);
   if (failure === null) return null;
   const operations = tracedOperations(events);
-  const result = checkLinearizability(operations, lab.model);
-  if (result.linearizable !== false) return null;
+  const result = findViolation(operations, lab.model);
+  if (result === null) return null;
   const { cannotPlace, longestPrefix, concurrent, partition } = result;
   const idOf = ({ invokeAt }: Operation<Body, Body>): number => invokeAt;
   const step = Math.max(...operations.map(({ completeAt }) => completeAt ?? 0));

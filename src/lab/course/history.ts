@@ -4,7 +4,7 @@ import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
 import { bodyText } from '../external/reply.ts';
 import type { Operation } from '../histories/history.ts';
-import { checkLinearizability } from '../histories/linearizability.ts';
+import { type Counterexample, checkLinearizability } from '../histories/linearizability.ts';
 import { APP, type Body, type Lab, type LabTest, TestFailure } from './lab.ts';
 
 /** A request from the application to a node, or that node's reply. A node has at most one pending request. */
@@ -55,8 +55,8 @@ export function checkDestination(lab: Lab, { nodes }: LabTest, from: NodeId, to:
 
 /** Returns a failure if the history is not linearizable. A search that reaches its limit is not held against the solution. */
 export function checkHistory({ model }: Lab, events: readonly ClientEvent[]): TestFailure | null {
-  const result = checkLinearizability(operationsOf(events), model);
-  if (result.linearizable !== false) return null;
+  const result = findViolation(operationsOf(events), model);
+  if (result === null) return null;
   const { longestPrefix, cannotPlace, concurrent } = result;
   const list = (heading: string, operations: readonly Operation<Body, Body>[]): string[] =>
     operations.length === 0 ? [] : [heading, ...operations.slice(-OPERATIONS_SHOWN).map(describeOperation)];
@@ -67,6 +67,30 @@ export function checkHistory({ model }: Lab, events: readonly ClientEvent[]): Te
     ...list('These operations ran at the same time:', concurrent),
   ];
   return new TestFailure('linearizability', lines.join('\n'));
+}
+
+/**
+ * Checks a history. If it was linearizable before its last reply, that reply is blamed. The checker may name an earlier
+ * one that contradicts it, such as a correct read before a retry was executed again.
+ */
+export function findViolation(
+  operations: readonly Operation<Body, Body>[],
+  model: Lab['model'],
+): Omit<Counterexample<unknown, Body, Body>, 'state'> | null {
+  const result = checkLinearizability(operations, model);
+  if (result.linearizable !== false) return null;
+  const last = operations.reduce((a, b) => ((b.completeAt ?? -1) > (a.completeAt ?? -1) ? b : a));
+  if (last === result.cannotPlace) return result;
+  const before = operations.map((each) => (each === last ? { ...each, completeAt: null, output: undefined } : each));
+  if (checkLinearizability(before, model).linearizable !== true) return result;
+  const overlapsLast = (each: Operation<Body, Body>): boolean =>
+    each !== last && (each.completeAt === null || each.completeAt >= last.invokeAt);
+  return {
+    partition: result.partition,
+    cannotPlace: last,
+    longestPrefix: result.longestPrefix.filter((each) => each !== last),
+    concurrent: [result.cannotPlace, ...result.concurrent].filter(overlapsLast),
+  };
 }
 
 /** An event's index serves as its time, so that no two events are simultaneous. */

@@ -65,7 +65,7 @@ func main() {
 );
 
 const JAVA = parseSource(
-  'src/main/java/Solution.java',
+  'lab/Solution.java',
   `public final class Solution {
   static final class Client extends Node {
     protected void onMessage(String src, Message message) {

@@ -21,7 +21,7 @@ const ENTRIES = { start: 'start', recover: 'start', message: 'message', timer: '
 export function sourceOfLabStep(files: readonly SourceFile[], role: string, step: ProcessStep): StepSource | null {
   const { event, error = '' } = step;
   const whole = files
-    .filter(({ name }) => !/^(?:src\/main\/java\/)?coterie[./]/.test(name))
+    .filter(({ name }) => !/^coterie[./]/.test(name))
     .map((file): Block => {
       const lines = file.text.split('\n');
       return { file, lines, start: 0, end: lines.length };

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -14,6 +15,7 @@ type decoder struct {
 	// state is nil unless a state is restored.
 	state                Handlers
 	ignoresUnknownFields bool
+	isReversed           bool
 	what                 string
 }
 
@@ -145,7 +147,14 @@ func (d *decoder) table(target reflect.Value, data any) {
 		}
 		return
 	}
-	for name, value := range as[map[string]any](d, target, data) {
+	// A small map keeps the order in which it was filled. Alternating that order shows a handler that depends on it.
+	object := as[map[string]any](d, target, data)
+	names := slices.Sorted(maps.Keys(object))
+	if d.isReversed {
+		slices.Reverse(names)
+	}
+	for _, name := range names {
+		value := object[name]
 		if target.Type().Key().Kind() == reflect.String {
 			put(name, value)
 		} else {

@@ -22,6 +22,7 @@ type Roles map[string]Handlers
 type event struct {
 	Event, Node, Timer string
 	Config             map[string]any
+	isRepeated         bool
 	State, Records     any
 	Message            struct {
 		Src  string
@@ -83,7 +84,7 @@ func Serve(roles Roles) {
 		} else if err != nil {
 			log.Fatalf("cannot read an event: %v", err)
 		}
-		if err := output.Encode(handle(roles, next)); err != nil {
+		if err := output.Encode(handleRepeatedly(roles, next)); err != nil {
 			log.Fatalf("cannot write a reply: %v", err)
 		}
 	}
@@ -157,7 +158,7 @@ func restore(roles Roles, event event) Handlers {
 		saved = parse(encodeState(initial))
 	}
 	state := reflect.New(pointer.Elem()).Interface().(Handlers)
-	decoder{state: state}.decodeInto(state, saved, "the state")
+	decoder{state: state, isReversed: event.isRepeated}.decodeInto(state, saved, "the state")
 	return state
 }
 

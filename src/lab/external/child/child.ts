@@ -96,7 +96,10 @@ export class Child {
   }
 
   #onStderr(text: string): void {
-    this.#stderrTail = (this.#stderrTail + text).slice(-STDERR_TAIL_MAX);
+    const tail = this.#stderrTail + text;
+    // Go names the cause of a crash first, and follows it with pages of stack traces.
+    const crash = tail.search(/^fatal error: /m);
+    this.#stderrTail = crash === -1 ? tail.slice(-STDERR_TAIL_MAX) : tail.slice(crash, crash + STDERR_TAIL_MAX);
     const space = STDERR_FORWARDED_MAX - this.#stderr.length;
     if (space >= 0) this.#stderr += text.length > space ? `${text.slice(0, space)}…\n` : text;
     Atomics.store(this.#status, STATUS.hasStderr, 1);

@@ -100,6 +100,10 @@ func (t *Trap) OnTimer(node *coterie.Node, name string) {
 		t.latest = &t.ballots[1]
 	case "pointer to nil":
 		t.list = new([]int)
+	case "map order":
+		for key := range map[string]int{"a": 1, "b": 2, "c": 3, "d": 4, "e": 5, "f": 6, "g": 7, "h": 8} {
+			t.anything = key
+		}
 	case "unregistered":
 		t.anything = ballot{}
 	case "int64 in an interface":

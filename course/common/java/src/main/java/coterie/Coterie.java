@@ -111,7 +111,7 @@ public final class Coterie {
         kind.equals("start")
             ? Types.construct(type)
             : (Node) Decoder.decode(event.get("state"), type, "the state");
-    Step step = new Step(event.get("node").getAsString(), config);
+    Step step = new Step(event.get("node").getAsString().intern(), config);
     node.step = step;
     try {
       switch (kind) {
@@ -120,7 +120,7 @@ public final class Coterie {
           node.onStart(new ArrayList<>((List<?>) records));
         }
         case "message" -> deliver(node, event.getAsJsonObject("message"));
-        default -> node.onTimer(event.get("timer").getAsString());
+        default -> node.onTimer(event.get("timer").getAsString().intern());
       }
     } finally {
       node.step = null;
@@ -129,7 +129,7 @@ public final class Coterie {
   }
 
   private static void deliver(Node node, JsonObject envelope) {
-    String src = envelope.get("src").getAsString();
+    String src = envelope.get("src").getAsString().intern();
     Message message;
     try {
       message = (Message) Decoder.decode(envelope.get("body"), Message.class, "the message");

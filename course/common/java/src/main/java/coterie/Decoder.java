@@ -95,7 +95,7 @@ final class Decoder {
           }
         }
       }
-      return type == Character.class && text.length() == 1 ? (Object) text.charAt(0) : text;
+      return type == Character.class && text.length() == 1 ? (Object) text.charAt(0) : intern(text);
     }
     try {
       if (type == Long.class) {
@@ -113,6 +113,11 @@ final class Decoder {
     } catch (NumberFormatException outOfRange) {
       return null;
     }
+  }
+
+  /** A literal that is saved and restored must still be == that literal. */
+  private static String intern(String text) {
+    return text.length() <= 32 ? text.intern() : text;
   }
 
   private Object array(JsonArray items, Class<?> type, Type declared) {

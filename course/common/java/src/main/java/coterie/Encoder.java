@@ -17,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
+import java.util.Random;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -99,7 +100,9 @@ final class Encoder {
 
   private void primitive(Object value, Class<?> expected) {
     Class<?> type = value.getClass();
-    if (type != Long.class && !Types.BOXES.containsValue(type)) {
+    if (value instanceof Random) {
+      throw failure("is a Random, which cannot be saved: use setTimer(name, minMs, maxMs)");
+    } else if (type != Long.class && !Types.BOXES.containsValue(type)) {
       throw failure(
           ("is a " + type.getName() + ", which cannot be saved: use strings, numbers, enums, ")
               + "collections, arrays, and your own records and classes");

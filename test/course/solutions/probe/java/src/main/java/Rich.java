@@ -41,6 +41,7 @@ final class Rich extends Node {
     }
   }
 
+  String literal = "leader";
   Inner inner;
   Base base;
   int[][] matrix;
@@ -93,6 +94,7 @@ final class Rich extends Node {
     require(base instanceof Derived derived && derived.largest == ~base.smallest, "base");
     require(sorted instanceof TreeMap && sorted.get(10L).equals("b"), "sorted");
     require(new ArrayList<>(ordered.keySet()).equals(List.of("$z", "y", "b", "a")), "ordered");
+    require(literal == "leader" && name == "check", "literal");
     require(heap instanceof PriorityQueue && heap.peek() == 2, "heap");
     Set.of("a", "b", "c", "d", "e").forEach(inner::greet);
   }
