@@ -3,7 +3,6 @@ package coterie
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -70,7 +69,8 @@ func (d *decoder) dynamic(target reflect.Value, data any) {
 		value = reflect.New(reflect.TypeFor[int]()).Elem()
 		d.number(value, string(data))
 	case map[string]any:
-		registered, ok := typesByName[fmt.Sprint(data["type"])]
+		name, _ := data["type"].(string)
+		registered, ok := typesByName[name]
 		if !ok {
 			fail("%s has the type '%v': declare a struct with that name in camel case, and add it to coterie.Register", d.what, data["type"])
 		}

@@ -23,12 +23,19 @@ type encoder struct {
 	what string
 	out  []byte
 	// path has the names and indexes that lead to the current value.
-	path []any
+	path []step
 	// state is nil for a message or a record, which is a copy by design and may share its parts.
 	state Handlers
 	// regions has the memory that the pointers, maps and slices of the state refer to, so far.
 	regions []region
 	isInKey bool
+}
+
+// step is a field's name, a map's key as JSON, or else an index.
+type step struct {
+	name  string
+	key   []byte
+	index int
 }
 
 type region struct {
@@ -45,7 +52,7 @@ func encode(value any, what string) json.RawMessage {
 }
 
 func encodeState(state Handlers) json.RawMessage {
-	e := encoder{what: "the state", state: state}
+	e := encoder{what: "the state", state: state, out: make([]byte, 0, 4096)}
 	e.value(reflect.ValueOf(state))
 	return e.out
 }
@@ -133,7 +140,7 @@ func (e *encoder) object(value reflect.Value, typeName string) {
 	for _, field := range fieldsOf(value.Type()) {
 		if inner := field.in(value); inner.Type() != nodeType && !(field.omitsZero && inner.IsZero()) {
 			e.key(field.name)
-			e.child(field.name, inner)
+			e.child(step{name: field.name}, inner)
 		}
 	}
 	e.write("}")
@@ -146,7 +153,7 @@ func (e *encoder) list(value reflect.Value) {
 	e.write("[")
 	for i := range value.Len() {
 		e.separate()
-		e.child(i, value.Index(i))
+		e.child(step{index: i}, value.Index(i))
 	}
 	e.write("]")
 }
@@ -183,7 +190,7 @@ func (e *encoder) table(value reflect.Value) {
 	for _, entry := range entries {
 		e.separate()
 		e.write(before + string(entry.key) + between)
-		e.child(entry.key, entry.value)
+		e.child(step{key: entry.key}, entry.value)
 		e.write(after)
 	}
 	e.write(end)
@@ -224,12 +231,12 @@ func (e *encoder) isBackPointer(value reflect.Value) bool {
 	return len(e.path) > 0 && !e.isInKey && value.Kind() == reflect.Pointer && value.Interface() == e.state
 }
 
-func (e *encoder) child(step any, value reflect.Value) {
+func (e *encoder) child(next step, value reflect.Value) {
 	if len(e.path) == depthMax {
 		e.path = e.path[:4]
 		e.fail("contains itself, or is nested more than %d levels deep", depthMax)
 	}
-	e.path = append(e.path, step)
+	e.path = append(e.path, next)
 	e.value(value)
 	e.path = e.path[:len(e.path)-1]
 }
@@ -271,13 +278,13 @@ func (e *encoder) write(text string) {
 func (e *encoder) fail(format string, arguments ...any) {
 	place := ""
 	for _, step := range e.path {
-		switch step := step.(type) {
-		case string:
-			place += "." + step
-		case int:
-			place += fmt.Sprintf("[%d]", step)
+		switch {
+		case step.name != "":
+			place += "." + step.name
+		case step.key != nil:
+			place += fmt.Sprintf("[%s]", step.key)
 		default:
-			place += fmt.Sprintf("[%s]", step)
+			place += fmt.Sprintf("[%d]", step.index)
 		}
 	}
 	if place != "" {

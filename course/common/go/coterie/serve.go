@@ -67,7 +67,7 @@ func Serve(roles Roles) {
 	// With one thread, a goroutine that its handler does not wait for is still there to be found.
 	runtime.GOMAXPROCS(1)
 	// Nothing outlives an event, so the default would collect garbage far too often.
-	debug.SetGCPercent(800)
+	debug.SetGCPercent(200)
 	debug.SetMaxStack(64 << 20)
 	for _, initial := range roles {
 		if err := requirePointerReceivers(reflect.TypeOf(initial)); err != nil {
