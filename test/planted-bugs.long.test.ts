@@ -870,6 +870,15 @@ const BUGS: Readonly<Record<string, readonly PlantedBug[]>> = {
       caughtBy: 'checks/two-transactions: messagesDieOut',
     },
     {
+      entry: 'raft',
+      bug: 'the leader answers every acknowledgement with another request',
+      change: [
+        'else this.onAppended(from, message);',
+        "else { this.onAppended(from, message); if (this.role === 'leader') this.replicate(from); }",
+      ],
+      caughtBy: 'check: messagesDieOut',
+    },
+    {
       entry: 'token-ring',
       bug: 'the token passes a member that has one turn left',
       change: ['if (this.turnsLeft > 0) this.enter();', 'if (this.turnsLeft > 1) this.enter();'],

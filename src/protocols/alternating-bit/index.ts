@@ -21,7 +21,11 @@ function line(...texts: readonly string[]): Nodes {
 
 export const nodes: Nodes = line('one', 'two', 'three');
 
-export const check: Checked = { network: 'fifo', budgets: { timers: 3, drops: 2, duplicates: 1, corruptions: 1 } };
+export const check: Checked = {
+  quiescent: true,
+  network: 'fifo',
+  budgets: { timers: 3, drops: 2, duplicates: 1, corruptions: 1 },
+};
 
 export const larger: Larger = { nodes: line(...Array.from({ length: 50 }, (_, index) => `text ${index}`)) };
 

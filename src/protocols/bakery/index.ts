@@ -17,7 +17,7 @@ export const about: About = {
 
 export const nodes: Nodes = customers(['a', 'b'], 2);
 
-export const check: Checked = { budgets: { crashes: 1 } };
+export const check: Checked = { quiescent: true, budgets: { crashes: 1 } };
 
 export const larger: Larger = { nodes: customers(['a', 'b', 'c', 'd', 'e'], 3) };
 

@@ -34,7 +34,7 @@ export function machines(
 
 export const nodes: Nodes = machines({ a: 0, b: 100, c: 9_000 });
 
-export const check: Checked = { timely: true, budgets: { crashes: 1, drops: 1 } };
+export const check: Checked = { quiescent: true, timely: true, budgets: { crashes: 1, drops: 1 } };
 
 export const larger: Larger = { nodes: machines({ a: 0, b: 100, c: -70, d: 250, e: -7_000, f: 10, g: 45 }) };
 

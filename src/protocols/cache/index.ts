@@ -55,7 +55,7 @@ export const SMALL: System = { update: 'notice', writes: 1, leaseMs: Number.POSI
 
 export const nodes: Nodes = system(['a'], SMALL);
 
-export const check: Checked = { budgets: { timers: 3, crashes: 1 } };
+export const check: Checked = { quiescent: true, budgets: { timers: 3, crashes: 1 } };
 
 export const larger: Larger = {
   nodes: system(['a', 'b', 'c'], { update: 'operation', writes: 12, leaseMs: 1_000 }),

@@ -32,7 +32,7 @@ export function pair(make: (other: Copy['other']) => AnyProcess): Nodes {
 
 export const nodes: Nodes = pair((other) => new Copy(other));
 
-export const check: Checked = { timely: true, budgets: { partitions: 1, crashes: 1 } };
+export const check: Checked = { quiescent: true, timely: true, budgets: { partitions: 1, crashes: 1 } };
 
 export const larger: Larger = {
   nodes: register((other) => new Copy(other), 20),

@@ -28,7 +28,7 @@ export function members(names: readonly NodeId[], turns: number): Nodes {
 
 export const nodes: Nodes = members(['a', 'b', 'c'], 1);
 
-export const check: Checked = {};
+export const check: Checked = { quiescent: true };
 
 export const larger: Larger = { nodes: members(['a', 'b', 'c', 'd'], 10) };
 

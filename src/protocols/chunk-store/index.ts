@@ -63,6 +63,7 @@ export const inputs: readonly Input[] = fromFiles([{ name: 'letter', text: 'Dear
 
 /** Server a is lost for good at any moment, unless its crash comes later: it then restarts with an empty disk. */
 export const check: Checked = {
+  quiescent: true,
   timely: true,
   network: 'fifo',
   budgets: { crashes: 1 },

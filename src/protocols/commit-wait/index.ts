@@ -40,7 +40,7 @@ export const nodes: Nodes = pair(make);
 
 export const inputs: readonly Input[] = [{ to: address('earth', 'first'), message: { type: 'begin', seen: 0 } }];
 
-export const check: Checked = { clocks: 'byTimers', timely: true, budgets: { crashes: 1 } };
+export const check: Checked = { quiescent: true, clocks: 'byTimers', timely: true, budgets: { crashes: 1 } };
 
 export const larger: Larger = {
   nodes: {

@@ -28,7 +28,7 @@ export function adders(names: readonly NodeId[], additions: number, cell: () => 
 
 export const nodes: Nodes = adders(['ann', 'bob'], 2);
 
-export const check: Checked = { budgets: { crashes: 1 }, crashing: ['ann', 'bob'] };
+export const check: Checked = { quiescent: true, budgets: { crashes: 1 }, crashing: ['ann', 'bob'] };
 
 const TIMEOUT_MS = 200;
 

@@ -35,7 +35,12 @@ export function link(room: number, senders: readonly NodeId[], make: Make): Node
 
 export const nodes: Nodes = link(1, ['a', 'b'], (...given) => new Sender(...given, 2));
 
-export const check: Checked = { timely: true, budgets: { timers: 7, crashes: 1 }, crashing: ['router'] };
+export const check: Checked = {
+  quiescent: true,
+  timely: true,
+  budgets: { timers: 7, crashes: 1 },
+  crashing: ['router'],
+};
 
 export const larger: Larger = {
   nodes: link(5, ['a', 'b', 'c'], (...given) => new Sender(...given, 40)),

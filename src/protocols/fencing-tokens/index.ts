@@ -36,7 +36,7 @@ const SMALL = ['ann', 'bob'];
 
 export const nodes: Nodes = system(SMALL, 1);
 
-export const check: Checked = { symmetric: [SMALL], budgets: { crashes: 1, timers: 2 } };
+export const check: Checked = { quiescent: true, symmetric: [SMALL], budgets: { crashes: 1, timers: 2 } };
 
 export const larger: Larger = {
   nodes: system(['ann', 'bob', 'cid', 'dan', 'eve'], 5),

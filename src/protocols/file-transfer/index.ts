@@ -32,7 +32,7 @@ export const FILE: readonly string[] = ['one', 'two'];
 
 export const nodes: Nodes = path(FILE, () => new Target());
 
-export const check: Checked = { timely: true, network: 'fifo', budgets: { crashes: 1, timers: 3 } };
+export const check: Checked = { quiescent: true, timely: true, network: 'fifo', budgets: { crashes: 1, timers: 3 } };
 
 export const larger: Larger = {
   nodes: path([...'abcdefghijkl'], () => new Target()),

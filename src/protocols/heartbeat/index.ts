@@ -29,6 +29,7 @@ export function members(names: readonly NodeId[], alarmsMax: number): Nodes {
 export const nodes: Nodes = crashStop(members(['a', 'b'], 1), ['b'], (life) => life > 2);
 
 export const check: Checked = {
+  quiescent: true,
   timely: true,
   budgets: { crashes: 2, drops: 1 },
   ...checkRecovery(asynchronousLiveness('a'), 'a'),

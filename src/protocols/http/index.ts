@@ -34,7 +34,7 @@ export function web(paths: Readonly<Record<string, string>>, make: Make = (...gi
 
 export const nodes: Nodes = web({ ann: '/' });
 
-export const check: Checked = { timely: true, network: 'fifo', budgets: { crashes: 1, drops: 1 } };
+export const check: Checked = { quiescent: true, timely: true, network: 'fifo', budgets: { crashes: 1, drops: 1 } };
 
 export const larger: Larger = {
   nodes: web({ ann: '/', bob: '/news', cid: '/nowhere', dan: '/news' }),

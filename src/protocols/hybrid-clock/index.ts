@@ -42,6 +42,6 @@ const make: Make = (...given) => new Clock(...given);
 
 export const nodes: Nodes = clocks({ a: 15, b: 0 }, 2, make);
 
-export const check: Checked = { clocks: 'byTimers', budgets: { crashes: 1 } };
+export const check: Checked = { quiescent: true, clocks: 'byTimers', budgets: { crashes: 1 } };
 
 export const larger: Larger = { nodes: clocks({ a: 100, b: 0, c: 50, d: 7 }, 15, make) };

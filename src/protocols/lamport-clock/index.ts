@@ -23,6 +23,6 @@ function clocks(names: readonly NodeId[], events: number): Nodes {
 
 export const nodes: Nodes = clocks(['a', 'b'], 2);
 
-export const check: Checked = { budgets: { crashes: 1 } };
+export const check: Checked = { quiescent: true, budgets: { crashes: 1 } };
 
 export const larger: Larger = { nodes: clocks(['a', 'b', 'c', 'd'], 15) };

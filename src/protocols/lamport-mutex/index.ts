@@ -26,7 +26,7 @@ export function members(names: readonly NodeId[], turns: number): Nodes {
 
 export const nodes: Nodes = members(['a', 'b', 'c'], 1);
 
-export const check: Checked = { network: 'fifo' };
+export const check: Checked = { quiescent: true, network: 'fifo' };
 
 export const larger: Larger = { nodes: members(['a', 'b', 'c', 'd', 'e'], 5) };
 

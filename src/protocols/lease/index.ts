@@ -45,6 +45,7 @@ export function office(holder: Make): Nodes {
 export const nodes: Nodes = office((...given) => new Holder(...given));
 
 export const check: Checked = {
+  quiescent: true,
   clocks: 'byTimers',
   budgets: { timers: 3 },
   inputs: [{ to: address('office', 'grantor'), message: { type: 'crash' } }],

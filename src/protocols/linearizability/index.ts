@@ -18,7 +18,11 @@ export const about: About = {
 export const nodes: Nodes = store({ ann: [put('1')], bob: [GET], cid: [GET, GET] });
 
 /** A timer starts each operation. */
-export const check: Checked = { budgets: { timers: 4, crashes: 1 }, crashing: ['primary', 'follower'] };
+export const check: Checked = {
+  quiescent: true,
+  budgets: { timers: 4, crashes: 1 },
+  crashing: ['primary', 'follower'],
+};
 
 const TURNS = Array.from({ length: 8 }, (_, turn) => turn);
 

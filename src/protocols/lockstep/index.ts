@@ -35,6 +35,7 @@ export const nodes: Nodes = table(2);
 
 /** `timely` keeps the states finite. A machine can still be suspected wrongly, because the other may be slow to tick. */
 export const check: Checked = {
+  quiescent: true,
   timely: true,
   budgets: { crashes: 1, partitions: 1 },
   crashing: ['first', 'second', 'storage'],

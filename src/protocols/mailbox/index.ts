@@ -39,7 +39,7 @@ export function post(
 
 export const nodes: Nodes = post(['ann', 'bob'], 2, ['cid'], () => new Mailbox(1));
 
-export const check: Checked = {};
+export const check: Checked = { quiescent: true };
 
 export const larger: Larger = { nodes: post(['ann', 'bob', 'dan'], 20, ['cid', 'eve'], () => new Mailbox(3)) };
 

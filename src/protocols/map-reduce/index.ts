@@ -41,7 +41,7 @@ export const nodes: Nodes = cluster(['ann', 'bob'], () => new Coordinator(1));
 
 export const inputs: readonly Input[] = fromFiles([{ name: 'first', text: 'to be' }]);
 
-export const check: Checked = { timely: true, budgets: { crashes: 1 }, crashing: ['ann', 'bob'] };
+export const check: Checked = { quiescent: true, timely: true, budgets: { crashes: 1 }, crashing: ['ann', 'bob'] };
 
 const VERSES = [
   'Half a league, half a league',

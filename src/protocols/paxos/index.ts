@@ -53,6 +53,7 @@ function isObsolete({ ballot }: Message, receiver: AnyProcess): boolean {
 }
 
 export const check: Checked = {
+  quiescent: true,
   symmetric: [SMALL],
   unordered: ['acceptors', 'promises', 'accepted'],
   obsolete: isObsolete,

@@ -62,6 +62,7 @@ export const nodes: Nodes = keyValueService(...SMALL);
 
 /** Any message may be delayed past any timeout, which covers partitions. */
 export const check: Checked = {
+  quiescent: true,
   budgets: { crashes: 1, timers: 2 },
   crashing: ['a', 'b', 'views'],
   unordered: ['suspected'],

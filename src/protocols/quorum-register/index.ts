@@ -52,6 +52,7 @@ interface Completion {
 }
 
 export const check: Checked = {
+  quiescent: true,
   obsolete: isObsolete,
   symmetric: [THREE],
   unordered: ['copies', 'answers', 'newestAtStart'],

@@ -50,6 +50,7 @@ export const nodes: Nodes = keyValueService(
 );
 
 export const check: Checked = {
+  quiescent: true,
   symmetric: [THREE],
   unordered: ['others', 'servers', 'votes', 'progress'],
   obsolete: isObsolete,

@@ -25,6 +25,6 @@ function calling(calls: readonly Semantics[]): Nodes {
 
 export const nodes: Nodes = calling(EACH);
 
-export const check: Checked = { budgets: { timers: 2, drops: 1, crashes: 1 }, crashing: ['server'] };
+export const check: Checked = { quiescent: true, budgets: { timers: 2, drops: 1, crashes: 1 }, crashing: ['server'] };
 
 export const larger: Larger = { nodes: calling(Array.from({ length: 40 }, () => EACH).flat()) };

@@ -31,7 +31,7 @@ export const TEXTS: readonly string[] = ['pay Ann 100'];
 
 export const nodes: Nodes = conversation(TEXTS, (...given) => new Listener(...given));
 
-export const check: Checked = { budgets: { duplicates: 2, crashes: 1, corruptions: 1, timers: 1 } };
+export const check: Checked = { quiescent: true, budgets: { duplicates: 2, crashes: 1, corruptions: 1, timers: 1 } };
 
 const MANY = Array.from({ length: 30 }, (_, number) => `number ${number}`);
 

@@ -33,7 +33,7 @@ export function camps(plan: Plan): Nodes {
 export const nodes: Nodes = camps({ messengers: 3, needed: [1, 2] });
 
 /** Every messenger arrives before dawn, and one may arrive twice. */
-export const check: Checked = { timely: true, budgets: { duplicates: 1 } };
+export const check: Checked = { quiescent: true, timely: true, budgets: { duplicates: 1 } };
 
 export const larger: Larger = { nodes: camps({ messengers: 20, needed: [10, 10] }) };
 

@@ -19,7 +19,7 @@ export const about: About = {
 
 export const nodes: Nodes = peers(['a', 'b', 'c'], (others) => new Clock(others, 1));
 
-export const check: Checked = { budgets: { duplicates: 1 } };
+export const check: Checked = { quiescent: true, budgets: { duplicates: 1 } };
 
 export const larger: Larger = { nodes: peers(['a', 'b', 'c', 'd'], (others) => new Clock(others, 3)) };
 
