@@ -16,7 +16,8 @@ const typedTests = (traps) => async (t, run) => {
     const [{ state }] = run('rich', start());
     const replies = [1, 2, 3].flatMap(() => [...run('rich', timer('check', state), timer('check', state))]);
     assert.deepEqual(replies[0].state, state, replies[0].error);
-    assert.deepEqual([replies[0].send.length, replies[0].timers.length], [10, 5]);
+    assert.equal(replies[0].send.filter(({ body }) => body.type === 'note').length, 10);
+    assert.equal(replies[0].timers.length, 5);
     assert.equal(new Set(replies.map((reply) => JSON.stringify(reply))).size, 1);
   });
 

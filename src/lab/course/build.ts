@@ -57,7 +57,7 @@ export function buildSolution(directory: string, language: Language): Executable
   });
   watcher.on('error', () => {});
   const remove = (): void => {
-    watcher.kill('SIGKILL');
+    if (watcher.pid !== undefined) watcher.kill('SIGKILL');
     rmSync(output, { recursive: true, force: true });
   };
   try {

@@ -8,8 +8,5 @@ test('the reply of a retry that ran twice is blamed, and not the correct reply t
   const reply = (node, value) => ({ type: 'reply', node, body: { type: 'append_ok', value } });
   const events = [request('c1', 'a'), request('c2', 'b'), reply('c2', 'ab'), reply('c1', 'aba')];
   const { message } = checkHistory({ model: keyValueModel }, events);
-  assert.match(
-    message,
-    /explains this reply:\n {2}c1: .*"aba"\}\nThese operations ran at the same time:\n {2}c2: .*"ab"\}$/,
-  );
+  assert.match(message, /explains this reply:\n {2}c1: .*"aba"\}\nThe longest order .*:\n {2}c2: .*"ab"\}$/);
 });

@@ -82,14 +82,16 @@ export function findViolation(
   const last = operations.reduce((a, b) => ((b.completeAt ?? -1) > (a.completeAt ?? -1) ? b : a));
   if (last === result.cannotPlace) return result;
   const before = operations.map((each) => (each === last ? { ...each, completeAt: null, output: undefined } : each));
-  if (checkLinearizability(before, model).linearizable !== true) return result;
-  const overlapsLast = (each: Operation<Body, Body>): boolean =>
-    each !== last && (each.completeAt === null || each.completeAt >= last.invokeAt);
+  const explained = checkLinearizability(before, model);
+  if (explained.linearizable !== true) return result;
+  const { partition } = result;
+  const others = operations.filter((each) => each !== last && (model.partition?.(each.input) ?? '') === partition);
+  const longestPrefix = (explained.orders.get(partition) ?? []).filter((each) => others.includes(each));
   return {
-    partition: result.partition,
+    partition,
     cannotPlace: last,
-    longestPrefix: result.longestPrefix.filter((each) => each !== last),
-    concurrent: [result.cannotPlace, ...result.concurrent].filter(overlapsLast),
+    longestPrefix,
+    concurrent: others.filter((each) => !longestPrefix.includes(each)),
   };
 }
 

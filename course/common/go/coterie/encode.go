@@ -26,9 +26,9 @@ type encoder struct {
 	path []step
 	// state is nil for a message or a record, which is a copy by design and may share its parts.
 	state Handlers
-	// regions has the memory that the pointers, maps and slices of the state refer to, so far.
-	regions []region
-	isInKey bool
+	// references has the memory of the state's pointers and maps so far, and arrays that of its slices.
+	references, arrays []region
+	isInKey            bool
 }
 
 // step is a field's name, a map's key as JSON, or else an index.
@@ -40,7 +40,6 @@ type step struct {
 
 type region struct {
 	start, end uintptr
-	kind       reflect.Kind
 	isScalar   bool
 }
 
@@ -206,21 +205,25 @@ func (e *encoder) requireUnshared(value reflect.Value) {
 		return
 	}
 	target := value.Type().Elem()
-	next := region{start: value.Pointer(), end: value.Pointer() + 1, kind: value.Kind()}
-	if next.kind == reflect.Slice {
+	next := region{start: value.Pointer(), end: value.Pointer() + 1}
+	if value.Kind() == reflect.Slice {
 		next.end = next.start + uintptr(value.Len())*target.Size()
-	} else if next.kind == reflect.Pointer {
+	} else if value.Kind() == reflect.Pointer {
 		next.end = next.start + target.Size()
 		next.isScalar = target.Kind() == reflect.String || target.Kind() <= reflect.Float64
 	}
-	for _, other := range e.regions {
-		overlaps := max(next.start, other.start) < min(next.end, other.end)
-		if overlaps && !(next.isScalar && other.isScalar) && !(next.kind == reflect.Slice && other.kind == reflect.Slice) {
-			e.fail("shares its memory with another part of the state, but the next event would get two copies: " +
-				"keep it in one place and pass it as an argument, or use coterie.Clone")
-		}
+	overlaps := func(other region) bool {
+		return max(next.start, other.start) < min(next.end, other.end) && !(next.isScalar && other.isScalar)
 	}
-	e.regions = append(e.regions, next)
+	if slices.ContainsFunc(e.references, overlaps) || value.Kind() == reflect.Pointer && slices.ContainsFunc(e.arrays, overlaps) {
+		e.fail("shares its memory with another part of the state, but the next event would get two copies: " +
+			"keep it in one place, or use coterie.Clone")
+	}
+	if value.Kind() == reflect.Slice {
+		e.arrays = append(e.arrays, next)
+	} else {
+		e.references = append(e.references, next)
+	}
 }
 
 // isBackPointer reports whether a part of the state points to the whole.

@@ -33,7 +33,8 @@ export function spawnGroup({ command, cwd, env }: Launch, pipes: ChildPipes | nu
   const kill = (): void => {
     if (isKilled) return;
     isKilled = true;
-    watcher?.kill('SIGKILL');
+    // Until a failed spawn has been reported, `kill` would use an uninitialized pid.
+    if (watcher?.pid !== undefined) watcher.kill('SIGKILL');
     try {
       if (!IS_WINDOWS) process.kill(-pid, 'SIGKILL');
       else if (leader.exitCode === null)

@@ -38,6 +38,7 @@ public final class Coterie {
   /** Runs Solution.main, with whatever it prints going to standard error from the start. */
   public static void main(String[] args) throws Throwable {
     System.setOut(System.err);
+    NoThreads.enforce();
     while (true) {
       SolutionLoader.current = new SolutionLoader(true);
       Types.clearCaches();
@@ -53,8 +54,8 @@ public final class Coterie {
         }
       }
       // Without an answer, the grader starts a new process.
-      if (SolutionLoader.current.mayHoldResources || Thread.activeCount() > 1) {
-        return;
+      if (SolutionLoader.current.mayHoldResources) {
+        Runtime.getRuntime().halt(0);
       }
       new FileOutputStream(FileDescriptor.out).write('\n');
     }
@@ -64,7 +65,7 @@ public final class Coterie {
   public static void serve(Map<String, Class<? extends Node>> roles) {
     // Standard output carries the protocol.
     System.setOut(System.err);
-    NoThreads.enforce(true);
+    NoThreads.enforce();
     OutputStream output = new FileOutputStream(FileDescriptor.out);
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8), 1 << 16);
     try {
@@ -82,8 +83,6 @@ public final class Coterie {
       }
     } catch (IOException cause) {
       throw new UncheckedIOException(cause);
-    } finally {
-      NoThreads.enforce(false);
     }
   }
 
@@ -96,6 +95,17 @@ public final class Coterie {
       hash.update(',');
     }
     return Long.toHexString(hash.getValue());
+  }
+
+  /** Returns a deep copy, such as a second one of a record with lists or maps. */
+  @SuppressWarnings("unchecked")
+  public static <T> T copy(T value) {
+    Class<?> type =
+        value == null || Types.isCollection(value.getClass()) || value instanceof Enum
+            ? Object.class
+            : value.getClass();
+    String json = Encoder.encode(value, type, "the value");
+    return (T) Decoder.decode(JsonParser.parseString(json), type, "the value");
   }
 
   private static String handle(Map<String, Class<? extends Node>> roles, JsonObject event) {

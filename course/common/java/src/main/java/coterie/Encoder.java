@@ -294,8 +294,9 @@ final class Encoder {
     }
     throw failure(
         "is the same object as another part of the state, but the next event would get two copies: "
-            + "keep it in one place, copy it, or make it immutable, as a record whose "
-            + "constructor calls List.copyOf is");
+            + (value instanceof Collection || value instanceof Map
+                ? "keep it in one place, or use Coterie.copy on it or on the record that holds it"
+                : "keep it in one place, use Coterie.copy, or make it a record"));
   }
 
   private static boolean isAccessOrdered(LinkedHashMap<?, ?> map) {

@@ -12,18 +12,15 @@ public final class NoThreads extends InheritableThreadLocal<Boolean>
   private static final NoThreads VARIABLE = new NoThreads();
 
   /** Applies to the current thread. */
-  static void enforce(boolean isEnforced) {
+  static void enforce() {
     System.setProperty(
         "java.util.concurrent.ForkJoinPool.common.threadFactory", NoThreads.class.getName());
-    VARIABLE.set(isEnforced);
+    VARIABLE.set(true);
   }
 
   @Override
-  protected Boolean childValue(Boolean isEnforced) {
-    if (isEnforced) {
-      throw refusal();
-    }
-    return false;
+  protected Boolean childValue(Boolean parent) {
+    throw refusal();
   }
 
   @Override

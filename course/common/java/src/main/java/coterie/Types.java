@@ -11,6 +11,7 @@ import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
 import java.lang.reflect.TypeVariable;
 import java.lang.reflect.WildcardType;
+import java.util.AbstractMap;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -266,6 +267,11 @@ final class Types {
     } else if (type == RestoredMap.class || type == RestoredSet.class || isImmutable(value)) {
       return isSet ? HashSet.class : isMap ? HashMap.class : ArrayList.class;
     } else if (isCopy && isFromJdk(type) || type.getName().equals("java.util.Arrays$ArrayList")) {
+      // The keySet of a Map.of is in a random order, and that of a new HashMap may be.
+      Class<?> source = type.getEnclosingClass();
+      if (isSet && (source == AbstractMap.class || source == HashMap.class)) {
+        return HashSet.class;
+      }
       return isSet ? LinkedHashSet.class : isMap ? LinkedHashMap.class : ArrayList.class;
     }
     return null;
@@ -289,6 +295,7 @@ final class Types {
   static boolean isImmutable(Object collection) {
     String name = collection.getClass().getName();
     return name.startsWith("java.util.ImmutableCollections$")
+        || name.equals("java.util.Collections$CopiesList")
         || name.startsWith("java.util.Collections$Empty")
         || name.startsWith("java.util.Collections$Singleton");
   }

@@ -1,3 +1,4 @@
+import coterie.Coterie;
 import coterie.Message;
 import coterie.Node;
 import java.util.ArrayDeque;
@@ -95,6 +96,8 @@ final class Rich extends Node {
     require(sorted instanceof TreeMap && sorted.get(10L).equals("b"), "sorted");
     require(new ArrayList<>(ordered.keySet()).equals(List.of("$z", "y", "b", "a")), "ordered");
     require(literal == "leader" && name == "check", "literal");
+    require(Coterie.copy(values).equals(values) && Coterie.copy(base) != base, "a copy");
+    send("keys", new Trap.Views(List.of(), Map.of("a", 1, "b", 2, "c", 3, "d", 4).keySet()));
     require(heap instanceof PriorityQueue && heap.peek() == 2, "heap");
     Set.of("a", "b", "c", "d", "e").forEach(inner::greet);
   }
