@@ -16,8 +16,9 @@ export const lesson: Lesson = {
     'The bit alternates 0, 1, 0, and each message waits for the acknowledgement of the previous one. "three" reuses bit 0, which is safe because no copy of "one" can still be on a FIFO link.',
   bug: 'The code stays the same. The link is no longer FIFO, so a message can overtake an earlier one.',
   diff: `
--export const check: Checked = { network: 'fifo', budgets: { timers: 3, drops: 2, duplicates: 1, corruptions: 1 } };
-+export const check: Checked = { network: 'multiset', budgets: { timers: 2 } };`,
+ export const check: Checked = {
+-  network: 'fifo',
++  network: 'multiset',`,
   goal: 'A message is delivered twice.',
   question:
     'With this change, a retransmission of "one" (bit 0) arrives after the receiver has accepted "one" and "two". What does the receiver do?',
@@ -32,6 +33,10 @@ export const lesson: Lesson = {
   shown: 'received[2] is now "one"',
 };
 
-export const check: Checked = { network: 'multiset', budgets: { timers: 2 } };
+export const check: Checked = {
+  quiescent: true,
+  network: 'multiset',
+  budgets: { timers: 2 },
+};
 
 export const faults: readonly string[] = [...tolerated, 'reordering'];

@@ -16,8 +16,8 @@ export const lesson: Lesson = {
     "All three processes ask at once. The coordinator's queue is a, b, c, and it grants the lock to the next only after `released` arrives.",
   bug: 'The code stays the same: a process enters whenever it receives `granted`. The network may now deliver one message twice.',
   diff: `
--export const check: Checked = {};
-+export const check: Checked = { budgets: { duplicates: 1 } };`,
+-export const check: Checked = { quiescent: true };
++export const check: Checked = { quiescent: true, budgets: { duplicates: 1 } };`,
   goal: 'Two processes are in the critical section at once.',
   question:
     'With this change, a duplicate of `granted` reaches a after a has left the critical section. What does a do?',
@@ -32,6 +32,6 @@ export const lesson: Lesson = {
   shown: 'a: isInside was false, is now true',
 };
 
-export const check: Checked = { budgets: { duplicates: 1 } };
+export const check: Checked = { quiescent: true, budgets: { duplicates: 1 } };
 
 export const faults: readonly string[] = [...tolerated, 'duplicates'];

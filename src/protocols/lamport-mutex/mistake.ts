@@ -18,8 +18,8 @@ export const lesson: Lesson = {
     'All three requests have timestamp 1, so every queue has the order a, b, c. a enters after both acknowledgements, and each `release` lets the next process in.',
   bug: 'The code stays the same. The channels are no longer FIFO, so an acknowledgement can overtake an earlier request.',
   diff: `
--export const check: Checked = { network: 'fifo' };
-+export const check: Checked = { network: 'multiset' };`,
+-export const check: Checked = { quiescent: true, network: 'fifo' };
++export const check: Checked = { quiescent: true, network: 'multiset' };`,
   goal: 'Two processes are in the critical section at once.',
   question:
     'With this change, c receives the acknowledgements of a and b while their own requests, which have priority, are still in flight. What does c do?',
@@ -30,6 +30,6 @@ export const lesson: Lesson = {
   shown: 'c: isInside was false, is now true',
 };
 
-export const check: Checked = { network: 'multiset' };
+export const check: Checked = { quiescent: true, network: 'multiset' };
 
 export const faults: readonly string[] = [...tolerated, 'reordering'];

@@ -17,8 +17,8 @@ export const lesson: Lesson = {
   walkthrough,
   bug: 'The code of the generals stays the same. The network may now lose one message.',
   diff: `
--export const check: Checked = { timely: true, budgets: { duplicates: 1 } };
-+export const check: Checked = { timely: true, budgets: { drops: 1 } };`,
+-export const check: Checked = { quiescent: true, timely: true, budgets: { duplicates: 1 } };
++export const check: Checked = { quiescent: true, timely: true, budgets: { drops: 1 } };`,
   goal: 'One general attacks alone.',
   question: 'With this change, who attacks at dawn if the first two messengers arrive and the third is captured?',
   answers: ['Only the first general', 'Both generals', 'Neither general'],
@@ -28,6 +28,6 @@ export const lesson: Lesson = {
   shown: 'second: attacks was null, is now false',
 };
 
-export const check: Checked = { timely: true, budgets: { drops: 1 } };
+export const check: Checked = { quiescent: true, timely: true, budgets: { drops: 1 } };
 
 export const faults: readonly string[] = [...tolerated, 'drops'];
