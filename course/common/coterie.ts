@@ -1,7 +1,6 @@
 /** Connects your handlers to Coterie. You do not need to change this file. PROTOCOL.md describes what it does. */
 import { Console } from 'node:console';
 import { createHash } from 'node:crypto';
-import { createInterface } from 'node:readline';
 
 /** The body of a message: JSON data with a `type`. */
 export interface Body {
@@ -79,16 +78,22 @@ globalThis.console = new Console(process.stderr);
 
 /** Answers events until the input ends. `roles` has the handlers for each value of `config.role`. */
 export function serve(roles: Roles): void {
-  createInterface({ input: process.stdin }).on('line', (line) => {
-    let answer: object;
-    try {
-      answer = handle(roles, JSON.parse(line));
-    } catch (error) {
-      const lines = String(error instanceof Error ? error.stack : error).split('\n');
-      answer = { error: lines.filter((frame) => !/^ +at .*(?:node:|coterie\.ts:)/.test(frame)).join('\n') };
-    }
-    process.stdout.write(`${JSON.stringify(answer)}\n`);
+  // `node:readline` would also end a line at U+2028, which a JSON string may contain.
+  let unfinished = '';
+  process.stdin.setEncoding('utf8').on('data', (text: string) => {
+    const lines = (unfinished + text).split('\n');
+    unfinished = lines.splice(-1).join();
+    for (const line of lines) process.stdout.write(`${JSON.stringify(answer(roles, line))}\n`);
   });
+}
+
+function answer(roles: Roles, line: string): object {
+  try {
+    return handle(roles, JSON.parse(line));
+  } catch (error) {
+    const lines = String(error instanceof Error ? error.stack : error).split('\n');
+    return { error: lines.filter((frame) => !/^ +at .*(?:node:|coterie\.ts:)/.test(frame)).join('\n') };
+  }
 }
 
 function handle(roles: Roles, event: Event): object {
