@@ -104,8 +104,10 @@ test('a lesson is predicted, reproduced and checked, and a question shows the ou
   await page.getByRole('img', { name: 'predicted, reproduced, checked' }).waitFor();
 
   await page.getByRole('link', { name: 'Ask the model checker' }).click();
+  await page.getByRole('button', { name: 'Skip' }).click();
   await page.getByRole('button', { name: '1', exact: true }).waitFor();
   await page.getByLabel('Call semantics').selectOption('at least once');
+  await page.getByRole('button', { name: 'Skip' }).click();
   await page.getByRole('button', { name: '100 new' }).click();
   await page.getByText('Another copy of PUT(k, 100) arrives only now.').waitFor();
 });

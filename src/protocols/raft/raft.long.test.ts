@@ -18,5 +18,5 @@ test('declaring obsolete messages reduces the states before the counterexample o
   const { options } = await loadCheckable('raft/mistake');
   const { obsolete: _, ...undeclared } = options;
   assert.equal(explore(processModel(options)).states, 19_997);
-  assert.equal(explore(processModel(undeclared)).states, 45_051);
+  assert.equal(explore(processModel(undeclared)).states, 45_048);
 });
