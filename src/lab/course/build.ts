@@ -82,7 +82,7 @@ function buildGo(directory: string, output: string): string[] {
   return [program];
 }
 
-/** Calls javac directly, which takes a third of Maven's time, and prints its errors with their source lines. */
+/** Calls javac directly, which spares Maven's start, and prints its errors with their source lines. */
 function buildJava(directory: string, output: string): string[] {
   runTool('javac', ['-J-version'], directory);
   const pom = readFileSync(join(directory, 'pom.xml'), 'utf8');
