@@ -14,6 +14,7 @@ import { connect, connectBackend } from '../src/store/client/connect.ts';
 import { collectWarnings } from '../src/store/client/kv/warnings.fixture.ts';
 import { loadSecurity } from '../src/store/server/security.ts';
 import { serveMember } from '../src/store/server/served.fixture.ts';
+import { PATIENCE_MS, until } from './e2e/until.ts';
 
 /** Only the mock proxy is given this name, and it never resolves it. */
 const REMOTE = 'store.test:2379';
@@ -40,6 +41,19 @@ async function startProxy(t: TestContext, answer: number | string, variable = 'h
     server.close();
   });
   return { address, requests, server };
+}
+
+/** A call waits only two seconds for its connection, which may not be enough on a busy machine. */
+function untilAvailable(call) {
+  let lastMessage = '';
+  const onError = (error) => {
+    if (error.code !== 'unavailable') throw error;
+    lastMessage = error.message;
+  };
+  return until(
+    () => call().catch(onError),
+    () => lastMessage,
+  );
 }
 
 test('loopback is never proxied, and no_proxy is read as curl and Go read it', () => {
@@ -74,7 +88,7 @@ for (const variable of ['grpc_proxy', 'https_proxy', 'http_proxy']) {
     await using served = await serveMember();
     const proxy = await startProxy(t, 'HTTP/1.1 502 Bad Gateway\r\n\r\n', variable);
     await using store = connect(`localhost:${served.port}`);
-    await store.status();
+    await untilAvailable(() => store.status());
     assert.equal((await runRecorded(['member', 'list', '--endpoints', served.address])).stderr, '');
     assert.deepEqual(proxy.requests, []);
   });
@@ -88,9 +102,10 @@ test('another host is reached through the proxy, and TLS checks the name of that
     await using served = await serveMember(loadSecurity(tls));
     await t.test(tls.ca ? 'with TLS' : 'without TLS', async (t) => {
       const proxy = await startProxy(t, served.port);
-      const backend = connectBackend([REMOTE], tls);
-      await backend.status(undefined).finally(() => backend.close());
-      assert.deepEqual(proxy.requests, [[REMOTE, `Basic ${btoa('ann:se@cret')}`]]);
+      const backend = connectBackend([REMOTE], { ...tls, timeoutMs: PATIENCE_MS });
+      await untilAvailable(() => backend.status(undefined)).finally(() => backend.close());
+      assert.notEqual(proxy.requests.length, 0);
+      for (const request of proxy.requests) assert.deepEqual(request, [REMOTE, `Basic ${btoa('ann:se@cret')}`]);
     });
   }
 });

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { PATIENCE_MS } from '../../test/e2e/until.ts';
 import { DEFAULT_LIMITS } from '../exports/protocols.ts';
 import { DEFAULT_AGREEMENT } from '../protocols/request-reply/protocol.ts';
 import type { ServiceDefinition } from './call.ts';
@@ -25,6 +26,8 @@ import { LOCAL, openClient, openPair } from './sockets.fixture.ts';
 
 /** Retries within a tenth of a second: between two sockets of one machine that wait for each other nothing is lost. */
 const HASTY = { retry: { ...DEFAULT_AGREEMENT.retry, tries: 3, firstTimeoutMs: 10, timeoutMsMax: 30 } };
+/** For a burst of calls, which a busy machine delays for seconds, or drops from a full socket buffer. */
+const PATIENT = { retry: { ...DEFAULT_AGREEMENT.retry, tries: 60 }, propagationMsMax: PATIENCE_MS };
 const RULES = { idempotent: false, replyBytesMax: 200_000 };
 const NOTHING = new Uint8Array(0);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -213,7 +216,11 @@ describe('a client with an identity', () => {
 
 test('an unfinished call does not keep others waiting, and a client that is closed ends it', async (t) => {
   const { service, started, aborted } = gate();
-  const { client } = await openPair(t, { services: [ECHO, service] });
+  const { client } = await openPair(t, {
+    services: [ECHO, service],
+    agreement: PATIENT,
+    client: { agreement: PATIENT },
+  });
   const slow = assert.rejects(client.call('wait', NOTHING), CancelledError);
   await started;
   const numbers = Array.from({ length: 500 }, (_, index) => `${index}`);

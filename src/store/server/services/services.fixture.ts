@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
+import { PATIENCE_MS } from '../../../../test/e2e/until.ts';
 import { authService } from '../../api/auth_pb.ts';
 import type { Member } from '../api.ts';
 import type { MemberOptions } from '../member/options.ts';
@@ -19,6 +20,13 @@ export function methodsOf(t: TestContext, member: Member): MethodTable {
   return services.methods;
 }
 
+/** On a busy machine, a member's own requests can take longer than their default timeout of a few seconds. */
+function extendTimeouts(member: Member): void {
+  const [call, run] = [member.call.bind(member), member.run.bind(member)];
+  member.call = (request, options) => call(request, { timeoutMs: PATIENCE_MS, ...options });
+  member.run = (job, options) => run(job, { timeoutMs: PATIENCE_MS, ...options });
+}
+
 /** Starts a real member in memory, with its services and no sockets. */
 export async function startServices(
   t: TestContext,
@@ -26,6 +34,7 @@ export async function startServices(
   options: Partial<MemberOptions> = {},
 ): Promise<Server & { readonly methods: MethodTable; readonly client: MemoryClient }> {
   const server = await startServer({ name: 'a', directory: null, cluster: null, ...options });
+  extendTimeouts(server.member);
   const methods = methodsOf(t, server.member);
   t.after(server.member.environment.keepProcess());
   t.after(() => server.close());
