@@ -19,8 +19,9 @@ import { PATIENCE_MS } from './until.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const { version } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'));
-const FILES_MAX = 2_700;
-const UNPACKED_BYTES_MAX = 10_150_000;
+/** About twice the package, so that only an accident fails: a packed `node_modules`, data directory or build cache. */
+const FILES_MAX = 5_000;
+const UNPACKED_BYTES_MAX = 20_000_000;
 const NOT_COPIED = /^(?:\.git|\.tmp|dist|coterie-data|node_modules)$/;
 
 /** Returns a user's environment: without what `npm test` has set, and with the machine's own Node unless one is given. */
