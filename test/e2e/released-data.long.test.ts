@@ -13,6 +13,7 @@ import { freePorts } from './ports.ts';
 import {
   RELEASE_0_2,
   RELEASE_0_3,
+  RELEASE_0_4,
   readJson,
   testBackup,
   testFixture,
@@ -23,11 +24,11 @@ import {
 import { until } from './until.ts';
 
 for (const writer of WRITERS) testFixture(writer, 'three-members', 3);
-testShardedStore(RELEASE_0_2);
-testShardedStore(RELEASE_0_3);
-testMergedAndRecoveredStores(RELEASE_0_3);
-testBackup(RELEASE_0_2);
-testBackup(RELEASE_0_3);
+for (const release of [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4]) {
+  testShardedStore(release);
+  testBackup(release);
+}
+for (const release of [RELEASE_0_3, RELEASE_0_4]) testMergedAndRecoveredStores(release);
 
 test('after the upgrade, each lease of a sharded store of 0.3 needs only the shards that hold its keys', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'coterie-e2e-'));

@@ -6,12 +6,13 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, op } from '../../src/exports/coterie.ts';
-import { FORMAT, FORMAT_0_3, FORMAT_0_4 } from '../../src/runtimes/host/directory/format.ts';
+import { FORMAT, FORMAT_0_3, FORMAT_0_4, FORMAT_0_5 } from '../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../src/store/client/connect.ts';
 import { CORE } from '../../src/store/sharding/map.ts';
 import { type Commit, unpackRelease } from '../releases/archives.ts';
 import { ROOT, verifyJobs, verifyLease, verifyUsers, writeContents, writeUsers } from '../releases/contents.ts';
 import { verifyContents04, writeContents04 } from '../releases/contents-0.4.ts';
+import { verifyContents05, writeContents05 } from '../releases/contents-0.5.ts';
 import { verifyLaterContents, writeLaterContents } from '../releases/later-contents.ts';
 import { operatorOf } from '../releases/operator.ts';
 import { IS_WIDE } from '../seeds.ts';
@@ -76,6 +77,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
   await writeContents(anonymous);
   if (format >= FORMAT_0_3) await writeLaterContents(release, endpoints);
   if (format >= FORMAT_0_4) await writeContents04(anonymous);
+  if (format >= FORMAT_0_5) await writeContents05(anonymous);
   await writeUsers(isLong ? runRelease : runInProcess);
 
   await using oldLoad = new Load(endpoints, 4, release.connect(endpoints, AS_ROOT));
@@ -135,6 +137,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
   }
   await verifyJobs(newClient);
   if (format >= FORMAT_0_4) await verifyContents04(newClient);
+  if (format >= FORMAT_0_5) await verifyContents05(newClient);
   const leases = connectNatively(endpoints, AS_ROOT);
   try {
     await verifyLease(newClient, leases);

@@ -1,4 +1,4 @@
-import { FORMAT_0_4 } from '../../src/runtimes/host/directory/format.ts';
+import { FORMAT_0_5 } from '../../src/runtimes/host/directory/format.ts';
 import { testShortRollingUpgrade } from './rolling-upgrade.ts';
 
-testShortRollingUpgrade({ version: '0.4', commit: '136f8113', format: FORMAT_0_4 });
+testShortRollingUpgrade({ version: '0.5', commit: '67963e5b', format: FORMAT_0_5 });

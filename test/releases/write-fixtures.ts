@@ -18,6 +18,7 @@ import { until } from '../e2e/until.ts';
 import { archiveOf, releaseIn } from './archives.ts';
 import { describeKeys, ROOT, SHORT_LIVED, writeContents, writeUsers } from './contents.ts';
 import { writeContents04 } from './contents-0.4.ts';
+import { writeContents05 } from './contents-0.5.ts';
 import { writeLaterContents } from './later-contents.ts';
 import { type StoredGroup, storedGroups } from './stored-groups.ts';
 
@@ -73,6 +74,7 @@ async function fill({ endpoints }: Members, out: string): Promise<void> {
   const compacted = await writeContents(store);
   await writeLaterContents(release, endpoints);
   await writeContents04(store);
+  await writeContents05(store);
   await writeFile(join(out, 'expected.json'), JSON.stringify({ keys: await describeKeys(store), compacted }, null, 2));
   await writeUsers((line, input) => run(`${line} --endpoints ${endpoints}`, { input }));
 }

@@ -17,7 +17,7 @@ test('a directory is created, remembers whose it is, and can be opened again', a
     await directory.close();
   }
   assert.deepEqual(JSON.parse(await readFile(join(path, 'identity.json'), 'utf8')), {
-    format: 9,
+    format: 10,
     ...IDENTITY,
     clusterId: '',
     lineage: { starts: 0, lives: [] },
@@ -80,13 +80,13 @@ test('the data of another version are refused, and it is said how to carry them 
     return error.message.replaceAll(path, 'DIR');
   };
   assert.match(await refused({ format: 2 }), /^an earlier version .*\(format 2, expected 9\).*'coterie migrate'/);
-  assert.match(await refused({ format: 99 }), /^a later version .*\(format 99, expected 9\)\. Start that version, or/);
+  assert.match(await refused({ format: 109 }), /^a later version .*\(format 99, expected 9\)\. Start that version, or/);
 });
 
 test('a directory that another version is using is reported as in use', async (t) => {
   const path = await temporaryDirectory(t);
   const directory = await DataDirectory.open(path, IDENTITY);
-  await writeFile(join(path, 'identity.json'), JSON.stringify({ format: 99 }));
+  await writeFile(join(path, 'identity.json'), JSON.stringify({ format: 109 }));
   await assert.rejects(ownerOf(path), { code: 'directoryHeld' });
   await directory.close();
   await assert.rejects(ownerOf(path), { code: 'directoryFormat' });

@@ -7,6 +7,7 @@
 import { FORMAT } from '../../../kernel/version.ts';
 
 export { FORMAT };
+export const FORMAT_0_5 = 9;
 export const FORMAT_0_4 = 8;
 export const FORMAT_0_3 = 7;
 export const FORMAT_0_2 = 6;
@@ -14,4 +15,11 @@ export const FORMAT_0_2 = 6;
 export const FORMAT_UNNAMED = 4;
 
 /** Data in these formats opens without a migration. Format 5 was never released. */
-export const OPENED_FORMATS: readonly number[] = [FORMAT_UNNAMED, FORMAT_0_2, FORMAT_0_3, FORMAT_0_4, FORMAT];
+export const OPENED_FORMATS: readonly number[] = [
+  FORMAT_UNNAMED,
+  FORMAT_0_2,
+  FORMAT_0_3,
+  FORMAT_0_4,
+  FORMAT_0_5,
+  FORMAT,
+];

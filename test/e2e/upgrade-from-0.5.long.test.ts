@@ -1,0 +1,4 @@
+import { FORMAT_0_5 } from '../../src/runtimes/host/directory/format.ts';
+import { testRollingUpgrades } from './rolling-upgrade.ts';
+
+testRollingUpgrades({ version: '0.5', commit: '67963e5b', format: FORMAT_0_5 });
