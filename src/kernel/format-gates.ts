@@ -68,4 +68,7 @@ export const FIRST_FORMAT = {
   optionalMoves: 9,
   /** A native client can cancel a call. */
   cancelNativeCalls: 9,
+
+  /** Tombstones record what watchers need to order a delete across hash partitions; see `store/machine/mvcc/row-value.ts`. */
+  orderedDeletes: 10,
 } as const;

@@ -72,8 +72,8 @@ function faultsOf(random: Random): Fault[] {
 function recordRows(): () => Truth {
   const revisions = new Map<number, KeyValue[]>();
   const { append } = Versions.prototype;
-  Versions.prototype.append = function (key, kv, sub, before) {
-    append.call(this, key, kv, sub, before);
+  Versions.prototype.append = function (key, kv, sub, ...rest) {
+    append.call(this, key, kv, sub, ...rest);
     revisions.set(kv.modRevision, Object.assign(revisions.get(kv.modRevision) ?? [], { [sub]: kv }));
   };
   return () => {

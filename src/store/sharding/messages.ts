@@ -100,6 +100,11 @@ export interface PrepareCommand extends RoutedRequest {
    * around its keys instead of the whole shard. Since format 8.
    */
   readonly skipsUnrelatedLocks?: boolean;
+  /**
+   * For a revocation or a range delete across hash partitions: store each tombstone's `indexInOperation`
+   * (`machine/mvcc/row-value.ts`). Since format 10.
+   */
+  readonly ordersDeletes?: boolean;
 }
 
 /** A lease that the lease group has logged as expired. `grantedAt` tells it apart from a later lease with its id. */
@@ -370,6 +375,8 @@ export interface ChangesQuery {
 export interface OrderedEvent {
   /** Sub-revision: the index of this write within its revision, counted across all shards. */
   readonly sub: number;
+  /** Present if the row has it; see `machine/mvcc/row-value.ts`. Since format 10. */
+  readonly indexInOperation?: number;
   readonly kv: KeyValue;
   readonly previous: KeyValue | null;
 }

@@ -19,6 +19,7 @@ import { sweptBelow } from './compaction.ts';
 import { clearNodes, INDEX, LATEST, type SavedIndex, type Version } from './index-nodes.ts';
 import { KeyIndex } from './key-index.ts';
 import { ROW_KEY_BYTES, ROWS, rowKey, rowPosition } from './row.ts';
+import { encodeRowValue } from './row-value.ts';
 
 /**
  * Multi-version storage: the data rows and their index. The index and the row and byte counts are derived from the
@@ -69,9 +70,10 @@ export class Versions {
    * @param key  `kv.key` as a byte string
    * @param sub  position of the write within its transaction
    * @param before  the version that it replaces, if the key exists
+   * @param indexInOperation  see `row-value.ts`
    */
-  append(key: string, kv: KeyValue, sub: number, before: Version | undefined): void {
-    const row = withExpectedSize(kv.key.length + kv.value.length, () => KeyValue.encode(kv));
+  append(key: string, kv: KeyValue, sub: number, before: Version | undefined, indexInOperation = 0): void {
+    const row = withExpectedSize(kv.key.length + kv.value.length, () => encodeRowValue(kv, indexInOperation));
     this.storage.set(rowKey(kv.modRevision, sub), row);
     this.indexRow(key, kv, sub, row, before);
     if (this.detachedLeases !== null && before !== undefined && before.lease !== 0n && before.lease !== kv.lease)

@@ -54,6 +54,8 @@ export class Transaction {
    */
   private readonly outcome: number[] = [0, 0];
   private writes = 0;
+  /** The `operationSub` of the latest `place` step. */
+  private operationSub: number | null = null;
   /** Leases that gained or lost a key in the steps executed so far, or null if there are none. */
   private changedLeases: Set<bigint> | null = null;
 
@@ -89,7 +91,7 @@ export class Transaction {
     for (let step = this.steps[this.next]; step !== undefined; step = this.steps[this.next]) {
       if (step.type === 'chosen') this.outcome.push(Number(step.succeeded));
       else if (step.type === 'put') this.put(step, versions, changes);
-      else if (step.type === 'place') this.writes = step.sub;
+      else if (step.type === 'place') [this.writes, this.operationSub] = [step.sub, step.operationSub];
       else if (step.type !== 'range') {
         keysLeft -= this.delete(step, versions, changes, keysLeft);
         if (this.from !== null) return null;
@@ -128,7 +130,8 @@ export class Transaction {
   }
 
   private write(key: string, change: Change, before: Version | undefined, versions: Versions, changes: Change[]): void {
-    versions.append(key, change.kv, this.writes, before);
+    const indexInOperation = this.writes - (this.operationSub ?? this.writes);
+    versions.append(key, change.kv, this.writes, before, indexInOperation);
     changes.push(change);
     this.writes += 1;
     if (change.kv.lease !== 0n) this.noteLease(change.kv.lease);
@@ -214,13 +217,14 @@ type Deletion = DeleteRequest | LeasedKeys;
  * - an operation to execute;
  * - `chosen`, which records the branch that a (nested) transaction took;
  * - `place`, which sets the sub-revision of the next write. A cross-shard transaction uses it to leave gaps for its
- *   writes on other shards.
+ *   writes on other shards. `operationSub` is the first sub-revision of the next operation on any shard, or null if its
+ *   rows need not record that (see `mvcc/row-value.ts`).
  */
 export type TxnStep =
   | Exclude<Operation, TxnRequest>
   | Deletion
   | { readonly type: 'chosen'; readonly succeeded: boolean }
-  | { readonly type: 'place'; readonly sub: number };
+  | { readonly type: 'place'; readonly sub: number; readonly operationSub: number | null };
 
 /**
  * Chooses the branch of a transaction and of its nested transactions. As in etcd, all compares see the state before the

@@ -31,12 +31,13 @@ const [EXECUTED, PREPARED, DONE, OTHER] = [0, 1, 2, 3];
 
 export type BatchedCommand = GroupCommand & { readonly type: 'write' | 'prepare' | 'commit' | 'drop' };
 
-/** A batch has no place for the lease fields of a prepare, which are rare. */
+/** A batch has no place for the rare fields of a prepare: those for leases, and for deletes across hash partitions. */
 export function isBatchable(command: GroupCommand | CoreCommand): command is BatchedCommand {
   if (command.type !== 'prepare')
     return command.type === 'write' || command.type === 'commit' || command.type === 'drop';
-  const { leaseReferences, conditions, otherLeases, skipsUnrelatedLocks } = command;
-  return leaseReferences.length + conditions.length === 0 && otherLeases === undefined && !skipsUnrelatedLocks;
+  const { leaseReferences, conditions, otherLeases, skipsUnrelatedLocks, ordersDeletes } = command;
+  if (skipsUnrelatedLocks || ordersDeletes) return false;
+  return leaseReferences.length + conditions.length === 0 && otherLeases === undefined;
 }
 
 /** Returns the number of commands that a batch declares, or 0 if the bytes are not a batch. */

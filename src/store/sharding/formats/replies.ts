@@ -79,6 +79,7 @@ const rowsV6 = record<Exclude<QueryReplies['rows'], string>>({
 });
 const eventV6 = record<OrderedEvent>({
   sub: ['sub', number],
+  indexInOperation: ['indexInOperation', optional(number)],
   kv: ['kv', keyValueV6],
   previous: ['previous', nullable(keyValueV6)],
 });

@@ -63,6 +63,7 @@ export const PREPARE_FIELDS_V6: Fields<Omit<PrepareCommand, 'type'>> = {
   conditions: ['conditions', list(leaseConditionV6)],
   otherLeases: ['otherLeases', optional(list(record<ExpiredLease>(EXPIRED_LEASE_FIELDS_V7)))],
   skipsUnrelatedLocks: ['skipsUnrelatedLocks', optional(flag)],
+  ordersDeletes: ['ordersDeletes', optional(flag)],
 };
 
 export const voteV6: Schema<Vote> = record<Vote>({

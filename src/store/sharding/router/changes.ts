@@ -1,11 +1,10 @@
-import { toByteString } from '../../api/byte-string.ts';
-import { clip, type Shard } from '../../api/shard.ts';
+import { compareBytes, toByteString } from '../../api/byte-string.ts';
+import type { Shard } from '../../api/shard.ts';
 import type { Span } from '../../api/span.ts';
-import { rowKey, rowPosition } from '../../machine/mvcc/row.ts';
+import { rowPosition } from '../../machine/mvcc/row.ts';
 import { eventBytes } from '../../machine/watch/watches.ts';
-import { shardsForSpan } from '../map.ts';
 import type { ChangesQuery, OrderedEvent, QueryReplies } from '../messages.ts';
-import { type Continuation, done, PAUSE, sendQuery, subtask, Task, type TaskContext } from './task.ts';
+import { type Continuation, done, PAUSE, sendQuery, Task, type TaskContext } from './task.ts';
 
 /** Approximate size limit of one batch of events, shared among the shards that are read together. */
 export const BATCH_BYTES: number = 1024 * 1024;
@@ -30,8 +29,13 @@ export type Compacted = { readonly type: 'compacted'; readonly compactRevision: 
 /** `outdated` means that the shard has split or merged, and that this node's map already lists its successors. */
 export type FeedResult = EventBatch | Compacted | { readonly type: 'outdated' };
 
+/** etcd's order: by revision, then by operation, then by key. Each shard stores its own events in this order. */
 export function compareEvents(a: OrderedEvent, b: OrderedEvent): number {
-  return a.kv.modRevision - b.kv.modRevision || a.sub - b.sub;
+  return a.kv.modRevision - b.kv.modRevision || operationSub(a) - operationSub(b) || compareBytes(a.kv.key, b.kv.key);
+}
+
+function operationSub({ sub, indexInOperation = 0 }: OrderedEvent): number {
+  return sub - indexInOperation;
 }
 
 /**
@@ -104,64 +108,9 @@ export class ChangesTask extends Task<FeedResult> {
    * permission before a write must not see that write.
    */
   awaitUsers({ authRevision }: TaskContext): Continuation<FeedResult> {
-    const { events, through, nextSub, stuck, skipped } = this;
+    const { through, nextSub, stuck, skipped } = this;
     if (authRevision < this.authRevision) return this.after(PAUSE, 'awaitUsers');
-    return done({ type: 'stretch', events: eventsUpTo(this, events), through, nextSub, stuck, skipped });
+    const events = nextSub > 0 ? this.events : this.events.filter(({ kv }) => kv.modRevision <= through);
+    return done({ type: 'stretch', events, through, nextSub, stuck, skipped });
   }
-}
-
-export interface HistoryJob {
-  readonly type: 'history';
-  readonly span: Span;
-  readonly previous: boolean;
-  /** Revisions to read, inclusive at both ends. The sequencer has already assigned them. */
-  readonly from: number;
-  readonly until: number;
-  /** Sub-revision of `from` at which to start. */
-  readonly fromSub?: number;
-}
-
-/**
- * Reads the next batch of a span's history from all its shards. The batch ends where the shortest page ends.
- */
-export class HistoryTask extends Task<EventBatch | Compacted> {
-  readonly history: HistoryJob;
-
-  constructor(history: HistoryJob) {
-    super();
-    this.history = history;
-  }
-
-  begin({ map }: TaskContext): Continuation<EventBatch | Compacted> {
-    if (map.shards.length === 0) return this.after(PAUSE, 'begin');
-    const { span, previous, from, fromSub = 0, until } = this.history;
-    const shards = shardsForSpan(map, span);
-    const common = { from: rowKey(from, fromSub), revision: until, until, previous };
-    const bytesMax = BATCH_BYTES / shards.length;
-    const tasks = shards.map((shard) => {
-      // `clip` returns null for an empty key range, which is then sent unchanged.
-      const spans = [clip(span, shard) ?? span];
-      return subtask(
-        new ChangesTask(shard, { type: 'changes', epoch: shard.epoch, spans, poll: null, bytesMax, ...common }),
-      );
-    });
-    return this.afterAll(tasks, 'onResults');
-  }
-
-  onResults(context: TaskContext, results: FeedResult[]): Continuation<EventBatch | Compacted> {
-    const compacted = results.find((one) => one.type === 'compacted');
-    if (compacted !== undefined) return done(compacted);
-    if (!results.every((one) => one.type === 'stretch')) return this.begin(context);
-    const through = Math.min(...results.map((one) => one.through));
-    const nextSub = Math.min(...results.filter((one) => one.through === through).map((one) => one.nextSub));
-    const events = results.flatMap((one) => eventsUpTo({ through, nextSub }, one.events));
-    return done({ type: 'stretch', events: events.sort(compareEvents), through, nextSub, stuck: [], skipped: null });
-  }
-}
-
-function eventsUpTo(
-  { through, nextSub }: Pick<EventBatch, 'through' | 'nextSub'>,
-  events: readonly OrderedEvent[],
-): OrderedEvent[] {
-  return events.filter(({ kv, sub }) => kv.modRevision <= through || (kv.modRevision === through + 1 && sub < nextSub));
 }

@@ -23,7 +23,7 @@ import { NO_BYTES } from '../../api/wire.ts';
 import type { Attempt, CommandResult, PrepareCommand, RequestId, Vote } from '../messages.ts';
 import type { CrossShardRequest } from '../txn/decision.ts';
 import { decideOutcome, votesPerParticipant } from '../txn/decision.ts';
-import { deleteLimit } from '../txn/large-deletes.ts';
+import { deleteLimit, hasRangeDelete } from '../txn/large-deletes.ts';
 import { lockHolderName } from '../txn/participant.ts';
 import { type Continuation, done, type Effect, PAUSE, sendCommand, sendQuery, Task, type TaskContext } from './task.ts';
 
@@ -87,16 +87,24 @@ export class CoordinatorTask extends Task<ShardResult> {
     this.isWaitingForLocks = false;
     this.votes ??= prepare.attempt.participants.map(() => null);
     const skipsUnrelatedLocks = request.type === 'leaseRevoke' && clusterFormat >= FIRST_FORMAT.skipUnrelatedLocks;
+    const ordersDeletes = clusterFormat >= FIRST_FORMAT.orderedDeletes && this.mayDeleteAcrossPartitions();
     const commands = this.undecided().map((shard) =>
       sendCommand(shard.group, {
         ...prepare,
         ...(skipsUnrelatedLocks && { skipsUnrelatedLocks }),
+        ...(ordersDeletes && { ordersDeletes }),
         attempt: attemptFor(prepare.attempt, shard),
         leaseReferences: shard.group === LEASES.group ? prepare.leaseReferences : [],
         body: StoreRequest.encode(request.type === 'leaseRevoke' ? request : withOwnValues(request, shard)),
       }),
     );
     return this.afterAll(commands, 'onResults');
+  }
+
+  /** Whether a single operation of the request may delete keys in several hash partitions. */
+  private mayDeleteAcrossPartitions(): boolean {
+    if (this.request.type !== 'leaseRevoke' && !hasRangeDelete(this.request)) return false;
+    return this.prepare.attempt.participants.filter(({ partition }) => partition !== null).length > 1;
   }
 
   /** Returns the participants that have not voted. */

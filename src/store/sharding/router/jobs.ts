@@ -12,7 +12,8 @@ import type { ChangesQuery, CommandResult, CompactionHold, RequestId, SequencerR
 import type { AdminRequest } from '../placement/messages.ts';
 import { AdminTask, OverviewTask } from './admin.ts';
 import { type BackupCursor, BackupPageTask, CompactionHoldTask } from './backup.ts';
-import { ChangesTask, type HistoryJob, HistoryTask } from './changes.ts';
+import { ChangesTask } from './changes.ts';
+import { type HistoryJob, HistoryTask } from './history.ts';
 import { LeaseQueryTask } from './leases.ts';
 import { AuthorizedTask, ReadTask, ResponseTask, type RouterReply } from './read.ts';
 import { isSpecial, SpecialKeysTask } from './special-keys.ts';

@@ -11,6 +11,7 @@ import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { overlap, type Span } from '../../api/span.ts';
 import { rowKey, rowPosition } from '../../machine/mvcc/row.ts';
+import { readIndexInOperation } from '../../machine/mvcc/row-value.ts';
 import { readPrevious } from '../../machine/watch/watches.ts';
 import type { ChangesPage, ChangesQuery, OrderedEvent, QueryReplies } from '../messages.ts';
 import { covers } from '../watch/cover.ts';
@@ -62,7 +63,8 @@ export function readChanges(machine: GroupMachine, query: ChangesQuery): Changes
     const kv = KeyValue.decode(row);
     if (!covers(spans, toByteString(kv.key))) continue;
     const previous = query.previous ? readPrevious(kv, versions, compaction) : null;
-    events.push({ sub: rowPosition(at).sub, kv, previous });
+    const indexInOperation = kv.version === 0 ? readIndexInOperation(row) : 0;
+    events.push({ sub: rowPosition(at).sub, ...(indexInOperation > 0 && { indexInOperation }), kv, previous });
     foundBytes += row.length + (previous?.value.length ?? 0);
   }
   return { ...page, to: end };

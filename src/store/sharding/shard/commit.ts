@@ -10,8 +10,8 @@ import { noteOutOfOrderChange } from '../../machine/mvcc/compaction.ts';
 import { refusalIn } from '../../machine/outcome.ts';
 import { stepBudget } from '../../machine/txn/compare-scan.ts';
 import { LeasedKeys, type TxnStep } from '../../machine/txn/transaction.ts';
-import { decodeRequest, type GroupCommand } from '../messages.ts';
-import { type CrossShardRequest, type Decision, decide } from '../txn/decision.ts';
+import { decodeRequest, type GroupCommand, type PrepareCommand } from '../messages.ts';
+import { type CrossShardRequest, decide, type ShardWrite } from '../txn/decision.ts';
 import { nextWrites } from '../txn/large-deletes.ts';
 import { beginLeaseScan, continueLeaseScan, type LeaseScan } from '../txn/local-evaluation.ts';
 import { leasesOf, revokedLeases } from '../txn/read-write-set.ts';
@@ -59,7 +59,7 @@ export function beginCommit(
   const { revision, outcome, writes } = decide(request, shard, votes);
   const { writes: next, isLast } = nextWrites(writes, { versions, shard }, deleteKeysMax);
   const steps: TxnStep[] = [];
-  for (const write of next) steps.push(...toSteps(shard, write));
+  for (const write of next) steps.push(...toSteps(shard, write, prepare));
   const revoked = revokedLeases(request, prepare.otherLeases);
   if (shard.group === LEASES.group && refusalIn(outcome) === null)
     for (const lease of revoked) removeLease(group, lease);
@@ -91,8 +91,12 @@ export function finishCommit(group: GroupMachine, commit: Commit, at: Moment): v
 }
 
 /** Restricts a write to the keys that the shard owns. */
-function toSteps(shard: Shard, { sub, request }: Decision['writes'][number]): TxnStep[] {
-  const place = { type: 'place', sub } as const;
+function toSteps(
+  shard: Shard,
+  { sub, operationSub, request }: ShardWrite,
+  { ordersDeletes }: PrepareCommand,
+): TxnStep[] {
+  const place = { type: 'place', sub, operationSub: ordersDeletes ? operationSub : null } as const;
   if (request.type === 'leaseRevoke') return [place, new LeasedKeys(request.id)];
   const span = request.type === 'put' ? null : clip(requestSpan(request), shard);
   if (request.type === 'put' || span === null || span.single) return [place, request];

@@ -1,7 +1,8 @@
 /**
  * Derives the outcome of a cross-shard transaction from the participants' votes alone. The coordinator, every
  * participant and any router that recovers the transaction therefore reach the same decision ("Parallel Commits",
- * CockroachDB, 2018). The outcome and the sub-revision of each write equal those that an unsharded store would produce.
+ * CockroachDB, 2018). The outcome and the sub-revisions of each operation equal those that an unsharded store would
+ * produce. Within a delete, sub-revisions follow the order of the shards, which for hash partitions is not key order.
  */
 import { assert } from '../../../kernel/assert.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
@@ -23,11 +24,18 @@ type Pieces = readonly [first: number, end: number];
 export interface Decision {
   readonly revision: number;
   readonly outcome: Outcome;
-  /**
-   * The writes that this participant executes. `sub` is the sub-revision (index within the commit revision) of the
-   * first key that this participant changes for that write, and `keys` is the number of keys that it changes.
-   */
-  readonly writes: readonly { readonly sub: number; readonly keys: number; readonly request: WriteRequest }[];
+  readonly writes: readonly ShardWrite[];
+}
+
+/** One participant's part of a put, a delete or a lease revocation. */
+export interface ShardWrite {
+  readonly request: WriteRequest;
+  /** Number of keys that this participant changes. */
+  readonly keys: number;
+  /** Sub-revision (index within the commit revision) of the first key that this participant changes. */
+  readonly sub: number;
+  /** Sub-revision of the first key that any participant changes for this operation. */
+  readonly operationSub: number;
 }
 
 /** The identity of `mergeVotes`: the vote of a shard without keys. */
@@ -99,7 +107,7 @@ class DryRun {
   readonly revision: number;
   written = 0;
   readonly results: number[] = [];
-  readonly writes: Decision['writes'][number][] = [];
+  readonly writes: ShardWrite[] = [];
   writeRefusal: StoreErrorCode | null = null;
   readRefusal: StoreErrorCode | null = null;
 
@@ -171,7 +179,7 @@ class DryRun {
     const counts = this.liveCounts[side];
     assert(counts !== undefined, 'a decision must have the votes before, of and after the participant');
     counts[piece] = 1;
-    this.write(side, request, 1);
+    this.write(side, request, 1, this.written);
   }
 
   private delete(request: WriteRequest, [first, end]: Pieces): void {
@@ -180,13 +188,13 @@ class DryRun {
       let keys = 0;
       for (let piece = first; piece < end; piece += 1) keys += counts[piece] ?? 0;
       counts.fill(0, first, end);
-      this.write(side, request, keys);
+      this.write(side, request, keys, before);
     }
     this.results.push(this.written - before);
   }
 
-  private write(side: number, request: WriteRequest, keys: number): void {
-    if (side === OWN && keys > 0) this.writes.push({ sub: this.written, keys, request });
+  private write(side: number, request: WriteRequest, keys: number, operationSub: number): void {
+    if (side === OWN && keys > 0) this.writes.push({ sub: this.written, operationSub, keys, request });
     this.written += keys;
   }
 

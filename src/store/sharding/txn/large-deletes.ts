@@ -14,10 +14,8 @@ import { readWriteSetOf, requestSpan } from '../../api/read-write-set.ts';
 import { clip } from '../../api/shard.ts';
 import { overlap, type Span } from '../../api/span.ts';
 import type { ShardingLimits } from '../limits.ts';
-import type { Decision } from './decision.ts';
+import type { ShardWrite } from './decision.ts';
 import type { ShardData } from './local-evaluation.ts';
-
-type Write = Decision['writes'][number];
 
 /** Returns the field that limits the deletes of a `write` or `commit` command, if every member can execute it. */
 export function deleteLimit({
@@ -47,15 +45,15 @@ export function countDeletedKeys(request: StoreRequest, { versions, shard }: Sha
 
 /** Returns the writes for a transaction's next `commit` command, and whether they are its last. */
 export function nextWrites(
-  writes: readonly Write[],
+  writes: readonly ShardWrite[],
   own: ShardData,
   keysMax: number,
-): { readonly writes: readonly Write[]; readonly isLast: boolean } {
+): { readonly writes: readonly ShardWrite[]; readonly isLast: boolean } {
   if (writes.every(({ request }) => request.type === 'put')) return { writes, isLast: true };
   const { index } = own.versions;
   const spans = writes.flatMap(({ request }) => ('key' in request ? requestSpan(request) : []));
-  const rest: Write[] = [];
-  const deletes: { readonly write: Write; readonly span: Span }[] = [];
+  const rest: ShardWrite[] = [];
+  const deletes: { readonly write: ShardWrite; readonly span: Span }[] = [];
   for (const write of writes) {
     const span = divisibleSpan(write, spans, own);
     if (span === null) {
@@ -81,7 +79,7 @@ export function nextWrites(
 }
 
 /** Returns the shard's part of a range delete, unless the write is another kind or overlaps another write. */
-function divisibleSpan({ request }: Write, spans: readonly Span[], { shard }: ShardData): Span | null {
+function divisibleSpan({ request }: ShardWrite, spans: readonly Span[], { shard }: ShardData): Span | null {
   const span = request.type === 'delete' ? clip(requestSpan(request), shard) : null;
   if (span === null || span.single) return null;
   return spans.filter((other) => overlap(other, span)).length === 1 ? span : null;

@@ -2,6 +2,7 @@ import type { Change } from '../../machine/txn/transaction.ts';
 import { advance, isWanted, type Watch, type WatchPart } from '../../machine/watch/watches.ts';
 import type { OrderedEvent } from '../messages.ts';
 import { compareEvents } from '../router/changes.ts';
+import type { PartitionSubs } from '../router/history.ts';
 import type { Feed } from './feed.ts';
 
 /** Buffer limits per watcher. A watcher that exceeds them drops its buffer and catches up from history. */
@@ -31,6 +32,8 @@ export class Watcher {
   compacted = -1;
   /** Consecutive history reads that timed out. */
   failures = 0;
+  /** Where the last history read ended. It applies only while `watch.nextSub` is above 0, which a reader may reset. */
+  partitionSubs: PartitionSubs | undefined;
 
   constructor(watch: Watch) {
     this.watch = watch;

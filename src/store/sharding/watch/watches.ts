@@ -6,7 +6,8 @@ import { unpooledKeyValue, type Watch, type WatchPart } from '../../machine/watc
 import type { CoreMachine } from '../core/machine.ts';
 import { NO_MAP, type StoreMap, shardsForSpan } from '../map.ts';
 import type { SequencerReply } from '../messages.ts';
-import type { Compacted, EventBatch, FeedResult } from '../router/changes.ts';
+import type { Compacted, FeedResult } from '../router/changes.ts';
+import type { HistoryBatch } from '../router/history.ts';
 import type { Job } from '../router/jobs.ts';
 import { ANY_SHARD } from '../shard/lease-references.ts';
 import { Feed } from './feed.ts';
@@ -146,10 +147,13 @@ export class ShardedWatches {
 
   private readHistory(watcher: Watcher, limit: number, deliver: (part: WatchPart) => void): void {
     const { span, request, nextRevision: from, nextSub: fromSub } = watcher.watch;
-    const until = fromSub > 0 ? from : Math.min(watcher.base, limit);
-    const job: Job = { type: 'history', span, previous: request.previous, from, fromSub, until };
+    const extent =
+      fromSub > 0
+        ? { fromSub, partitionSubs: watcher.partitionSubs, until: from }
+        : { until: Math.min(watcher.base, limit) };
+    const job: Job = { type: 'history', span, previous: request.previous, from, ...extent };
     this.historyReads += 1;
-    this.run<EventBatch | Compacted>(job, HISTORY_TIMEOUT_MS * 2 ** watcher.failures, (found) => {
+    this.run<HistoryBatch | Compacted>(job, HISTORY_TIMEOUT_MS * 2 ** watcher.failures, (found) => {
       watcher.failures = found === null ? watcher.failures + 1 : 0;
       if (found === null) for (const feed of watcher.feeds) feed.isUnconfirmed = true;
       this.historyReads -= 1;
@@ -159,7 +163,9 @@ export class ShardedWatches {
         read();
       }
       if (found === null) return deliver(watcher.buildPart([], 0));
-      deliver(found.type === 'compacted' ? found : watcher.buildPart(found.events, found.through, found.nextSub));
+      if (found.type === 'compacted') return deliver(found);
+      watcher.partitionSubs = found.partitionSubs;
+      deliver(watcher.buildPart(found.events, found.through, found.nextSub));
     });
   }
 
@@ -213,8 +219,8 @@ export class ShardedWatches {
       watcher.raiseBase(through);
       touched.add(watcher);
     }
-    for (const { sub, kv, previous } of events) {
-      const event = { sub, kv: unpooledKeyValue(kv), previous: previous && unpooledKeyValue(previous) };
+    for (const { kv, previous, ...position } of events) {
+      const event = { ...position, kv: unpooledKeyValue(kv), previous: previous && unpooledKeyValue(previous) };
       this.bySpan.visit(toByteString(event.kv.key), (watcher) => {
         if (!watcher.offer(event)) return;
         if (watcher.isFull) watcher.raiseBase(this.knownRevision);

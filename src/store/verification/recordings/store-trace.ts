@@ -74,7 +74,7 @@ function isRow(pair: readonly unknown[]): pair is readonly [string, Uint8Array] 
 
 function blankRow(row: Uint8Array): Uint8Array {
   const kv = KeyValue.decode(row);
-  return KeyValue.encode({ ...kv, value: dashes(kv.value) });
+  return kv.value.length === 0 ? row : KeyValue.encode({ ...kv, value: dashes(kv.value) });
 }
 
 /**
