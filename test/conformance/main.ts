@@ -1,7 +1,7 @@
 /** `npm run conformance`: runs other projects' tests against Coterie, with etcd as the control. */
-import { globSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, rmSync } from 'node:fs';
 import { constants } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { fillCompileCache } from '../../scripts/test/compile-cache.ts';
 import { buildEtcd, buildEtcdutl, OUTPUT } from './etcd.ts';
@@ -16,18 +16,22 @@ The java suite also needs JDK 17 or later, and Maven.
 
 ${SUITES.map(({ name, summary }) => `  ${name.padEnd(14)}${summary}`).join('\n')}
 
-  --short       Run the sample that CI runs
-  --name REGEX  Run only these tests, as with 'go test -run'. Example: Storage/coterie/RunTestList
-  --build-only  Download, build and lint, but run no tests`;
+  --short         Run the sample that CI runs
+  --name REGEX    Run only these tests, as with 'go test -run'. Example: Storage/coterie/RunTestList
+  --build-only    Download, build and lint, but run no tests
+  --validate DIR  Only validate the history that a failed robustness run has saved in DIR`;
 
 const SOURCES = join(import.meta.dirname, '../../src');
 const COTERIE = join(SOURCES, 'cli/main.ts');
+const TEST_FLAGS = [...GO_FLAGS, '-json', '-vet=off', '-count=1', '-timeout=30m'];
 
 interface Options {
   readonly suites: readonly Suite[];
   readonly short: boolean;
   readonly name: string;
   readonly buildOnly: boolean;
+  /** The directory of a saved run. */
+  readonly validate: string | undefined;
 }
 
 function parseOptions(): Options {
@@ -37,6 +41,7 @@ function parseOptions(): Options {
       short: { type: 'boolean', default: false },
       name: { type: 'string', default: '' },
       'build-only': { type: 'boolean', default: false },
+      validate: { type: 'string' },
       help: { type: 'boolean', short: 'h' },
     },
   });
@@ -48,7 +53,7 @@ function parseOptions(): Options {
   const unknown = positionals.find((name) => !names.includes(name));
   if (unknown !== undefined) throw new Error(`unknown suite "${unknown}"; expected one of: ${names.join(', ')}`);
   const suites = SUITES.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
-  return { suites, short: values.short, name: values.name, buildOnly: values['build-only'] };
+  return { suites, short: values.short, name: values.name, buildOnly: values['build-only'], validate: values.validate };
 }
 
 /** Does one step for each suite, prints each error under a label, and returns the suites that succeeded. */
@@ -87,7 +92,7 @@ async function runSuites(suites: readonly Suite[], { short, name, buildOnly }: O
   await run(process.execPath, [COTERIE, 'certs', ...members, '--clients=root,nobody', '--out', env.CONFORMANCE_CERTS]);
 
   const report = new Report(console.log);
-  const flags = [...GO_FLAGS, '-json', '-vet=off', '-count=1', '-timeout=30m', `-short=${short}`, `-run=${name}`];
+  const flags = [...TEST_FLAGS, `-short=${short}`, `-run=${name}`];
   const passed = await attemptEach(suites, 'FAIL', async (suite) => {
     console.log(`\n${suite.name}: ${suite.summary}`);
     await buildAndLint(suite);
@@ -102,8 +107,23 @@ async function runSuites(suites: readonly Suite[], { short, name, buildOnly }: O
   return passed;
 }
 
+async function validateSavedRun(typed: string): Promise<void> {
+  // npm starts a script in the project's root, and keeps the user's folder in INIT_CWD.
+  const directory = resolve(process.env['INIT_CWD'] ?? '.', typed);
+  if (!existsSync(join(directory, 'history.json')))
+    throw new Error(
+      `--validate needs the directory of a failed robustness run, with its history.json (got "${typed}")`,
+    );
+  const report = new Report(console.log);
+  await run('go', ['test', ...TEST_FLAGS, '-run=TestSavedRun', './robustness'], {
+    env: { CONFORMANCE_SAVED_RUN: directory },
+    onLine: (line) => report.add(line),
+  });
+}
+
 async function main(): Promise<void> {
   const options = parseOptions();
+  if (options.validate !== undefined) return validateSavedRun(options.validate);
   console.log('Downloading and building. The first run takes several minutes.');
   const available = await attemptEach(options.suites, 'SKIP', fetchDependencies);
   if (available.length === 0) throw new Error('no suite can run; --help lists what they need');

@@ -29,7 +29,7 @@ func TestStaleReadsAreCaught(t *testing.T) {
 	}}
 	eachLayout(t, func(t *testing.T, c *cluster.Cluster) {
 		result := validateBrokenMember(t, c, skipQuorum, readWhileIsolated)
-		require.Equal(t, validate.Result{Status: validate.Failure, Message: "illegal"}, result.Linearization.Result)
+		require.Equal(t, validate.Result{Status: validate.Failure, Message: "illegal"}, result.Linearization)
 		t.Attr("result", "rejected as not linearizable")
 	})
 }
@@ -62,7 +62,7 @@ func eachLayout(t *testing.T, test func(*testing.T, *cluster.Cluster)) {
 }
 
 // validateBrokenMember lets the clients reach the first member only through a proxy that has a bug.
-func validateBrokenMember(t *testing.T, c *cluster.Cluster, bug rewrite, fault fault) validate.RobustnessResult {
+func validateBrokenMember(t *testing.T, c *cluster.Cluster, bug rewrite, fault fault) verdict {
 	endpoints := c.URLs()
 	endpoints[0] = startProxy(t, c.Members[0].Address, bug)
 	return record(t, c, endpoints, traffic.EtcdPut, fault).validate(t, c, traffic.EtcdPut)

@@ -2,27 +2,13 @@ package robustness
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"testing"
-	"time"
 
 	"github.com/anishathalye/porcupine"
-	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/tests/v3/robustness/model"
 	"go.etcd.io/etcd/tests/v3/robustness/report"
-	"go.etcd.io/etcd/tests/v3/robustness/traffic"
-	"go.etcd.io/etcd/tests/v3/robustness/validate"
-	"go.uber.org/zap/zaptest"
-
-	"coterie/conformance/cluster"
 )
-
-// searchTimeout bounds the search for a linearization. Reaching it fails the test.
-const searchTimeout = 5 * time.Minute
 
 // history is what etcd's clients and the observer saw in one run.
 type history struct {
@@ -56,30 +42,6 @@ func (h history) emptyState() model.EtcdState {
 		all = append(all, report.KeyValue...)
 	}
 	return model.DeterministicModel(model.ModelKeys(all)).Init().(model.EtcdState)
-}
-
-// validate runs etcd's validators. It saves the history, and a picture of an illegal one, beside the members' logs.
-func (h history) validate(t *testing.T, c *cluster.Cluster, kind traffic.Traffic) validate.RobustnessResult {
-	recorded, err := json.Marshal(h.reports)
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(c.Directory, "history.json"), recorded, 0o600))
-	if c.Sharding != nil {
-		h.renumber()
-	}
-	persisted, err := h.persisted()
-	require.NoError(t, err)
-	var requests []model.EtcdRequest
-	for _, op := range persisted {
-		requests = append(requests, op.request())
-	}
-	config := validate.Config{ExpectRevisionUnique: kind.ExpectUniqueRevision()}
-	reports := h.withoutLostRequests(persisted)
-	result := validate.ValidateAndReturnVisualize(zaptest.NewLogger(t), config, reports, requests, searchTimeout)
-	require.NoError(t, result.Assumptions.Error())
-	if order := result.Linearization; order.Status == validate.Failure {
-		require.NoError(t, porcupine.VisualizePath(order.Model, order.Info, filepath.Join(c.Directory, "history.html")))
-	}
-	return result
 }
 
 // withoutLostRequests leaves out the failed requests that had no effect. Each could double the validator's search,

@@ -132,7 +132,7 @@ func (l *load) compact(compactor *client.RecordingClient) {
 		if len(changes) < recentChanges {
 			continue
 		}
-		revision := changes[len(changes)-1-rand.IntN(recentChanges)].revision
+		revision := changes[len(changes)-1-rand.IntN(recentChanges)].Revision
 		if round%futureEvery == 0 {
 			revision = unreachableRevision
 		}

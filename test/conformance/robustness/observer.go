@@ -13,10 +13,10 @@ import (
 
 // change is the effect of one revision.
 type change struct {
-	revision int64
-	events   []model.Event
+	Revision int64
+	Events   []model.Event
 	// When it was first seen, on the clock of the recorded operations.
-	seenAt time.Duration
+	SeenAt time.Duration
 }
 
 // observer collects every change, from whichever member reports it first. Compaction never overtakes it.
@@ -45,10 +45,10 @@ func (o *observer) add(response model.WatchResponse) {
 			continue
 		}
 		if event.Revision != lastRevision(o.seen) {
-			o.seen = append(o.seen, change{revision: event.Revision, seenAt: response.Time})
+			o.seen = append(o.seen, change{Revision: event.Revision, SeenAt: response.Time})
 		}
 		last := &o.seen[len(o.seen)-1]
-		last.events = append(last.events, event.Event)
+		last.Events = append(last.Events, event.Event)
 	}
 }
 
@@ -62,5 +62,5 @@ func lastRevision(changes []change) int64 {
 	if len(changes) == 0 {
 		return 1
 	}
-	return changes[len(changes)-1].revision
+	return changes[len(changes)-1].Revision
 }

@@ -40,7 +40,7 @@ func (h history) persisted() ([]operation, error) {
 	}
 	used := map[operation]bool{}
 	for _, change := range h.changes {
-		candidates := slices.Concat(acknowledged[change.revision], unanswered, revocations)
+		candidates := slices.Concat(acknowledged[change.Revision], unanswered, revocations)
 		found := slices.IndexFunc(candidates, func(op operation) bool { return !used[op] && explains(op, state, change) })
 		if found < 0 {
 			return nil, fmt.Errorf("no request leads from revision %d to %+v", state.Revision, change)
@@ -49,8 +49,8 @@ func (h history) persisted() ([]operation, error) {
 		used[op] = true
 		if op.failed() {
 			// etcd narrows its search like this too, but only for a request with a unique value.
-			op.Output = model.MaybeEtcdResponse{Persisted: true, PersistedRevision: change.revision}
-			op.Return = change.seenAt.Nanoseconds()
+			op.Output = model.MaybeEtcdResponse{Persisted: true, PersistedRevision: change.Revision}
+			op.Return = change.SeenAt.Nanoseconds()
 		}
 		executed = append(executed, op)
 		state, _ = state.Step(op.request())
@@ -60,15 +60,15 @@ func (h history) persisted() ([]operation, error) {
 
 // explains reports whether an operation, executed in a state, has exactly the effect of a change.
 func explains(op operation, before model.EtcdState, change change) bool {
-	if op.Call >= change.seenAt.Nanoseconds() {
+	if op.Call >= change.SeenAt.Nanoseconds() {
 		return false
 	}
 	after, response := before.Step(op.request())
-	if after.Revision != change.revision || (!op.failed() && !model.Match(response, op.response())) {
+	if after.Revision != change.Revision || (!op.failed() && !model.Match(response, op.response())) {
 		return false
 	}
 	expected := values(before)
-	for _, event := range change.events {
+	for _, event := range change.Events {
 		if event.Type == model.DeleteOperation {
 			delete(expected, event.Key)
 		} else {

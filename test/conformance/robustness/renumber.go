@@ -34,8 +34,8 @@ func (n numbering) write(revision int64) int64 {
 func (h history) renumber() {
 	var n numbering
 	for i, change := range h.changes {
-		n = append(n, change.revision)
-		h.changes[i].revision = n.write(change.revision)
+		n = append(n, change.Revision)
+		h.changes[i].Revision = n.write(change.Revision)
 	}
 	for _, op := range h.operations() {
 		n.request(op.request())

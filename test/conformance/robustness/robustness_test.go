@@ -3,12 +3,12 @@ package robustness
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/tests/v3/robustness/traffic"
-	"go.etcd.io/etcd/tests/v3/robustness/validate"
 
 	"coterie/conformance/cluster"
 )
@@ -52,15 +52,19 @@ func TestRobustness(t *testing.T) {
 			c := cluster.Start(t, run.config)
 			history := record(t, c, c.URLs(), run.traffic, faults...)
 			covered := history.coverage()
-			result := history.validate(t, c, run.traffic)
-
-			// result.Error() would accept a check that was skipped.
-			passed := validate.Result{Status: validate.Success}
-			require.Equal(t, passed, result.Linearization.Result, "linearizability")
-			require.Equal(t, passed, result.Watch, "watches")
-			require.Equal(t, passed, result.Serializable, "reads of old revisions")
+			history.validate(t, c, run.traffic).requirePassed(t)
 			require.Positive(t, min(covered.oldReads, covered.compactions, covered.events), covered.String())
 			t.Attr("result", fmt.Sprintf("%d faults, %s", len(faults), covered))
 		})
 	}
+}
+
+// TestSavedRun serves `npm run conformance -- --validate DIRECTORY`.
+func TestSavedRun(t *testing.T) {
+	directory := os.Getenv("CONFORMANCE_SAVED_RUN")
+	if directory == "" {
+		t.Skip("no saved run is named")
+	}
+	validateSaved(t, directory).requirePassed(t)
+	t.Attr("result", "all three validators pass")
 }
