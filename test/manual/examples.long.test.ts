@@ -7,10 +7,11 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 
 const ROOT = join(import.meta.dirname, '../..');
-/** These pages have their own tests, because their examples need other packages or several files. */
-const exclude = ['docs/guide/adapters.md', 'docs/guide/testing*.md'];
+/** These pages have their own tests, because their examples need a server, other packages or several files. */
+const exclude = ['docs/guide/adapters.md', 'docs/guide/connect.md', 'docs/guide/testing*.md'];
+const pages = ['docs/{clients,concepts,guide}/*.md', 'docs/operations/encryption.md'];
 
-for (const name of globSync('docs/{concepts,guide}/*.md', { cwd: ROOT, exclude })) {
+for (const name of globSync(pages, { cwd: ROOT, exclude })) {
   const blocks = readFileSync(join(ROOT, name), 'utf8').match(/(?<=```ts\n).*?(?=```)/gs);
   if (blocks === null) continue;
   test(`the examples of ${name} form a program that prints what their comments say`, async ({ signal }) => {
