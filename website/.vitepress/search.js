@@ -1,23 +1,21 @@
 // VitePress sends the functions below to the browser as text, so they cannot use anything outside themselves.
 
-/** Drops filler words, and reduces "retries" and "retrying" to one stem. `field` is undefined for a word of a query. */
-function processTerm(term, field) {
+/** Drops filler words, and reduces "retries" and "retrying" to one stem. */
+function processTerm(term) {
   const word = term.toLowerCase();
   const filler =
-    /^(?:an?|and|are|can|do|does|for|how|i|in|is|it|my|of|on|or|should|the|to|what|when|where|which|why|with)$/;
+    /^(?:an?|and|are|be|by|can|did|do|does|for|happens|how|i|if|in|is|it|me|my|of|on|or|should|that|the|there|this|to|use|using|was|we|what|when|where|which|why|will|with|you|your)$/;
   if (filler.test(word)) return null;
-  const stem = word
+  return word
     .replace(/ie[sd]$/, 'y')
     .replace(/(?<=\w\w[^s])s$/, '')
     .replace(/(?<=\w\w)([gnpt])\1(?:ing|ed)$/, '$1')
-    .replace(/(?<=\w{4})(?:ing|ed|e|(?<=at)ion)$/, '');
-  // Operators say "node" where the manual says "member".
-  return field !== undefined && stem === 'member' ? [stem, 'node'] : stem;
+    .replace(/(?<=\w{3})(?:ing|ed|e|(?<=at)ion)$/, '');
 }
 
 /** Ranks task pages first, and last the generated pages and the changelog, which mention everything. */
 function boostDocument(url) {
-  if (/\/(?:reference\/(?:api|cli)|repository\/|lab\/catalogue-entries)|\/#/.test(url)) return 0.25;
+  if (/\/(?:reference\/(?:api|cli)|repository\/|lab\/catalogue-entries)/.test(url)) return 0.25;
   return url.includes('/reference/') ? 0.6 : 1;
 }
 
@@ -31,6 +29,11 @@ function prefix(_term, index, terms) {
   return index === terms.length - 1;
 }
 
+/** With VitePress's weight of 4, one common word in a title outranks the rare word of a question in a text. */
+const boost = { title: 2.5, text: 2, titles: 1 };
+/** MiniSearch's defaults, except for a lower penalty on length (`b`): a section with an example or a table is long. */
+const bm25 = { k: 1.2, b: 0.3, d: 0.5 };
+
 function renderForSearch(source, env, markdown) {
   env.isForSearch = true;
   const html = markdown.render(source, env);
@@ -41,6 +44,6 @@ export const search = {
   provider: 'local',
   options: {
     _render: renderForSearch,
-    miniSearch: { options: { processTerm }, searchOptions: { boostDocument, fuzzy, prefix } },
+    miniSearch: { options: { processTerm }, searchOptions: { boost, bm25, boostDocument, fuzzy, prefix } },
   },
 };
