@@ -1,6 +1,6 @@
 // `npm run docs`: builds the manual with VitePress, and the course site inside it.
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { writePages } from './pages.js';
@@ -17,6 +17,7 @@ if (!isInstalled()) run('npm', ['ci', '--prefix', SITE, '--ignore-scripts', '--n
 await buildManual();
 cpSync(join(SITE, 'node_modules/@mermaid-js/tiny/dist/mermaid.tiny.js'), join(OUT, 'mermaid.js'));
 run(process.execPath, [join(SITE, '../src/cli/main.ts'), 'studio', '--out', join(OUT, 'course')]);
+linkCourseToManual();
 console.log(`The manual is in ${OUT}. Any file server can serve it at ${base}, and so can --serve.`);
 
 if (serve) {
@@ -66,6 +67,19 @@ async function buildManual() {
     await build(pages, { base, outDir: OUT });
   } finally {
     rmSync(pages, { recursive: true });
+  }
+}
+
+/**
+ * A course site that is published alone has no manual, so its links are added here. A handout's header is plain HTML.
+ * The other pages draw their headers, with a `ManualLink` if the document names a manual.
+ */
+function linkCourseToManual() {
+  for (const file of globSync('course/**/*.html', { cwd: OUT })) {
+    const html = readFileSync(join(OUT, file), 'utf8')
+      .replace('</title>', `</title>\n<link rel="help" href="${base}">`)
+      .replace('</header>', `<a class="manual" href="${base}">Coterie manual</a>\n</header>`);
+    writeFileSync(join(OUT, file), html);
   }
 }
 

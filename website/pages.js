@@ -6,6 +6,7 @@ import { posix } from 'node:path';
 const { dirname, extname, join } = posix;
 const ROOT = join(import.meta.dirname, '..');
 const INDEX = 'docs/README.md';
+const HOME = 'website/home.md';
 const IMAGE = /\.(?:png|svg)$/;
 const HANDOUT = /^course\/([\w-]+)\/README\.md$/;
 const CODE_OR_LINK = /^ *```.*?^ *```|`[^`\n]*`|\]\(([\w./-]+)(#[\w-]+)?\)/gms;
@@ -13,7 +14,7 @@ const LANGUAGES = ['js', 'json', 'jsonc', 'ts', 'yaml'];
 
 /** Writes VitePress's input into `directory`. */
 export function writePages(directory) {
-  const files = new Set([INDEX]);
+  const files = new Set([HOME, INDEX]);
   for (const file of files) {
     const destination = join(directory, sitePathOf(file));
     mkdirSync(dirname(destination), { recursive: true });
@@ -23,7 +24,8 @@ export function writePages(directory) {
 }
 
 function sitePathOf(file) {
-  if (file === INDEX) return '/index.md';
+  if (file === HOME) return '/index.md';
+  if (file === INDEX) return '/contents.md';
   const path = file.startsWith('docs/') ? file.slice('docs'.length) : `/repository/${file}`;
   return file.endsWith('.md') || IMAGE.test(file) ? path : `${path}.md`;
 }
@@ -40,7 +42,7 @@ function pageOf(file, files) {
     const items = readdirSync(join(ROOT, file)).map((name) => `- [${name}](${linkTo(join(file, name))})\n`);
     return head + items.join('');
   }
-  const text = readFileSync(join(ROOT, file), 'utf8');
+  const text = sourceOf(file);
   if (!file.endsWith('.md')) {
     const language = LANGUAGES.find((name) => extname(file) === `.${name}`) ?? 'text';
     return `${head}~~~~${language}\n${text.trimEnd()}\n~~~~\n`;
@@ -50,4 +52,14 @@ function pageOf(file, files) {
     .replaceAll(CODE_OR_LINK, (code, path, anchor = '') =>
       path === undefined ? code : `](${linkTo(join(dirname(file), path, '.'))}${anchor})`,
     );
+}
+
+function sourceOf(file) {
+  const text = readFileSync(join(ROOT, file), 'utf8');
+  // The sidebar and the outline would each repeat the index.
+  if (file === INDEX) return `---\nsearch: false\nsidebar: false\naside: false\nnext: false\n---\n${text}`;
+  if (file !== HOME) return text;
+  // The README's example is tested, so the home page has no copy of its own.
+  const [example] = /^```ts\n.*?^```text\n.*?^```/ms.exec(sourceOf('README.md'));
+  return text.replace("<!-- The README's example -->", () => example);
 }

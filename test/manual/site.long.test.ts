@@ -10,8 +10,8 @@ import express from 'express';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { CHROMIUM, skip as skipBrowser } from '../e2e/studio-process.ts';
 import { skipUnless } from '../tools.ts';
+import { codeOf, ROOT } from './pages.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 const OUT = join(ROOT, 'website/dist');
 const BASE = '/some/manual/';
 const skip = skipBrowser || skipUnless(existsSync(join(ROOT, 'website/node_modules')), 'needs VitePress: npm run docs');
@@ -28,6 +28,14 @@ const QUESTIONS = {
   'cron time zone': 'guide/crons',
   'rate limit': 'guide/counters',
   'fencing token': 'concepts/leases',
+  node: 'start/node',
+  'add a node to the cluster': 'operations/members',
+  'does the client reconnect': 'guide/connect',
+  'why did my job run twice': 'guide/job-problems',
+  'what size of machine': 'operations/sizing',
+  'is my data encrypted': 'operations/encryption',
+  'docker compose': 'operations/compose',
+  'can I use it from Go': 'clients/go',
 };
 
 describe('the site, under a sub-path', { skip }, () => {
@@ -99,6 +107,20 @@ describe('the site, under a sub-path', { skip }, () => {
       await results.first().waitFor();
       const first = await results.evaluateAll((links) => links.slice(0, 3).join(' '));
       assert.ok(first.includes(`${home}${answer}.html`), `${question}: ${first}`);
+    }
+  });
+
+  test("has a home page with the README's example, a picture and a start for each kind of user", async () => {
+    await page.goto(home);
+    assert.equal(await page.locator('.language-ts code').textContent(), codeOf('README.md', 'ts').trimEnd());
+    await page.getByRole('img', { name: /web console/ }).waitFor();
+    assert.equal(await page.locator('a.VPFeature').count(), 4);
+  });
+
+  test('is linked from the course, its handouts and its questions', async () => {
+    for (const path of ['index.html#syllabus', 'labs/rpc.html', 'questions.html']) {
+      await page.goto(`${home}course/${path}`, { waitUntil: 'networkidle' });
+      assert.equal(await page.getByRole('link', { name: 'Coterie manual' }).evaluate(({ href }) => href), home);
     }
   });
 

@@ -4,7 +4,7 @@ import { search } from './search.js';
 
 /** Each section of the index is a group of the sidebar, and the first link of each list item is a page. */
 function sidebar() {
-  const [, ...sections] = readFileSync(new URL('../index.md', import.meta.url), 'utf8').split(/^## /m);
+  const [, ...sections] = readFileSync(new URL('../contents.md', import.meta.url), 'utf8').split(/^## /m);
   return sections.map((section, index) => ({
     text: section.split('\n')[0],
     collapsed: index > 0,
@@ -59,7 +59,10 @@ export default {
     config: extendMarkdown,
   },
   themeConfig: {
-    nav: [{ text: 'Course', link: '/course/index.html#syllabus', target: '_self' }],
+    nav: [
+      { text: 'Manual', link: '/start/node', activeMatch: '^/.' },
+      { text: 'Course', link: '/course/index.html#syllabus', target: '_self' },
+    ],
     sidebar: sidebar(),
     outline: [2, 3],
     search,

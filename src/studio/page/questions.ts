@@ -3,6 +3,7 @@ import { html, render } from 'htm/preact';
 import type { VNode } from 'preact';
 import type { Observation, QuestionRequest, QuestionResult, Reply } from './answer.ts';
 import { CHOICES, type Choice, changed, describeCall, describeReport, optionOf, type Question } from './question.ts';
+import { ManualLink } from './site/manual-link.ts';
 
 interface Example {
   /** The number of the question's file, which is also the page's URL fragment. */
@@ -57,6 +58,7 @@ function Questions(): VNode {
       <nav class="sections" aria-label="Sections"><a href="./#syllabus">Syllabus</a></nav>
       <h1>RPC semantics</h1>
       <p class="goal">Predict which outcomes are possible, and compare with the model checker, which explores every interleaving. Then change the call semantics or the fault model.</p>
+      <${ManualLink} />
     </header>
     <main class="home questions">
       <nav aria-label="Example questions"><ol>${examples.value.map(({ number, question: each }) => {

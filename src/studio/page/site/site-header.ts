@@ -1,5 +1,6 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
+import { ManualLink } from './manual-link.ts';
 
 /** The pages that the home page leads to, by URL fragment. */
 export const SECTIONS = {
@@ -16,5 +17,6 @@ export function SiteHeader({ current }: { readonly current?: keyof typeof SECTIO
     <nav class="sections" aria-label="Sections">${Object.entries(SECTIONS).map(
       ([name, { title }]) => html`<a href=${`#${name}`} aria-current=${name === current ? 'page' : null}>${title}</a>`,
     )}</nav>
+    <${ManualLink} />
   </header>`;
 }
