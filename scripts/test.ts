@@ -9,6 +9,7 @@ import { parseArgs } from 'node:util';
 import { COMPILE_CACHE, fillCompileCache } from './test/compile-cache.ts';
 import { DURATIONS_FILE, recordCosts, seconds } from './test/durations.ts';
 import { groupFiles } from './test/groups.ts';
+import { isQuick } from './test/quick.ts';
 import { runGroup } from './test/run-group.ts';
 import { type Selection, SUITES, type Suite, select, suiteOf } from './test/select.ts';
 import { Summary } from './test/summary.ts';
@@ -17,12 +18,17 @@ const PROCESSES_AT_ONCE = 4;
 /** Ends a test that hangs. On a busy machine, a long test that installs packages or restarts clusters takes minutes. */
 const TIMEOUT_SECONDS = { short: 300, long: 900 };
 const STATIC_CHECKS = ['types', 'lint', 'unused'];
+/** Like a path or a name, each of these selects from all tests instead of the quick ones. */
+const SELECTING_FLAGS = ['check', 'skip-quick', 'long', 'only', 'update'] as const;
 
 const USAGE = `Usage: npm test -- [PATH...] [flags]
 
-Without arguments, checks types, lint and unused code, then runs all tests but the long ones.
+Without a PATH, runs the quick tests: most unit tests and a few guards. With --long, --only, --name or --update,
+it selects from all tests instead.
 A PATH is a test file, a folder, or a source file with tests of the same name.
 
+      --check         Check types, lint and unused code, then run all tests but the long ones: npm run check
+      --skip-quick    Leave out the quick tests, for a run that follows npm test
       --long          Also run the files named *.long.test.ts. One that is named as a PATH always runs
       --only SUITE    Run only one suite: ${SUITES.join(', ')}
   -t, --name PATTERN  Run only the tests whose name matches this regular expression. May be repeated
@@ -36,6 +42,9 @@ A PATH is a test file, a folder, or a source file with tests of the same name.
 Each file's latest CPU time and duration are kept in ${DURATIONS_FILE}.`;
 
 interface Plan extends Selection {
+  /** Number of files that only `npm run check` runs, or null unless this is the quick run. */
+  readonly omittedSlow: number | null;
+  readonly check: boolean;
   readonly names: RegExp[];
   readonly testTimeoutMs: number;
   readonly verbose: boolean;
@@ -45,8 +54,8 @@ interface Plan extends Selection {
 }
 
 const plan = planOrExit();
-const staticChecks = process.argv.length === 2 ? runStaticChecks() : null;
-prepareEnvironment(plan.files);
+const staticChecks = plan.check ? runStaticChecks() : null;
+prepareEnvironment(plan);
 await staticChecks;
 if (plan.watch) watchTests(plan);
 else await runTests(plan);
@@ -56,6 +65,8 @@ function planOrExit(): Plan {
     const { values, positionals } = parseArgs({
       allowPositionals: true,
       options: {
+        check: { type: 'boolean', default: false },
+        'skip-quick': { type: 'boolean', default: false },
         long: { type: 'boolean' },
         only: { type: 'string' },
         name: { type: 'string', short: 't', multiple: true },
@@ -80,8 +91,22 @@ function planOrExit(): Plan {
         ? select(['.'], '.', suites)
         : select(positionals, process.env['INIT_CWD'] ?? '.', suites);
     const names = [...(values.name ?? []), ...(values['test-name-pattern'] ?? [])].map((name) => new RegExp(name));
-    const verbose = values.verbose ?? (names.length > 0 || selection.files.length === 1);
-    return { ...values, ...selection, names, verbose, testTimeoutMs: timeoutMsOf(values.timeout, selection.files) };
+    const isQuickRun = positionals.length + names.length === 0 && !SELECTING_FLAGS.some((flag) => values[flag]);
+    const isWanted = (file: string): boolean =>
+      suiteOf(file) !== 'long' && isQuick(file) ? !values['skip-quick'] : !isQuickRun;
+    const files = selection.files.filter(isWanted);
+    if (files.length === 0) throw new Error('--skip-quick leaves no test to run');
+    // In alphabetical order, results come at once, and the real processes of test/e2e find their modules compiled.
+    if (isQuickRun) files.sort();
+    return {
+      ...values,
+      files,
+      names,
+      omittedLong: selection.omittedLong,
+      omittedSlow: isQuickRun ? selection.files.length - files.length : null,
+      verbose: values.verbose ?? (names.length > 0 || files.length === 1),
+      testTimeoutMs: timeoutMsOf(values.timeout, files),
+    };
   } catch (error) {
     console.error(`npm test: ${error instanceof Error ? error.message : error}\nSee npm test -- --help`);
     process.exit(2);
@@ -109,11 +134,12 @@ async function runStaticChecks(): Promise<void> {
     if (code !== 0) process.exit(code ?? 1);
 }
 
-function prepareEnvironment(files: readonly string[]): void {
+function prepareEnvironment({ files, omittedSlow }: Plan): void {
   const resolver = join(import.meta.dirname, '../test/resolve-sources.cjs');
   process.env['NODE_COMPILE_CACHE'] = COMPILE_CACHE;
   process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} --require ${JSON.stringify(resolver)}`;
-  if (files.some((file) => suiteOf(file) !== 'unit')) {
+  // The quick run starts few processes, and filling the cache would delay its first result.
+  if (omittedSlow === null && files.some((file) => suiteOf(file) !== 'unit')) {
     fillCompileCache([...files, ...globSync(['src/{cli,protocols,store,runtimes}/**/*.ts', 'test/e2e/*.ts'])]);
   }
 }
@@ -131,7 +157,7 @@ function watchTests(plan: Plan): void {
 }
 
 async function runTests(plan: Plan): Promise<void> {
-  const { files, names, omittedLong, testTimeoutMs } = plan;
+  const { files, names, testTimeoutMs } = plan;
   const summary = new Summary(plan.verbose);
   const stop = new AbortController();
   process.on('exit', () => stop.abort());
@@ -166,6 +192,14 @@ async function runTests(plan: Plan): Promise<void> {
     return;
   }
   summary.print();
-  if (omittedLong > 0) console.log(`Long test files left out: ${omittedLong}. Add --long to run them.`);
+  printOmitted(plan);
   if (summary.hasFailure(files)) process.exitCode = 1;
+}
+
+function printOmitted({ omittedSlow, omittedLong }: Plan): void {
+  if (omittedSlow !== null) {
+    console.log('\nThis was the quick run. To run what it left out:');
+    console.log(`  npm run check       types, lint and ${omittedSlow} slower test files, as well as these`);
+    console.log(`  npm run test:long   ${omittedLong} long test files`);
+  } else if (omittedLong > 0) console.log(`Long test files left out: ${omittedLong}. Add --long to run them.`);
 }

@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
+import { ADDED, OMITTED } from '../scripts/test/quick.ts';
 import { select } from '../scripts/test/select.ts';
 import { until } from './e2e/until.ts';
 
@@ -71,8 +72,27 @@ test('a wrong flag, suite or pattern is a usage error', () => {
   }
 });
 
-test('only a run without arguments starts with the static checks', () => {
-  const whole = npmTest();
+test('the list of the quick run names only files that exist', () => {
+  for (const file of [...ADDED, ...OMITTED]) assert(existsSync(join(import.meta.dirname, '..', file)), file);
+});
+
+test('the quick run and --skip-quick share no file and miss none, and a path selects from both', (t) => {
+  const files = { guard: ADDED[0], slow: OMITTED[0], other: 'test/other.test.ts' };
+  for (const [name, file] of Object.entries(files)) {
+    write(file, testFile(`'${name}'`));
+    t.after(() => rmSync(file));
+  }
+  const passed = ({ output }) => output.match(/(?<=^✔ ).*(?= \()/gm).sort();
+  const quick = npmTest('--verbose');
+  assert.deepEqual(passed(quick), ['a job runs', 'guard']);
+  assert.match(quick.output, /npm run check .* 2 slower test files.*\n +npm run test:long +2 long test files\n$/);
+  assert.deepEqual(passed(npmTest('--verbose', '--skip-quick')), ['other', 'slow']);
+  assert.deepEqual(passed(npmTest('--verbose', 'src')), ['a job runs', 'slow']);
+  rmSync('.tmp', { recursive: true });
+});
+
+test('only --check starts with the static checks', () => {
+  const whole = npmTest('--check');
   assert.equal(whole.status, 3);
   assert.match(whole.output, /wrong types/);
   const part = npmTest('src/queue');

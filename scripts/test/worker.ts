@@ -7,6 +7,7 @@
  * unnoticed: its error fails a later file, whose output names the test that set the timer.
  */
 import { readFileSync } from 'node:fs';
+import { flushCompileCache } from 'node:module';
 import { beforeEach, describe, mock } from 'node:test';
 import timers from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -39,6 +40,7 @@ for (const file of files) {
   send({ type: 'fileStarted', file });
   await describe(UNNAMED, () => import(pathToFileURL(file).href));
   mock.reset();
+  flushCompileCache(); // now rather than at exit, so that the other processes need not compile the same modules
   const closedBy = performance.now() + CLOSING_MS_MAX;
   // The first pause also lets the reporter send the file's last results.
   do await setTimeout();

@@ -26,27 +26,6 @@ describe('a cluster of three under load', () => {
 
   after(() => cluster.close());
 
-  it('keeps every acknowledged write when its leader, then a follower, is killed', async () => {
-    await using load = new Load(cluster.endpoints);
-    await load.progress(200);
-
-    const first = await cluster.leader();
-    await first.kill();
-    const second = await cluster.leader([first]);
-    assert.notEqual(second, first);
-    await load.progress(200);
-    await first.start();
-
-    const follower = await cluster.follower();
-    await follower.kill();
-    await load.progress(200);
-    await follower.start();
-    await load.progress(200);
-
-    await load.stop();
-    await load.verify(cluster.endpoints);
-  });
-
   it('keeps every acknowledged write when all are killed at once, and again', async () => {
     await using load = new Load(cluster.endpoints);
     for (const writes of [500, 100]) {

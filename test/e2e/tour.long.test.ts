@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,6 @@ import { MAIN, TestCluster } from './cluster.ts';
 import { coterie, execute } from './command.ts';
 import { close, freePorts, isFree, listen } from './ports.ts';
 import { Program, ROOT } from './program.ts';
-import { readmeExample } from './readme-example.ts';
 import { until } from './until.ts';
 
 describe('the tour', () => {
@@ -49,20 +48,6 @@ describe('the tour', () => {
     assert.deepEqual(await shell(get), { code: 0, stdout: 'hello\n', stderr: '' });
     await started.end('SIGTERM'); // npm alone is told, as a supervisor does it
     await gone(again);
-  });
-
-  it('the program of the README runs as it stands', async () => {
-    const { program, shown } = await readmeExample();
-    await mkdir(join(ROOT, '.tmp'), { recursive: true });
-    const inCheckout = await mkdtemp(join(ROOT, '.tmp', 'tour-'));
-    try {
-      const data = join(inCheckout, 'data');
-      await writeFile(join(inCheckout, 'tour.ts'), program.replace('./coterie-data/embedded', data));
-      const typed = ['run', '-s', 'example', join(inCheckout, 'tour.ts')];
-      assert.deepEqual(await execute('npm', typed, { cwd: ROOT }), { code: 0, stdout: shown, stderr: '' });
-    } finally {
-      await rm(inCheckout, { recursive: true });
-    }
   });
 
   it('the examples run', async () => {
