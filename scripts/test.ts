@@ -96,7 +96,7 @@ function planOrExit(): Plan {
       suiteOf(file) !== 'long' && isQuick(file) ? !values['skip-quick'] : !isQuickRun;
     const files = selection.files.filter(isWanted);
     if (files.length === 0) throw new Error('--skip-quick leaves no test to run');
-    // In alphabetical order, results come at once, and the real processes of test/e2e find their modules compiled.
+    // In alphabetical order, the real processes of test/e2e start late, and find their modules compiled.
     if (isQuickRun) files.sort();
     return {
       ...values,
@@ -170,7 +170,10 @@ async function runTests(plan: Plan): Promise<void> {
   }
 
   // Node waits only for a process's first file to declare its tests before it filters them by name.
-  const waiting = groupFiles(files, plan.isolate || names.length > 0).values();
+  const isolate = plan.isolate || names.length > 0;
+  // Progress is printed for whole groups, so the quick run's first file runs alone, to show a result at once.
+  const alone = plan.omittedSlow === null ? 0 : 1;
+  const waiting = [...groupFiles(files.slice(0, alone), true), ...groupFiles(files.slice(alone), isolate)].values();
   let ended = 0;
   const work = async (): Promise<void> => {
     for (const group of waiting) {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { Runner } from '../scripts/mutate/runner.ts';
+import { IS_WIDE } from './seeds.ts';
 
 /** A bug of the kind that people write, as a change to the source of a catalogue entry. */
 interface PlantedBug {
@@ -890,6 +891,7 @@ const BUGS: Readonly<Record<string, readonly PlantedBug[]>> = {
 const CATALOGUE = join(import.meta.dirname, '../src/protocols');
 const BOUND = { states: 200_000, steps: 0 };
 
+const checkedEntries = new Set();
 const runner = new Runner();
 after(() => runner.close());
 
@@ -902,10 +904,14 @@ for (const [cause, bugs] of Object.entries(BUGS)) {
       change: [from, to],
       caughtBy,
     } of bugs) {
-      test(`${entry}: ${bug}`, async () => {
+      // The long suite checks the first bug of each cause and of each entry, and the hunt checks all.
+      const isChecked = IS_WIDE || bug === bugs[0].bug || !checkedEntries.has(entry);
+      checkedEntries.add(entry);
+      test(`${entry}: ${bug}${isChecked ? '' : ' (only that the change applies)'}`, async () => {
         const path = join(CATALOGUE, file);
         const source = readFileSync(path, 'utf8');
         assert.ok(source.includes(from), `${file} no longer has the code to change`);
+        if (!isChecked) return;
         const mutant = { file: path, source: source.replace(from, to) };
         const only = caughtBy.slice(0, caughtBy.indexOf(':'));
         const { verdict } = await runner.run({ folder: join(CATALOGUE, entry), mutant, bound: BOUND, only });

@@ -1,10 +1,10 @@
-import { testMistakes, testReference, testSkeletons } from './grading.ts';
+import { testMistakes, testReference, testSecondReference, testSkeletons } from './grading.ts';
 
 testSkeletons('rpc', 'one-client');
 testReference('rpc', 'typescript');
-testReference('rpc', 'python');
+testSecondReference('rpc', 'python');
 testReference('rpc', 'go');
-testReference('rpc', 'java');
+testSecondReference('rpc', 'java');
 
 const RETRY = 'onTimer: (node, state) => transmit(node, state),';
 const IGNORE_OLD = 'if (cached !== undefined && seq < cached.seq) return;';

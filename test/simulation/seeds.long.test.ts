@@ -5,12 +5,12 @@ import { assertHolds } from './holds.ts';
 /** The number of seeds of each scenario. `npm run coverage:sim` measures what the wide ranges execute. */
 const SEEDS = {
   everything: seedCount(15, 80),
-  'native-clients': seedCount(4, 20),
+  'native-clients': seedCount(1, 20),
   shards: seedCount(6, 45),
-  'link-cut': seedCount(3, 20),
-  'dead-shard': seedCount(4, 300),
+  'link-cut': seedCount(1, 20),
+  'dead-shard': seedCount(1, 300),
   partitions: seedCount(3, 20),
-  failover: seedCount(4, 20),
+  failover: seedCount(1, 20),
   'large-values': seedCount(1, 5),
 };
 /** `scenarios.long.test.ts` checks the same of the scenarios with one kind of fault. */

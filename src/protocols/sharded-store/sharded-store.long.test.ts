@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { IS_WIDE } from '../../../test/seeds.ts';
 import { importModule } from '../../cli/modules/import-module.ts';
 import { checked } from '../entry.suite.ts';
 import { MUTANTS } from './without.ts';
@@ -10,10 +11,13 @@ describe('a scenario holds with all rules, and not without', () => {
   for (const mutants of Map.groupBy(Object.entries(MUTANTS), ([, { scenario }]) => scenario).values()) {
     const names = mutants.map(([name]) => name);
     test(names.join(', '), async () => {
-      const { violations, states, goals } = await checked(`sharded-store/with/${names[0]}`);
-      assert.deepEqual(violations, []);
-      assert.ok(!Object.values(goals).includes(null), 'a goal is not reached');
-      lines.push(`${states} states hold, and reach ${Object.keys(goals).join(', ')}`);
+      // A search that finds nothing is exhaustive, so outside the hunt only the first scenario has one.
+      if (IS_WIDE || lines.length === 0) {
+        const { violations, states, goals } = await checked(`sharded-store/with/${names[0]}`);
+        assert.deepEqual(violations, []);
+        assert.ok(!Object.values(goals).includes(null), 'a goal is not reached');
+        lines.push(`${states} states hold, and reach ${Object.keys(goals).join(', ')}`);
+      }
       for (const [name, { rule }] of mutants) {
         const [found] = (await checked(`sharded-store/without/${name}`)).violations;
         assert.ok(found?.type === 'invariant', `without ${name}, no invariant is violated`);
@@ -24,6 +28,7 @@ describe('a scenario holds with all rules, and not without', () => {
     });
   }
 
+  if (!IS_WIDE) return;
   test('in so many states and steps', (t) => {
     t.assert.fileSnapshot(`${lines.join('\n')}\n`, 'src/protocols/sharded-store/rules.txt', { serializers: [String] });
   });

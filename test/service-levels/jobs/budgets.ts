@@ -42,16 +42,16 @@ export const BUDGETS: Record<EventName, Budget> = {
   'one instance cut off':      { mayTimeOut: true,  checkoutMs: AWAY,      jobMs: TAKEOVER,           mayFire: [...INTERRUPTED, 'stall'] },
   // Due times are those of the wall clock.
   'clocks ahead and set back': { mayTimeOut: false, checkoutMs: 0,         jobMs: CLOCK_AHEAD_FOR_MS, mayFire: [] },
-  // reference/client.md, "Contention": quicker transactions wait for one lost run.
+  // internals/client.md, "Contention": quicker transactions wait for one lost run.
   'losing transaction':        { mayTimeOut: false, checkoutMs: REPORT_MS, jobMs: 0,                  mayFire: [] },
 };
 
-/** reference/jobs.md, "Crashes": after two deaths a job runs alone. Its worker waits, and then claims nothing, for 30 s each at most. */
+/** internals/queue.md: after two deaths a job runs alone. Its worker waits, and then claims nothing, for 30 s each at most. */
 export const KILLED_TWICE: Budget = {
   ...BUDGETS['killed instance'],
   jobMs: 30_000,
   mayFire: [...BUDGETS['killed instance'].mayFire, 'isolation'],
 };
 
-/** reference/jobs.md: a job's cost "does not grow with the number of workers". This allows for an occasional lost race. */
+/** reference/jobs.md: "A job costs up to three quorum writes". This allows for an occasional lost race. */
 export const COST_FACTOR_MAX = 1.5;
