@@ -34,7 +34,8 @@ export interface AddOptions {
   readonly timeoutMs?: number;
   /**
    * The jobs of a group start in the order in which they were added, and each waits until the one before it has
-   * completed, been cancelled or failed for good. See `groupConcurrency`. It cannot be combined with `priority`.
+   * completed, been cancelled or failed for good. With a `groupConcurrency` above 1, they may start in another order.
+   * It cannot be combined with `priority`.
    */
   readonly group?: string;
 }
