@@ -4,7 +4,8 @@
  * A delete that spans hash partitions assigns its sub-revisions one partition after another, because no partition knows
  * the keys of the others. Watchers must get those keys in key order, but separate deletes in their transaction's order.
  * So, since format 10, such a tombstone stores `indexInOperation`: how many lower sub-revisions belong to the same
- * operation. `KeyValue.decode` skips the field, so no client sees it.
+ * operation. `KeyValue.decode` skips the field, so no client sees it. A split or merge would drop the field, but hash
+ * partitions have neither.
  */
 import { type Codec, message, read, write } from '../../api/codec.ts';
 import { KeyValue } from '../../api/kv_pb.ts';

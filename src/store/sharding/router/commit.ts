@@ -64,6 +64,8 @@ export class CoordinatorTask extends Task<ShardResult> {
   /** Number of heartbeat intervals that have begun since the first prepares; see `coordinator-heartbeats.ts`. */
   heartbeatIntervals = 0;
   isWaitingForLocks = false;
+  /** Null until the first prepares are sent. All participants get the same value, even if the format rises meanwhile. */
+  ordersDeletes: boolean | null = null;
 
   constructor(request: CrossShardRequest, prepare: Omit<PrepareCommand, 'body'>) {
     super();
@@ -87,12 +89,12 @@ export class CoordinatorTask extends Task<ShardResult> {
     this.isWaitingForLocks = false;
     this.votes ??= prepare.attempt.participants.map(() => null);
     const skipsUnrelatedLocks = request.type === 'leaseRevoke' && clusterFormat >= FIRST_FORMAT.skipUnrelatedLocks;
-    const ordersDeletes = clusterFormat >= FIRST_FORMAT.orderedDeletes && this.mayDeleteAcrossPartitions();
+    this.ordersDeletes ??= clusterFormat >= FIRST_FORMAT.orderedDeletes && this.mayDeleteAcrossPartitions();
     const commands = this.undecided().map((shard) =>
       sendCommand(shard.group, {
         ...prepare,
         ...(skipsUnrelatedLocks && { skipsUnrelatedLocks }),
-        ...(ordersDeletes && { ordersDeletes }),
+        ...(this.ordersDeletes && { ordersDeletes: true }),
         attempt: attemptFor(prepare.attempt, shard),
         leaseReferences: shard.group === LEASES.group ? prepare.leaseReferences : [],
         body: StoreRequest.encode(request.type === 'leaseRevoke' ? request : withOwnValues(request, shard)),

@@ -40,7 +40,7 @@ export interface HistoryBatch extends Pick<EventBatch, 'type' | 'events' | 'thro
   readonly partitionSubs?: PartitionSubs;
 }
 
-/** Reads a page from each shard. The batch ends where the first page ends, because that shard may have the next event. */
+/** Reads a page from each shard. The batch ends at the earliest end of any page, whose shard may have the next event. */
 export class HistoryTask extends Task<HistoryBatch | Compacted> {
   readonly history: HistoryJob;
   /** The shards that are being read, in the order of their results. */

@@ -32,7 +32,7 @@ export class Watcher {
   compacted = -1;
   /** Consecutive history reads that timed out. */
   failures = 0;
-  /** Where the last history read ended. It applies only while `watch.nextSub` is above 0, which a reader may reset. */
+  /** Where the last history read ended. Ignored while `watch.nextSub` is 0, as when a reader starts a revision again. */
   partitionSubs: PartitionSubs | undefined;
 
   constructor(watch: Watch) {
