@@ -4,6 +4,7 @@ import { startThread } from '../../../../runtimes/host/installation.ts';
 import { type AbortSignalLike, onAbort } from '../../../api/calls/abort.ts';
 import { OverloadedError } from '../../../api/calls/errors.ts';
 import type { BcryptTask } from './bcrypt.thread.ts';
+import { VerifiedPasswords } from './verified-passwords.ts';
 
 /** scrypt is the stronger scheme. bcrypt is the only one that etcd can verify. */
 export type PasswordScheme = 'scrypt' | 'bcrypt';
@@ -23,19 +24,19 @@ const KEY_BYTES = 32;
 const BCRYPT_HASH = /^\$2[aby]\$(?:0[4-9]|[12]\d|3[01])\$[./A-Za-z\d]{53}$/;
 const WAITING_MAX = 4_096;
 const WAITING_PER_SOURCE_MAX = 256;
-const VERIFIED_MAX = 10_000;
 
 /**
  * Queues of pending hashes, by client address.
  *
- * scrypt runs in Node's thread pool, which also syncs the log, so only one hash runs at a time. The addresses take turns,
- * so a password-guessing client delays other addresses by at most one hash. The running hash is the first of the first queue.
+ * scrypt runs in Node's thread pool, which also syncs the log, so only one hash runs at a time. The addresses take turns
+ * of one hash each, so a password-guessing client delays each turn of another address by at most one hash. The running
+ * hash is the first of the first queue.
  */
 const queues = new Map<string, Set<() => void>>();
 let waiting = 0;
 
-/** HMACs of recently verified passwords. They save a scrypt run when all instances of a service log in at once. */
-const verified = new Set<string>();
+/** Saves a scrypt run when all instances of a service log in at once. */
+const verified = new VerifiedPasswords();
 const PROOF_KEY = randomBytes(32);
 
 /**
@@ -72,18 +73,24 @@ export async function verifyPassword(
   signal?: AbortSignalLike,
 ): Promise<boolean> {
   if (password.length > PASSWORD_LENGTH_MAX) return false;
-  // Even a password in the `verified` cache goes through the queue. Otherwise a correct guess would be answered at
-  // once, and an attacker could take any delay to mean a wrong guess and move on, bypassing the queue's rate limit.
-  return enqueue(source, signal, async () => {
-    const proof = createHmac('sha256', PROOF_KEY).update(`${hash.length} ${hash}${password}`).digest('base64');
-    if (verified.has(proof)) return true;
-    const checked = hash === '' && usual === 'bcrypt' ? BCRYPT_DECOY : hash;
-    const isMatch = await (isBcryptHash(checked) ? matchesBcrypt : matchesScrypt)(password, checked);
-    if (!isMatch || hash === '') return false;
-    if (verified.size >= VERIFIED_MAX) verified.clear();
-    verified.add(proof);
-    return true;
-  });
+  requireRoom(source, signal);
+  const proof = createHmac('sha256', PROOF_KEY).update(`${hash.length} ${hash}${password}`).digest('base64');
+  // If a correct password were always answered at once, an attacker could take any delay to mean a wrong guess and move
+  // on, bypassing the queue's rate limit. So a password skips the queue only at an address that has already sent it, and
+  // has no check that is waiting or was cancelled since.
+  if (!queues.has(source) && verified.hasFrom(source, proof)) return true;
+  const check = async (): Promise<boolean> => {
+    const isMatch = verified.has(proof) || (await matches(password, hash, usual));
+    if (isMatch) verified.add(source, proof);
+    return isMatch;
+  };
+  return enqueue(source, signal, check, () => verified.has(proof));
+}
+
+async function matches(password: string, hash: string, usual: PasswordScheme): Promise<boolean> {
+  const checked = hash === '' && usual === 'bcrypt' ? BCRYPT_DECOY : hash;
+  const isMatch = await (isBcryptHash(checked) ? matchesBcrypt : matchesScrypt)(password, checked);
+  return isMatch && hash !== '';
 }
 
 /** Returns whether a hash has etcd's format. Such hashes are stored only from `FIRST_FORMAT.bcrypt` on. */
@@ -106,29 +113,41 @@ async function matchesScrypt(password: string, hash: string): Promise<boolean> {
   return expected.length === KEY_BYTES && timingSafeEqual(found, expected);
 }
 
-async function enqueue<T>(source: string, signal: AbortSignalLike | undefined, work: () => Promise<T>): Promise<T> {
+/** Throws if the caller has gone, or if the queue has no room for it. */
+function requireRoom(source: string, signal: AbortSignalLike | undefined): void {
   signal?.throwIfAborted();
+  if (waiting < WAITING_MAX && (queues.get(source)?.size ?? 0) < WAITING_PER_SOURCE_MAX) return;
+  throw new OverloadedError(
+    `too many password checks are queued (limits: ${WAITING_PER_SOURCE_MAX} per address, ${WAITING_MAX} in total); retry later`,
+  );
+}
+
+/** @param isCached  whether `work` would now compute no hash, in which case its address keeps the turn */
+async function enqueue<T>(
+  source: string,
+  signal: AbortSignalLike | undefined,
+  work: () => Promise<T>,
+  isCached: () => boolean = () => false,
+): Promise<T> {
+  requireRoom(source, signal);
   const queue = queues.get(source) ?? new Set();
-  if (waiting >= WAITING_MAX || queue.size >= WAITING_PER_SOURCE_MAX) {
-    throw new OverloadedError(
-      `too many password checks are queued (limits: ${WAITING_PER_SOURCE_MAX} per address, ${WAITING_MAX} in total); retry later`,
-    );
-  }
   const { promise: turn, resolve: start } = Promise.withResolvers<void>();
   queues.set(source, queue.add(start));
   waiting += 1;
   if (waiting === 1) start();
   const stopListening = signal && onAbort(signal, start);
+  let hasUsedTurn = false;
   try {
     await turn;
+    if (signal?.aborted) verified.forgetSource(source);
     signal?.throwIfAborted();
+    hasUsedTurn = !isCached();
     return await work();
   } finally {
     stopListening?.();
-    const hadTurn = firstInLine() === start;
     waiting -= 1;
     queue.delete(start);
-    if (hadTurn || queue.size === 0) queues.delete(source);
+    if (hasUsedTurn || queue.size === 0) queues.delete(source);
     if (queue.size > 0) queues.set(source, queue);
     firstInLine()?.();
   }
