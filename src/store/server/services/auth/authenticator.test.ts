@@ -4,6 +4,10 @@ import { freePorts } from '../../../../../test/e2e/ports.ts';
 import { connect } from '../../../../exports/coterie.ts';
 import { AuthRequest } from '../../../api/command_pb.ts';
 import { LONG_TIMEOUT, serveMember } from '../../served.fixture.ts';
+import { MemoryClient } from '../../transport/memory.fixture.ts';
+import { MEMORY_ORIGIN } from '../../transport/memory-call.ts';
+import { enableAuth, methodsOf } from '../services.fixture.ts';
+import { Authenticator } from './authenticator.ts';
 
 // A joining member replays the log, so it can hold keys before it learns that authentication is enabled.
 test('a member that joins shows nothing until it knows the users, and is alive', async (t) => {
@@ -49,4 +53,25 @@ test('a write that a lagging member has executed is not refused if authenticatio
   const put = async () => (await post('kv/put', { key: btoa('key') })).text();
   assert.match(await put(), /"revision":"2"/);
   assert.match(await put(), /user name is empty/);
+});
+
+test('a token may have the prefix "Bearer " wherever it is sent, once and in that case, as in etcd 3.7', async (t) => {
+  await using served = await serveMember();
+  const token = await enableAuth(new MemoryClient(methodsOf(t, served.member)));
+  const body = JSON.stringify({ key: btoa('key') });
+  for (const [sent, isValid] of [
+    [token, true],
+    [`Bearer ${token}`, true],
+    [`bearer ${token}`, false],
+    [`Bearer Bearer ${token}`, false],
+    ['Bearer unknown', false],
+  ]) {
+    for (const header of ['authorization', 'grpc-metadata-authorization', 'grpc-metadata-token']) {
+      const headers = { [header]: sent };
+      const response = await fetch(`http://${served.address}/v3/kv/range`, { method: 'POST', headers, body });
+      assert.equal(response.ok, isValid, `${header}: ${sent}`);
+    }
+    const native = await new Authenticator(served.member).identify(sent, MEMORY_ORIGIN);
+    assert.equal(typeof native === 'string', isValid, sent);
+  }
 });

@@ -103,7 +103,8 @@ export class Authenticator {
    * Resolves with the authenticated principal, or with the auth error, or with null if the token may be valid at other
    * members. An empty token means that the client sent none.
    */
-  async identify(token: string, origin: Origin): Promise<string | StoreRefusal | null> {
+  async identify(sent: string, origin: Origin): Promise<string | StoreRefusal | null> {
+    const token = withoutScheme(sent);
     const isDecided = this.isUser(this.#principalOf(token, origin)) || (await this.#member.catchUp());
     const principal = this.#principalOf(token, origin);
     const refusal = this.#member.auth.authorize(principal, 'user');
@@ -239,7 +240,12 @@ function unconfirmedFailure(refusal: StoreRefusal): Failure {
 }
 
 function tokenOf(headers: Call['headers']): string {
-  return headers.get('token') ?? headers.get('authorization')?.replace(/^Bearer /, '') ?? '';
+  return withoutScheme(headers.get('token') ?? headers.get('authorization') ?? '');
+}
+
+/** Like etcd 3.7, drops exactly this prefix. The prefix alone stays an invalid token, and does not become a missing one. */
+function withoutScheme(token: string): string {
+  return token.replace(/^Bearer (?=.)/, '');
 }
 
 function tokenDigest(token: string): string {
