@@ -69,7 +69,8 @@ export class LmdbEngine implements StorageEngine {
   #lastShared: Promise<void> = Promise.resolve();
   #compaction: Promise<void> = Promise.resolve();
   #reclaims = 0;
-  #reusableBytes = 0;
+  /** Null if not measured since a database was opened, whose pages an earlier measurement took for free. */
+  #reusableBytes: number | null = null;
   #isClosing = false;
   #hasFailedWrite = false;
 
@@ -103,8 +104,10 @@ export class LmdbEngine implements StorageEngine {
     return dataFileOf(this.#environment);
   }
 
-  /** As measured after the last flush. */
+  /** As measured after the last flush, or else now. */
   get reusableBytes(): number {
+    if (this.#isClosing) return this.#reusableBytes ?? 0;
+    this.#reusableBytes ??= measureFreePages(this.#root, [...this.#databases.values()]).bytes;
     return this.#reusableBytes;
   }
 
@@ -151,6 +154,7 @@ export class LmdbEngine implements StorageEngine {
 
   #database(storage: string): Database<Buffer, string> {
     const name = storageNumber(storage) === null ? storage : SHARED;
+    if (!this.#databases.has(name)) this.#reusableBytes = null;
     const database = this.#databases.get(name) ?? openDatabase(this.#root, name);
     this.#databases.set(name, database);
     return database;

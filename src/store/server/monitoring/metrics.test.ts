@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { serveMember } from '../served.fixture.ts';
+import { until } from '../../../../test/e2e/until.ts';
+import { put } from '../../machine/requests.ts';
+import { LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
 import { renderMetrics } from './metrics.ts';
 
 test('a label value cannot end its quotes, begin another series or carry a control character', async () => {
@@ -12,4 +17,34 @@ test('a label value cannot end its quotes, begin another series or carry a contr
   assert.ok(!text.includes('\u001b'));
   const series = /^(?!forged)\w+(\{(\w+="([^"\\]|\\["\\n])*",?)+\})? \S+$/;
   for (const line of text.trimEnd().split('\n')) if (!line.startsWith('# ')) assert.match(line, series);
+});
+
+/** etcd's alert `etcdDatabaseHighFragmentationRatio` fires if this is below a half. */
+function shareInUse({ member, monitor }) {
+  const text = renderMetrics(member.status(), monitor);
+  const bytes = (name) => Number(new RegExp(`^etcd_mvcc_db_total_size_${name} (.*)`, 'm').exec(text)[1]);
+  return bytes('in_use_in_bytes') / bytes('in_bytes');
+}
+
+test('the size in use leaves out just what a defragmentation would free, also after a restart', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'coterie-metrics-'));
+  {
+    await using served = await serveMember({ directory: directory.path });
+    const { member } = served;
+    const write = (value) => member.call(put(Buffer.from('key'), value), LONG_TIMEOUT);
+    for (let count = 0; count < 8; count += 1) await write(Buffer.alloc(500_000));
+    await member.reclaim();
+    const { revision } = await write(Buffer.of());
+    await member.call({ type: 'compact', revision, physical: true }, LONG_TIMEOUT);
+    await until(
+      () => member.status().storageBytesInUse < 1_000 || undefined,
+      () => 'the history stays',
+    );
+    (await member.pin())[Symbol.dispose](); // flushes
+  }
+  await using served = await serveMember({ directory: directory.path });
+  assert(shareInUse(served) < 0.5, `${shareInUse(served)} is in use`);
+  await served.member.reclaim();
+  assert(shareInUse(served) > 0.9 && shareInUse(served) <= 1, `${shareInUse(served)} is in use`);
+  assert(served.member.status().storageBytesInUse < 1_000, 'the status counts only keys and values, as the quota does');
 });

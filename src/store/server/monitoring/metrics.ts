@@ -132,8 +132,8 @@ function storageMetrics(member: MemberStatus, { sources: { host, machine, diskSp
     ['etcd_mvcc_db_total_size_in_bytes', 'Total size of the storage files in bytes.', storageBytes],
     [
       'etcd_mvcc_db_total_size_in_use_in_bytes',
-      'Bytes of the storage files that are in use.',
-      member.storageBytesInUse,
+      'Bytes of the storage files that are in use: their size without the free pages.',
+      Math.max(0, storageBytes - host.reusableBytes),
     ],
     [
       'etcd_disk_wal_fsync_duration_seconds',
