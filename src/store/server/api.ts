@@ -63,6 +63,8 @@ export interface Member {
   readonly leaderLostAtMs: number;
   /** True while this member copies the state from a peer because it is too far behind to catch up from the log. */
   readonly isReceivingState: boolean;
+  /** True while a new cluster has no id yet, but enough of its members are connected to choose one. */
+  readonly isFounding: boolean;
   /** How long an auth token stays valid after its last use at this member, or undefined for the default. */
   readonly tokenTtlMs?: number | undefined;
   /** Limits on the requests that this member accepts, or undefined for the defaults. */
@@ -101,6 +103,9 @@ export interface Member {
    * null, it stays null. Catch up with the core first, which has the shard map.
    */
   findLaggingGroup(): Promise<number | null>;
+
+  /** Whether this member is among a group's replicas, by its copy of the shard map. Every member is in the core. */
+  isInGroup(group: number): boolean;
 
   /**
    * Executes a request, forwarding it to the leader if necessary. Stale reads do not need a leader.

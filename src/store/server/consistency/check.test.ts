@@ -205,6 +205,24 @@ describe('the consistency check', { concurrency: true }, () => {
       assert.equal(String(Buffer.from(rowOf(cluster.running[0], 'x', group).kv.value)), 'wrong');
       assert.equal(rowOf(cluster.running[0], 'z', group), undefined);
     }
+
+    // The node is ready again once the group no longer counts on its replica. The alarm stays until a discard.
+    const [odd, other] = cluster.running;
+    assert.equal((await get(odd, '/readyz/data_corruption')).status, 503);
+    const { version } = other.member.core.machine.state.map;
+    const moves = new Map([[group, { to: ['b', 'c'], why: 'operator' }]]);
+    await other.member.run({ type: 'order', group: CORE, command: { type: 'amend', version, moves } }, LONG_TIMEOUT);
+    await until(
+      () => !odd.member.core.machine.state.map.groups.get(group).replicas.includes('a') || undefined,
+      () => 'the replica does not leave its group',
+    );
+    assert.equal((await get(odd, '/readyz/data_corruption')).status, 200);
+    for (const path of ['/readyz', '/health'])
+      await until(
+        async () => (await get(odd, path)).status === 200 || undefined,
+        () => `${path} fails`,
+      );
+    assert.equal(odd.member.status().corruptReplicas.length, 1);
     cluster.assertSurvives();
   });
 

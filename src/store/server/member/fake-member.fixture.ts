@@ -19,6 +19,8 @@ export class FakeMember implements Member {
   #nextLeaseId = 0xabcn;
   readonly name = 'fake';
   readonly isReceivingState = false;
+  readonly isFounding = false;
+  isInGroup = (): boolean => true;
   findLaggingGroup = async (): Promise<number | null> => null;
   readonly calls: { readonly request: StoreRequest; readonly options: CallOptions }[] = [];
   /** Overrides fields of `status()`. */

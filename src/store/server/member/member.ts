@@ -1,7 +1,7 @@
 import { type Address, address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import type { Message } from '../../../kernel/process.ts';
-import { isMember, type MembershipChange } from '../../../replication/membership.ts';
+import { isMember, isPrepareQuorum, type MembershipChange } from '../../../replication/membership.ts';
 import type { PaxosMessage, ReplicaOutput } from '../../../replication/messages.ts';
 import { PULSE } from '../../../replication/node-heartbeat.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
@@ -14,7 +14,7 @@ import type { ResponseTo } from '../../api/response.ts';
 import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
 import { needsSpace } from '../../machine/validate.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
-import { isReplica, REPLICA_MANAGER, ROUTER } from '../../sharding/map.ts';
+import { CORE, isReplica, REPLICA_MANAGER, ROUTER } from '../../sharding/map.ts';
 import type { TransferEvent } from '../../sharding/placement/transfer-events.ts';
 import type { QuarantineChange } from '../../sharding/quarantine.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
@@ -36,6 +36,7 @@ import type { MemberNode } from '../node.ts';
 import { LocalClientConnection } from './client-connection.ts';
 import { logCoreEvent, logGroupEvent, logTransferEvent } from './describe-event.ts';
 import { FirstCatchUp } from './first-catch-up.ts';
+import { waitForFounding } from './founding.ts';
 import { MembershipChanges } from './membership-changes.ts';
 import { type ChangeResult, MEMBERSHIP_CLIENT } from './membership-client.ts';
 import type { MemberObserver } from './observer.ts';
@@ -193,6 +194,14 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     return this.core.catchUp.receiving !== null;
   }
 
+  get isFounding(): boolean {
+    const { membership } = this.core.learner;
+    if (membership.cluster !== '' || this.#options.joins !== undefined) return false;
+    if (this.lifecycle.isClosing || this.lifecycle.failure !== null) return false;
+    const isConnected = (node: NodeId): boolean => node === this.name || this.reachabilityOf(node) === 'reachable';
+    return this.hasLeader || isPrepareQuorum(membership, { has: isConnected });
+  }
+
   /** Number of writes that were submitted through `call` and have no result yet. */
   get pendingWrites(): number {
     return this.#requests.pendingWrites;
@@ -232,8 +241,14 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
       return this.call(withLeaseId(request, this.environment), otherOptions);
     }
     const { quota } = this.#maintenance;
-    if (!quota.needsAlarm || !needsSpace(request)) return this.#requests.call(request, options);
-    return quota.raiseAlarm().then(() => this.#requests.call(request, options));
+    if (quota.needsAlarm && needsSpace(request))
+      return quota.raiseAlarm().then(() => this.#requests.call(request, options));
+    return this.#afterFounding(this.#requests.call(request, options), options.timeoutMs);
+  }
+
+  #afterFounding<Result>(result: Promise<Result>, timeoutMs: number | undefined): Promise<Result> {
+    if (this.core.learner.membership.cluster !== '') return result;
+    return result.then((value) => waitForFounding(this, timeoutMs).then(() => value));
   }
 
   run<Reply>(job: Job, options: CallOptions = {}): Promise<Reply> {
@@ -241,7 +256,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   }
 
   catchUp(timeoutMs: number = CATCH_UP_TIMEOUT_DEFAULT_MS): Promise<boolean> {
-    return this.keyspace.catchUp({ timeoutMs }).then(
+    return this.#afterFounding(this.keyspace.catchUp({ timeoutMs }), timeoutMs).then(
       () => true,
       () => false,
     );
@@ -249,6 +264,10 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
 
   findLaggingGroup(): Promise<number | null> {
     return this.#firstCatchUp.findLaggingGroup();
+  }
+
+  isInGroup(group: number): boolean {
+    return group === CORE || this.core.machine.state.map.groups.get(group)?.replicas.includes(this.name) === true;
   }
 
   buildResponse(

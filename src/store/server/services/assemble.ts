@@ -14,6 +14,7 @@ import { CallCounts, metricsInterceptor } from './call-counts.ts';
 import { serveCluster } from './cluster.ts';
 import { serveElection } from './election.ts';
 import { refusalFailure } from './failure.ts';
+import { foundingInterceptor } from './header.ts';
 import { HealthService } from './health.ts';
 import { serveKv } from './kv.ts';
 import { serveLease } from './lease.ts';
@@ -27,7 +28,7 @@ import { serveShards } from './shards.ts';
 import { serveWatch } from './watch.ts';
 
 export interface Services {
-  /** etcd's methods and Coterie's own, behind the interceptors for metrics, `hasleader` and authentication. */
+  /** etcd's methods and Coterie's own, behind the interceptors for metrics, founding, `hasleader` and authentication. */
   readonly methods: MethodTable;
   /** The native protocol, or null if it is not served. */
   readonly native: NativeAcceptor | null;
@@ -57,7 +58,12 @@ export function createServices(
 ): Services {
   const authenticator = new Authenticator(member, passwordScheme);
   const methods = new MethodTable(
-    [metricsInterceptor(calls), requireLeaderInterceptor(member), authenticator.interceptor],
+    [
+      metricsInterceptor(calls),
+      foundingInterceptor(member),
+      requireLeaderInterceptor(member),
+      authenticator.interceptor,
+    ],
     member.requestLimits?.requestBytesMax,
   );
   const registry = new ServiceRegistry(methods, () => member.hasLeader);

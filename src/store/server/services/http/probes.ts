@@ -89,9 +89,14 @@ function checkRevocationList(member: Member | null): string | null {
   return member === null || expired === undefined ? null : describeExpiry(member.name, expired, nowMs);
 }
 
-/** Unlike in etcd, only an alarm that names this member counts, so that the other members keep receiving traffic. */
+/**
+ * Unlike in etcd, only an alarm that names this member counts, so that the other members keep receiving traffic. A
+ * shard's alarm counts until the replica has left its group: until then, stopping another node could cost the quorum.
+ */
 function isCorrupt(member: Member | null): boolean {
-  return member?.status().corruptReplicas?.some((replica) => replica.member === member.name) === true;
+  if (member === null) return false;
+  const { corruptReplicas = [] } = member.status();
+  return corruptReplicas.some((replica) => replica.member === member.name && member.isInGroup(replica.group));
 }
 
 /** Full shards do not count, because `?serializable=true` serves as a liveness probe, and a restart frees no space. */
