@@ -106,9 +106,9 @@ spec:
             - name: COTERIE_CLUSTER
               value: coterie-0=coterie-0.$(DOMAIN):2380,coterie-1=coterie-1.$(DOMAIN):2380,coterie-2=coterie-2.$(DOMAIN):2380
             - { name: COTERIE_DATA, value: /var/lib/coterie/data }
-            - { name: COTERIE_CLIENT, value: "0.0.0.0:2379" }
-            - { name: COTERIE_PEER, value: "0.0.0.0:2380" }
-            - { name: COTERIE_METRICS, value: "0.0.0.0:2381" }
+            - { name: COTERIE_CLIENT, value: "[::]:2379" }
+            - { name: COTERIE_PEER, value: "[::]:2380" }
+            - { name: COTERIE_METRICS, value: "[::]:2381" }
             - { name: COTERIE_ENDPOINTS, value: "$(COTERIE_ADVERTISE):2379" }
             - { name: COTERIE_MEMORY, value: 1536MiB }
             - { name: COTERIE_CLIENT_CERT_AUTH, value: "true" }

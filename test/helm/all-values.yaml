@@ -21,3 +21,6 @@ commonLabels: { team: platform }
 podLabels: { tier: store }
 extraVolumes: [{ name: recording, emptyDir: {} }]
 extraVolumeMounts: [{ name: recording, mountPath: /recording }]
+listenHost: 0.0.0.0
+serviceAccountName: store
+jobs: { serviceAccountName: backups, annotations: { owner: ops }, podAnnotations: { sidecar.istio.io/inject: "false" } }

@@ -95,6 +95,33 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
     });
   });
 
+  it('listens on IPv6 and IPv4 unless told otherwise, also with the values of an older release', async () => {
+    for (const [values, host] of [
+      ['listenHost=null,jobs=null,serviceAccountName=null,backup.schedule=@daily,restore=file', '[::]'],
+      ['listenHost=0.0.0.0', '0.0.0.0'],
+    ]) {
+      const env = envOf((await render(`--set=${values}`)).StatefulSet.spec.template.spec.containers[0]);
+      assert.deepEqual(
+        [env.COTERIE_CLIENT, env.COTERIE_PEER, env.COTERIE_METRICS],
+        [`${host}:2379`, `${host}:2380`, `${host}:2381`],
+      );
+    }
+  });
+
+  it("gives the jobs their annotations, and their own service account or else the members'", async () => {
+    const flags = ['--values', join(import.meta.dirname, 'all-values.yaml'), '--set=restore=file'];
+    for (const account of ['backups', '']) {
+      const { StatefulSet, CronJob, Job } = await render(...flags, `--set=jobs.serviceAccountName=${account}`);
+      assert.equal(StatefulSet.spec.template.spec.serviceAccountName, 'store');
+      assert.deepEqual(CronJob.metadata.annotations, { owner: 'ops' });
+      for (const { metadata, spec } of [CronJob.spec.jobTemplate, Job]) {
+        assert.deepEqual(metadata.annotations, { owner: 'ops' });
+        assert.deepEqual(spec.template.metadata.annotations, { 'sidecar.istio.io/inject': 'false' });
+        assert.equal(spec.template.spec.serviceAccountName, account || 'store');
+      }
+    }
+  });
+
   it('runs one member without a wait or a disruption budget, as a user that the platform chooses', async () => {
     const {
       StatefulSet: { spec },
@@ -145,6 +172,8 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
       ['image.repository=coterie:1', /Set image.tag instead/],
       ['tls.enabled=false,tls.secretName=mine', /tls.enabled is false/],
       ['settings.memory=1GiB', /use the value memory instead/],
+      ['settings.client=:2379', /use the value listenHost instead/],
+      ['listenHost=127.0.0.1', /listenHost/],
       ['settings.data=/data', /settings.data is set by the chart/],
       ['settings.keepHistory=1h', /such as keep-history/],
     ]) {

@@ -6,8 +6,15 @@ members: 3
 # The name of the objects, which must not change later. Default: RELEASE, or RELEASE-coterie in another chart.
 fullnameOverride: ""
 
-# A little more than the time for which the cluster's DNS caches an address. A new pod is not ready any sooner.
+# A little more than the time for which the cluster's DNS caches an address. No container is ready any sooner, so
+# the clients' Service is empty for this long after all of them have restarted at once.
 dnsCacheSeconds: 35
+
+# Where members listen. "::" is IPv6 and IPv4, or whichever the pod has. "0.0.0.0" is IPv4 only.
+listenHost: "::"
+
+# An existing service account for all pods. Default: the namespace's default account.
+serviceAccountName: ""
 
 # The user of all pods, which must not change later. "auto" leaves it to the platform, as OpenShift requires.
 # groupId sets the group, which by default has the same number.
@@ -67,6 +74,15 @@ commonLabels: {}
 podLabels: {}
 extraVolumes: []
 extraVolumeMounts: []
+
+# The jobs that back up and restore.
+jobs:
+  # Default: serviceAccountName.
+  serviceAccountName: ""
+  # For the CronJob and the Jobs.
+  annotations: {}
+  # For their pods, such as `sidecar.istio.io/inject: "false"`.
+  podAnnotations: {}
 
 backup:
   # A cron schedule, such as "0 * * * *". Default: no backups.

@@ -4,6 +4,8 @@ import { type Endpoint, formatEndpoint } from '../../runtimes/host/net/endpoint.
 import { ListenError } from '../../runtimes/host/net/listen-error.ts';
 import { openUdpLink } from '../../runtimes/host/net/udp-link.ts';
 
+const NO_IPV6_CODES = new Set(['EAFNOSUPPORT', 'EPROTONOSUPPORT', 'EADDRNOTAVAIL']);
+
 /**
  * Checks that a port is free by binding and releasing it.
  * @throws ListenError  if the port cannot be bound
@@ -14,6 +16,14 @@ export async function checkPort(at: Endpoint, who: 'clients' | 'peers' | 'metric
     const cause = error instanceof ListenError ? error.cause : error;
     throw new ListenError(`for ${who} on ${kind}${formatEndpoint(at)}`, cause);
   });
+}
+
+/** Returns false if the kernel or a sandbox has no IPv6 sockets. Other errors are left to the real listener. */
+export function hasIpv6(): Promise<boolean> {
+  return takeTcp({ host: '::', port: 0 }).then(
+    () => true,
+    ({ code }: NodeJS.ErrnoException) => !NO_IPV6_CODES.has(code ?? ''),
+  );
 }
 
 async function takeTcp({ host, port }: Endpoint): Promise<void> {

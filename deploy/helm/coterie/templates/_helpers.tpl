@@ -69,6 +69,14 @@ priorityClassName: {{ quote . }}
 {{- end }}
 {{- end }}
 
+{{- define "coterie.jobPod" -}}
+{{ include "coterie.pod" . }}
+{{- with (.Values.jobs).serviceAccountName | default .Values.serviceAccountName }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+restartPolicy: Never
+{{- end }}
+
 {{- define "coterie.container" -}}
 image: {{ include "coterie.image" . }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}

@@ -16,10 +16,17 @@ kind: CronJob
 metadata:
   name: {{ $name }}-backup
   labels: {{- include "coterie.labels" (list . (print $name "-backup")) | nindent 4 }}
+  {{- with (.Values.jobs).annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   schedule: {{ quote .Values.backup.schedule }}
   concurrencyPolicy: Forbid
   jobTemplate:
+    {{- with (.Values.jobs).annotations }}
+    metadata:
+      annotations: {{- toYaml . | nindent 8 }}
+    {{- end }}
     spec:
       backoffLimit: 3
       # A job that hangs would block all later backups.
@@ -28,9 +35,11 @@ spec:
         metadata:
           # Not the members' label, which the service and the disruption budget select.
           labels: {{- include "coterie.labels" (list . (print $name "-backup")) | nindent 12 }}
+          {{- with (.Values.jobs).podAnnotations }}
+          annotations: {{- toYaml . | nindent 12 }}
+          {{- end }}
         spec:
-          {{- include "coterie.pod" . | nindent 10 }}
-          restartPolicy: Never
+          {{- include "coterie.jobPod" . | nindent 10 }}
           containers:
             - name: backup
               {{- include "coterie.container" . | nindent 14 }}

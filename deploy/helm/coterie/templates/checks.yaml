@@ -50,13 +50,13 @@
   {{- fail "tls.secretName is set, but tls.enabled is false: remove one of them" }}
 {{- end }}
 
-{{- $valueOf := dict "memory" "memory" "cluster" "members" "user" "auth.secretName" "password" "auth.secretName" "insecure" "tls.enabled" "client-cert-auth" "tls.clientCertAuth" "ca" "tls.secretName" "cert" "tls.secretName" "key" "tls.secretName" }}
+{{- $valueOf := dict "memory" "memory" "cluster" "members" "user" "auth.secretName" "password" "auth.secretName" "insecure" "tls.enabled" "client-cert-auth" "tls.clientCertAuth" "ca" "tls.secretName" "cert" "tls.secretName" "key" "tls.secretName" "client" "listenHost" "peer" "listenHost" "metrics" "listenHost" }}
 {{- range $flag, $_ := .Values.settings }}
   {{- if not (regexMatch `^[a-z]+(-[a-z]+)*$` $flag) }}
     {{- fail (printf "a key of settings must be a flag of 'coterie serve' without the dashes, such as keep-history: got %q" $flag) }}
   {{- else if hasKey $valueOf $flag }}
     {{- fail (printf "settings.%s is set by the chart: use the value %s instead" $flag (get $valueOf $flag)) }}
-  {{- else if has $flag (list "name" "data" "client" "peer" "metrics" "advertise" "endpoints" "join" "replace") }}
+  {{- else if has $flag (list "name" "data" "advertise" "endpoints" "join" "replace") }}
     {{- fail (printf "settings.%s is set by the chart: remove it" $flag) }}
   {{- end }}
 {{- end }}

@@ -18,14 +18,19 @@ kind: Job
 metadata:
   name: {{ $name }}-restore
   labels: {{- include "coterie.labels" (list . (print $name "-restore")) | nindent 4 }}
+  {{- with (.Values.jobs).annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   backoffLimit: 0
   template:
     metadata:
       labels: {{- include "coterie.labels" (list . (print $name "-restore")) | nindent 8 }}
+      {{- with (.Values.jobs).podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
-      {{- include "coterie.pod" . | nindent 6 }}
-      restartPolicy: Never
+      {{- include "coterie.jobPod" . | nindent 6 }}
       containers:
         - name: restore
           {{- include "coterie.container" . | nindent 10 }}

@@ -4,6 +4,7 @@
 {{- if eq (int .Values.members) 1 }}
   {{- $dnsCacheSeconds = 0 }}
 {{- end }}
+{{- $listenHost := .Values.listenHost | default "::" | replace "::" "[::]" }}
 {{- $cluster := list }}
 {{- range until (int .Values.members) }}
   {{- $cluster = append $cluster (printf "%s-%d=%s-%d.$(DOMAIN):2380" $name . $name .) }}
@@ -31,6 +32,9 @@ spec:
       {{- end }}
     spec:
       {{- include "coterie.pod" . | nindent 6 }}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       affinity:
         podAntiAffinity:
           {{- if .Values.antiAffinity.required }}
@@ -71,9 +75,9 @@ spec:
             - name: COTERIE_CLUSTER
               value: {{ join "," $cluster }}
             - { name: COTERIE_DATA, value: /var/lib/coterie/data }
-            - { name: COTERIE_CLIENT, value: "0.0.0.0:2379" }
-            - { name: COTERIE_PEER, value: "0.0.0.0:2380" }
-            - { name: COTERIE_METRICS, value: "0.0.0.0:2381" }
+            - { name: COTERIE_CLIENT, value: "{{ $listenHost }}:2379" }
+            - { name: COTERIE_PEER, value: "{{ $listenHost }}:2380" }
+            - { name: COTERIE_METRICS, value: "{{ $listenHost }}:2381" }
             - { name: COTERIE_ENDPOINTS, value: "$(COTERIE_ADVERTISE):2379" }
             - { name: COTERIE_MEMORY, value: {{ include "coterie.memoryMiB" . }}MiB }
             {{- if .Values.tls.enabled }}

@@ -20,6 +20,7 @@ import { type Command, CommandFailure, EXIT, settings, UsageError } from '../../
 import { checkServeDirectory } from '../../etcd/migration-steps.ts';
 import { CONSOLE_FLAG, parseConsoleMode } from '../../flags/console.ts';
 import { parseCluster, parseHostPort, parseMemberName, refuseHttps } from '../../flags/host-port.ts';
+import { parseListenAddress } from '../../flags/listen-address.ts';
 import { MAINTENANCE_FLAGS, parseMaintenance } from '../../flags/maintenance.ts';
 import { MEMORY_FLAG, parseMemory } from '../../flags/memory.ts';
 import { AUDIT_LEVELS, REQUEST_LOG_FLAGS } from '../../flags/request-log.ts';
@@ -142,7 +143,7 @@ Example:
     const { reportReadiness } = await import('../../processes/readiness.ts');
     const interrupted = terminal.interrupted();
     await checkPorts(options.listen, client, requestReply);
-    const metrics = given.has('metrics') ? parseHostPort(given.text('metrics') ?? '', '--metrics') : null;
+    const metrics = given.has('metrics') ? await parseListenAddress(given.text('metrics') ?? '', '--metrics') : null;
     if (metrics !== null) await checkPort(metrics, 'metrics');
     const failed = Promise.withResolvers<Error>();
     const form = given.has('json') ? 'json' : 'text';
@@ -234,7 +235,7 @@ async function optionsOf(given: Arguments, access: ConnectOptions, security: Sec
   const data = given.text('data');
   const name = typed ?? (data === undefined ? null : await ownerAfterMigration(data))?.node ?? 'a';
   const directory = data ?? `./coterie-data/${name}`;
-  const client = parseHostPort(given.text('client') ?? DEFAULT_ENDPOINT, '--client');
+  const client = await parseListenAddress(given.text('client') ?? DEFAULT_ENDPOINT, '--client');
   const clusterText = given.text('cluster');
   const cluster = clusterText === undefined ? null : parseCluster(clusterText);
   if (cluster !== null && !cluster.has(name)) {
@@ -244,7 +245,7 @@ async function optionsOf(given: Arguments, access: ConnectOptions, security: Sec
     );
   }
   const peerText = given.text('peer');
-  const listen = peerText === undefined ? cluster?.get(name) : parseHostPort(peerText, '--peer');
+  const listen = peerText === undefined ? cluster?.get(name) : await parseListenAddress(peerText, '--peer');
   if (listen !== undefined) checkApart(listen, client);
   const advertised = advertisedHost(given);
   const clientAddress = formatEndpoint(reachableFrom(client, advertised));
@@ -278,8 +279,10 @@ async function joiningOptionsOf(
   const through = parseHostPort(url, '--join');
   const directory = given.text('data') ?? `./coterie-data/${typedName || 'joined'}`;
   const advertised = advertisedHost(given);
-  const [typedClient, typedPeer] = ['client', 'peer'].map((flag) =>
-    given.has(flag) ? parseHostPort(given.text(flag) ?? '', `--${flag}`) : undefined,
+  const [typedClient, typedPeer] = await Promise.all(
+    ['client', 'peer'].map((flag) =>
+      given.has(flag) ? parseListenAddress(given.text(flag) ?? '', `--${flag}`) : undefined,
+    ),
   );
   const isMember = (await ownerAfterMigration(directory)) !== null;
   const own = await addressTowards(through, isMember).catch((error) => {

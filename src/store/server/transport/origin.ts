@@ -8,5 +8,7 @@ import type { Origin } from './call.ts';
 export function socketOrigin(socket: Duplex): Origin {
   if (!(socket instanceof Socket)) return { address: '', principal: UNAUTHENTICATED };
   const name = certifiedName(socket);
-  return { address: socket.remoteAddress ?? '', principal: name === null ? UNAUTHENTICATED : toPrincipal(name) };
+  // A listener on both IPv6 and IPv4 reports an IPv4 client as ::ffff:10.0.0.1.
+  const address = socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '') ?? '';
+  return { address, principal: name === null ? UNAUTHENTICATED : toPrincipal(name) };
 }
