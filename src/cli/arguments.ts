@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { KEY_NOT_SHOWN, looksLikeKey } from '../kernel/text/key-material.ts';
 import { nearest } from '../kernel/text/nearest.ts';
 import { argumentWords, flagWords, shellLine } from '../kernel/text/shell.ts';
 import { splitList } from '../runtimes/host/net/endpoint.ts';
@@ -262,8 +263,10 @@ function checkCount(
   if (missing.length > 0) {
     return new UsageError(`${takes}: ${listed(missing)} ${missing.length === 1 ? 'is' : 'are'} missing`);
   }
-  const extra = positionals.slice(wanted.length).map((word) => `'${word}'`);
-  const tooMany = `unexpected ${listed(extra)}`;
+  const extra = positionals.slice(wanted.length);
+  // A shell splits an unquoted key into one argument for each line.
+  const shown = extra.some(looksLikeKey) ? `text ${KEY_NOT_SHOWN}` : listed(extra.map((word) => `'${word}'`));
+  const tooMany = `unexpected ${shown}`;
   return new UsageError(`${takes}: ${tooMany}${extraArgumentsHint(wanted, afterDashes)}`);
 }
 

@@ -1,6 +1,7 @@
 /** Settings are flags that may also come from a `COTERIE_*` environment variable or a JSON config file. */
 
 import { isRecord } from '../kernel/is-object.ts';
+import { KEY_NOT_SHOWN } from '../kernel/text/key-material.ts';
 import { nearest } from '../kernel/text/nearest.ts';
 import { fieldPath, withoutSchema } from '../lab/located-json/parts.ts';
 import type { Arguments } from './arguments.ts';
@@ -79,7 +80,7 @@ async function readConfig(command: Command, file: string, { warn }: Terminal): P
     const items: unknown[] = name === 'cluster' && isRecord(value) ? membersOf(value, source) : [value].flat();
     if (items.some((item) => typeof item === 'object') || (typeof value === 'boolean' && command.flags[name]?.value))
       throw new UsageError(
-        `${source}: ${name} must be ${command.flags[name]?.value ?? 'a string, a number, a boolean or a list of those'}: got ${JSON.stringify(value)}`,
+        `${source}: ${name} must be ${command.flags[name]?.value ?? 'a string, a number, a boolean or a list of those'}: got ${name === 'key' ? KEY_NOT_SHOWN : JSON.stringify(value)}`,
       );
     const joined = items.join(',');
     if (invalidLine !== null && joined.includes('\ufffd')) {

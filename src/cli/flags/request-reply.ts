@@ -1,5 +1,6 @@
 import { open } from 'node:fs/promises';
 import { errorMessage } from '../../kernel/realms.ts';
+import { KEY_NOT_SHOWN, looksLikeKey } from '../../kernel/text/key-material.ts';
 import { flagWords, shellWord } from '../../kernel/text/shell.ts';
 import { isAdvertisable, isWildcard } from '../../runtimes/host/net/endpoint.ts';
 import type { RequestReplyOptions } from '../../store/server/request-reply.ts';
@@ -112,6 +113,7 @@ async function firstBytes(path: string, flag: string): Promise<Uint8Array> {
     }
     return buffer.subarray(0, length);
   } catch (cause) {
+    if (looksLikeKey(path)) throw new UsageError(`${flag} ${KEY_NOT_SHOWN} must be the path of a readable file`);
     const reason = errorMessage(cause);
     throw new UsageError(`cannot read the secret of ${flag}: ${reason}`, { cause });
   }

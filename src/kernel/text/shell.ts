@@ -3,8 +3,14 @@
 import { BYTES_PER_UNIT_MAX, writeText } from '../data/text.ts';
 import { printable } from './printable.ts';
 
-/** Quotes a word if a shell would otherwise change it. The result contains no control character. */
+const PEM_PRIVATE_KEY = /-----BEGIN [\w ]*PRIVATE KEY-----/;
+
+/**
+ * Quotes a word if a shell would otherwise change it. The result contains no control character. An inline private key
+ * becomes the placeholder FILE, because suggested commands end up in logs.
+ */
 export function shellWord(word: string): string {
+  if (PEM_PRIVATE_KEY.test(word)) return word.replace(/^(--[\w-]+=)?.*/s, '$1FILE');
   if (/^[\w./:,@%+-][\w./:=,@%+-]*$/.test(word)) return word;
   if (printable(word) === word) return `'${word.replaceAll("'", "'\\''")}'`;
   // Write control characters with "$(printf …)", which every sh supports. That form drops a trailing newline, so a word

@@ -1,4 +1,5 @@
 import { printable } from '../../kernel/text/printable.ts';
+import { withoutIndexedValues } from '../api/index-keys.ts';
 
 const KEY_BYTES_SHOWN = 200;
 
@@ -10,5 +11,6 @@ export class AdminError extends Error {
 
 /** Formats the start of a key for an error message. */
 export function quoteKey(key: Uint8Array): string {
-  return `"${printable(Buffer.from(key.subarray(0, KEY_BYTES_SHOWN)).toString())}"`;
+  const start = Buffer.from(key.subarray(0, KEY_BYTES_SHOWN)).toString();
+  return `"${printable(withoutIndexedValues(start))}"`;
 }

@@ -1,5 +1,6 @@
 /** Reads `--auth-token`. Coterie always issues its own tokens, which are replicated, so JWT only sets their lifetime. */
 
+import { quoteUnlessKey } from '../../kernel/text/key-material.ts';
 import type { FlagValues } from './flag-values.ts';
 import { parseGoDuration } from './go-values.ts';
 
@@ -14,7 +15,10 @@ export function parseJwtTtlMs(values: FlagValues): number | null {
   for (const item of items) {
     const [, name, value] = /^([^=]*)=([^=]*)$/.exec(item) ?? [];
     if (name === undefined || value === undefined)
-      throw values.error('auth-token', `must have options of the form NAME=VALUE, such as ttl=10m: got '${item}'`);
+      throw values.error(
+        'auth-token',
+        `must have options of the form NAME=VALUE, such as ttl=10m: got ${quoteUnlessKey(item)}`,
+      );
     if (options.has(name)) throw values.error('auth-token', `has the option ${name} twice`);
     options.set(name, value);
   }

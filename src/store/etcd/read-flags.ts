@@ -1,5 +1,6 @@
 /** Reads etcd's settings from the command line, the environment or the config file, with etcd's precedence. */
 
+import { quoteUnlessKey } from '../../kernel/text/key-material.ts';
 import { nearest } from '../../kernel/text/nearest.ts';
 import { EtcdConfigError } from './errors.ts';
 import { FlagValues } from './flag-values.ts';
@@ -59,7 +60,9 @@ function parseCommandLine(words: readonly string[], values: FlagValues): Set<str
 
 function notAFlag(word: string): EtcdConfigError {
   const hint = /^(true|false)$/i.test(word) ? `a boolean flag takes its value after '=', as in --flag=${word}` : '';
-  return new EtcdConfigError(`'${word}' is not a valid flag: ${hint || 'etcd takes flags only, such as --name NAME'}`);
+  return new EtcdConfigError(
+    `${quoteUnlessKey(word)} is not a valid flag: ${hint || 'etcd takes flags only, such as --name NAME'}`,
+  );
 }
 
 function readEnvironment(env: NodeJS.ProcessEnv, typed: ReadonlySet<string>, values: FlagValues): void {

@@ -1,8 +1,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { brandErrors } from '../../../kernel/error-brand.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
+import { KEY_NOT_SHOWN, looksLikeKey } from '../../../kernel/text/key-material.ts';
 import { splitLines } from '../../../kernel/text/text-file.ts';
 import { decodeText } from '../decode-text.ts';
 import { withoutRootDot } from '../net/endpoint.ts';
@@ -135,6 +136,11 @@ export function parsing<T>(options: TlsOptions, which: keyof TlsOptions, parse: 
   try {
     return parse();
   } catch (error) {
+    // The error of the file system would quote the value.
+    if (isEncodedKey(options[which])) {
+      const remedy = 'if it is in base64 or another encoding, decode it to PEM first';
+      throw unusable(options, which, `is neither PEM nor the path of a readable file: ${remedy}`);
+    }
     throw unusable(options, which, `cannot be read: ${errorMessage(error)}`);
   }
 }
@@ -208,11 +214,16 @@ function isPath(given: TlsOptions['ca']): given is string {
   return typeof given === 'string' && !given.includes('-----BEGIN');
 }
 
+function isEncodedKey(given: TlsOptions['ca']): boolean {
+  return isPath(given) && looksLikeKey(given) && !existsSync(given);
+}
+
 /**
  * Names an option for an error message, with its path if it has one. Inline PEM is omitted, because it may be a private
  * key.
  */
 function describe(options: TlsOptions, which: keyof TlsOptions): string {
+  if (isEncodedKey(options[which])) return `${which} ${KEY_NOT_SHOWN}`;
   return isPath(options[which]) ? `${which} "${options[which]}"` : which;
 }
 

@@ -10,6 +10,7 @@ import {
   type View,
 } from '../../../kernel/storage/storage.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
+import { withoutIndexedValues } from '../../api/index-keys.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { includes, type Span } from '../../api/span.ts';
 import { NO_BYTES, WireError, withExpectedSize } from '../../api/wire.ts';
@@ -59,7 +60,7 @@ export class Versions {
       return KeyValue.decode(this.rowAt(rowKey(version.modRevision, version.sub)));
     } catch (error) {
       if (!(error instanceof DamagedRowError)) throw error;
-      const key = JSON.stringify(version.key);
+      const key = JSON.stringify(withoutIndexedValues(version.key));
       error.message = `key ${key}, revision ${version.modRevision}: ${error.message}`;
       throw error;
     }

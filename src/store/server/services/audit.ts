@@ -1,5 +1,6 @@
 /** What the audit log covers, and what it may show of a request. */
 import { isBytes } from '../../../kernel/realms.ts';
+import { withoutIndexedValues } from '../../api/index-keys.ts';
 import { accessRule } from './auth/rules.ts';
 
 export type AuditLevel = 'off' | 'admin' | 'writes';
@@ -40,10 +41,10 @@ export function redact(value: unknown, budget: { items: number } = { items: ITEM
   return Object.fromEntries(fields.map(([name, field]) => [name, redact(field, budget)]));
 }
 
-/** Percent-encodes `%` and all bytes but printable ASCII, and truncates the result. */
+/** Percent-encodes `%` and all bytes but printable ASCII, cuts off indexed values, and truncates the result. */
 export function escapeText(text: string | Uint8Array): string {
   const escaped = Buffer.from(text.slice(0, TEXT_LENGTH_MAX + 1))
     .toString('latin1')
     .replace(/[^ -~]|%/g, (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
-  return escaped.length > TEXT_LENGTH_MAX ? `${escaped.slice(0, TEXT_LENGTH_MAX)}…` : escaped;
+  return withoutIndexedValues(escaped.length > TEXT_LENGTH_MAX ? `${escaped.slice(0, TEXT_LENGTH_MAX)}…` : escaped);
 }

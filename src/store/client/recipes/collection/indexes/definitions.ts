@@ -3,6 +3,8 @@
  * definitions, so an instance with older code maintains a newer index. A dropped index keeps its definition for good, so
  * that such an instance does not create it again.
  */
+
+import { INDEXES_PREFIX } from '../../../../api/index-keys.ts';
 import { describe } from '../../../kv/bytes.ts';
 import { IndexError, InvalidArgumentError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
@@ -10,7 +12,7 @@ import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
 import { isFields } from '../merge-update.ts';
 import type { Reader } from '../snapshot.ts';
-import { INDEXES_PREFIX, IndexLayout, metadataPrefix, type StoredIndexV1 } from './layout.ts';
+import { IndexLayout, metadataPrefix, type StoredIndexV1 } from './layout.ts';
 
 const VERSION = 1;
 

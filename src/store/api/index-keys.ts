@@ -1,0 +1,14 @@
+/** What logs and errors need to know of the keys of indexes. `client/recipes/collection/indexes/layout.ts` has the layout. */
+
+export const INDEXES_PREFIX = '_coterie/index/';
+
+/** Not anchored, because a proxy can put a prefix before each key, and a key can be part of a JSON text. */
+const ROW_PREFIX = new RegExp(`${INDEXES_PREFIX}[^/]*/v\\d+/[^/]*/`);
+
+/** Cuts the key of an index row after the index's name. The rest holds indexed values, which may be secret. */
+export function withoutIndexedValues(key: string): string {
+  const found = ROW_PREFIX.exec(key);
+  if (found === null) return key;
+  const end = found.index + found[0].length;
+  return end === key.length ? key : `${key.slice(0, end)}…`;
+}
