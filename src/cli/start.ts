@@ -1,7 +1,13 @@
 import { writeFile } from 'node:fs';
 import { connectToSystemd } from './processes/systemd.ts';
 import { run } from './run.ts';
-import { ignoreHangupWithoutTerminal, OUTPUT_GRACE_MS, processInterrupted, processTerminal } from './terminal.ts';
+import {
+  ignoreHangupWithoutTerminal,
+  isOutputChecked,
+  OUTPUT_GRACE_MS,
+  processInterrupted,
+  processTerminal,
+} from './terminal.ts';
 
 /** The commands whose output is only a log. Its reader must neither stop them, nor keep them from exiting. */
 const SERVERS = ['serve', 'etcd', 'up'];
@@ -24,7 +30,7 @@ export async function start(): Promise<void> {
 
   // The reader of a pipe may close it early, as `head` does.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (isServer) return;
+    if (isServer || isOutputChecked()) return;
     if (error.code !== 'EPIPE') throw error;
     process.exit(0);
   });
@@ -36,7 +42,7 @@ export async function start(): Promise<void> {
 
   // Output that waits for a full pipe would keep this process alive.
   const exitSoon = (): void => void setTimeout(() => process.exit(), OUTPUT_GRACE_MS).unref();
-  if (isServer) exitSoon();
+  if (isServer || isOutputChecked()) exitSoon();
   else void processInterrupted.then(exitSoon);
 
   // An open IPC channel to the parent would keep this process alive.

@@ -20,12 +20,16 @@ export interface Terminal {
   readonly isStderrTty?: boolean;
   /** Writes to stdout, and waits for its reader. After an interruption, it waits only briefly. */
   write(chunk: string | Uint8Array): Promise<void>;
+  /** Like `write`, for output that is useless unless complete: rejects if the write fails. Default: `write`. */
+  writeChecked?(chunk: Uint8Array): Promise<void>;
   /** Writes a line to stderr. Lines are dropped while its reader is megabytes behind. */
   warn(line: string): void;
   /** Replaces the progress line on stderr, or clears it if `line` is null. Does nothing unless stderr is a terminal. */
   progress(line: string | null): void;
   /** Reads all of stdin as text. Throws above `bytesMax`, which defaults to `TEXT_BYTES_MAX`. */
   input(bytesMax?: number): Promise<string>;
+  /** Returns stdin as bytes, or null if it is a terminal. */
+  inputChunks?(): AsyncIterable<Uint8Array> | null;
   /** Asks for one line per prompt, without echo. Resolves with null unless stdin is a terminal. */
   askHidden?(prompts: readonly string[]): Promise<string[] | null>;
   /** Resolves on SIGINT, SIGTERM, SIGHUP or one of `more`, or when the parent that forked this process exits. */
@@ -74,11 +78,24 @@ function writeToStdout(chunk: string | Uint8Array): Promise<void> {
   });
 }
 
+let hasCheckedWrites = false;
+
+/** Whether the command has used `Terminal.writeChecked`, and so reports a failed or stalled stdout itself. */
+export function isOutputChecked(): boolean {
+  return hasCheckedWrites;
+}
+
+function writeChecked(chunk: Uint8Array): Promise<void> {
+  hasCheckedWrites = true;
+  return new Promise((resolve, reject) => process.stdout.write(chunk, (error) => (error ? reject(error) : resolve())));
+}
+
 export const processTerminal: Terminal = {
   env: process.env,
   isTty: process.stdout.isTTY === true,
   isStderrTty: process.stderr.isTTY === true,
   write: writeToStdout,
+  writeChecked,
   warn: lossyLines((text) => new Promise((resolve) => process.stderr.write(text, () => resolve()))),
   progress: (line) => {
     const { isTTY, columns } = process.stderr;
@@ -89,6 +106,7 @@ export const processTerminal: Terminal = {
     if (process.stdin.isTTY) process.stderr.write('reading from the terminal; Ctrl-D ends the input\n');
     return exactText(await collectLimited(process.stdin, 'stdin', bytesMax, UsageError), 'stdin');
   },
+  inputChunks: () => (process.stdin.isTTY ? null : process.stdin),
   askHidden: async (prompts) => (process.stdin.isTTY ? readHiddenLines(prompts, process.stdin, process.stderr) : null),
   interrupted: (more = []) => {
     // Under npm, SIGINT arrives twice for one Ctrl-C: from the terminal and from npm. Keep the handler installed, so

@@ -7,19 +7,21 @@ import { GrpcEndpoint } from '../client/backends/grpc-endpoint.ts';
 import { cannotConnect, noMember, type RemoteBackend } from '../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../client/connect.ts';
 import { RefusedError } from '../client/kv/errors.ts';
-import { type Backup, BackupError, type OnProgress, saveBackup } from '../server/maintenance/backup-file.ts';
+import { BackupError } from '../server/maintenance/backup-file.ts';
 
 const CONNECT_MS = 5_000;
 const STATUS_MS = 3_000;
 
-/** Downloads a backup to `file`, trying each endpoint until one sends a complete snapshot. */
-export async function downloadBackup(
+/**
+ * Passes a backup to `receive`, trying each endpoint until one sends a complete snapshot. A `BackupError` from `receive`
+ * ends the attempts.
+ */
+export async function downloadBackup<Received>(
   endpoints: readonly string[],
   options: ConnectOptions,
-  file: string,
   signal: AbortSignal,
-  onProgress?: OnProgress,
-): Promise<Backup> {
+  receive: (chunks: AsyncIterable<Uint8Array>) => Promise<Received>,
+): Promise<Received> {
   const credentials = credentialsFor(endpoints, options);
   const failures: string[] = [];
   for (const address of toEndpoints(endpoints).map(formatEndpoint)) {
@@ -27,8 +29,7 @@ export async function downloadBackup(
     const backend = connectBackend([address], options, credentials);
     try {
       const token = (await backend.login?.token(signal)) ?? '';
-      if (await endpoint.connected(CONNECT_MS))
-        return await saveBackup(endpoint.snapshot(signal, token), file, onProgress);
+      if (await endpoint.connected(CONNECT_MS)) return await receive(endpoint.snapshot(signal, token));
       failures.push(cannotConnect(endpoint));
     } catch (error) {
       signal.throwIfAborted();

@@ -249,14 +249,25 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * Saves a backup of a store from `open`, for `coterie restore`. It has every write that was acknowledged before the
    * call, and the store keeps serving. If `path` is a directory or ends with `/`, or if `keep` is set, the backup gets a
    * timestamped name in that directory. Otherwise it replaces the file `path` once it is complete.
-   * @throws InvalidArgumentError if this store is a client of a cluster: use `coterie backup`
+   *
+   * A Node or web `stream` is ended after the backup, or destroyed with the error if the backup fails. If the stream
+   * fails, the call rejects with its error.
+   * @throws InvalidArgumentError if `path` is a URL, or if this store is a client of a cluster: use `coterie backup`
    * @throws DirectoryError `directoryUnusable` if the file cannot be written
+   * @throws UnavailableError if the stream accepts no data for a minute
    *
    * @example
    * ```ts
    * const { file, revision } = await store.backup('./backups', { keep: 24 });
+   *
+   * const { readable, writable } = new CompressionStream('gzip');
+   * const [packed] = await Promise.all([new Response(readable).blob(), store.backup(writable)]);
    * ```
    */
+  backup(
+    stream: NodeJS.WritableStream | WritableStream<Uint8Array>,
+    options?: CallOptions,
+  ): Promise<Omit<SavedBackup, 'file'>>;
   backup(path: string, options?: BackupOptions): Promise<SavedBackup>;
 
   /**

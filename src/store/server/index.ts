@@ -4,8 +4,9 @@
  */
 export * from './api.ts';
 export { watchParts } from './keyspace/watch-parts.ts';
-export { newBackupPath, pruneBackups } from './maintenance/backup-directory.ts';
-export { BackupError, explainFileError, saveBackup, streamBackup } from './maintenance/backup-file.ts';
+export { prepareLocation, saveBackupAt } from './maintenance/backup-directory.ts';
+export { BackupError, saveBackup, streamBackup } from './maintenance/backup-file.ts';
+export { verifyStream } from './maintenance/backup-stream.ts';
 export { RemovedAsCorruptError, RemovedAsLostError, salvageAdvice } from './member/errors.ts';
 export type { RunningMember } from './member/member.ts';
 export type { MemberOptions } from './member/options.ts';

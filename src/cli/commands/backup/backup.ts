@@ -1,18 +1,23 @@
+import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { downloadBackup } from '../../../store/admin/maintenance.ts';
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';
-import { newBackupPath, pruneBackups, repeatBackups } from '../../../store/server/maintenance/backup-directory.ts';
+import { describeUrl, UPLOAD_EXAMPLE } from '../../../store/api/backup-target.ts';
+import { writeBackup } from '../../../store/client/kv/backups/write-backup.ts';
+import { localClock } from '../../../store/client/kv/clock.ts';
+import { prepareLocation, repeatBackups, saveBackupAt } from '../../../store/server/maintenance/backup-directory.ts';
 import {
-  type Backup,
+  BackupError,
   type OnProgress,
   saveBackup,
   streamBackup,
 } from '../../../store/server/maintenance/backup-file.ts';
+import { verifyStream } from '../../../store/server/maintenance/backup-stream.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
 import { diagnose } from '../../output/diagnosis.ts';
-import { printResult } from '../../output/json.ts';
+import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
 import { withProgramName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
@@ -23,7 +28,7 @@ const EVERY_DAYS_MAX = 24;
 
 export const backup: Command = {
   name: 'backup',
-  summary: 'Save a consistent backup of a running store to a file',
+  summary: 'Save a consistent backup of a running store to a file or a pipe',
   arguments: ['PATH'],
   flags: {
     every: { value: 'TIME', help: 'Repeat at this interval until interrupted, such as 15m or 1h' },
@@ -36,6 +41,13 @@ PATH is a file, or a directory in which backups get timestamped names. With --ev
 directory. A backup contains every write acknowledged before it started, including leases and users. The file
 is readable only by its owner.
 
+With - as PATH, the backup goes to standard output, and the report to standard error. A failed backup exits with
+an error and leaves truncated output, which 'restore' refuses. So use 'set -o pipefail' in scripts.
+
+If a new backup has a lower revision than earlier ones in its directory, the store may have lost its data. The
+command warns, and marks those backups as protected. --keep also leaves the N protected backups of the highest
+revisions, and deletes the .part files of killed backups after a day.
+
 With --every, the command exits if the first backup fails. Later failures are reported and retried within a
 minute.
 
@@ -44,25 +56,17 @@ Example:
   $0 backup store.backup
 `,
   async run(given, terminal) {
+    checkTarget(given, terminal);
     const everyMs = given.duration('every', { minMs: 1, maxMs: EVERY_DAYS_MAX * DAY_MS }) ?? null;
     const keep = given.number('keep', { min: 1, max: Number.MAX_SAFE_INTEGER });
     const interrupted = new AbortController();
     const { signal } = interrupted;
     void terminal.interrupted().then(() => interrupted.abort(new CommandFailure('interrupted: no backup was saved')));
-    const once = async (): Promise<void> => {
-      const { file, revision, bytes, takenAt } = await take(await fileOf(given), given, terminal, signal);
-      const removed = keep === undefined ? [] : await pruneBackups(file, keep);
-      const lines = [
-        `saved revision ${revision} in ${file}, ${bytes} bytes`,
-        ...removed.map((old) => `removed ${old}`),
-      ];
-      await printResult(
-        given,
-        terminal,
-        { file, revision, bytes, takenAt, removed },
-        `${lines.map(printable).join('\n')}\n`,
-      );
-    };
+    if (given.at(0) === '-') {
+      await writeToStdout(given, terminal, signal);
+      return EXIT.ok;
+    }
+    const once = (): Promise<void> => saveToPath(given, terminal, keep, signal);
     await once();
     if (everyMs === null) return EXIT.ok;
     await repeatBackups(once, everyMs, signal, (why) => {
@@ -73,21 +77,74 @@ Example:
   },
 };
 
-async function fileOf(given: Arguments): Promise<string> {
-  const path = given.at(0);
-  const file = await newBackupPath(path, given.has('every') || given.has('keep'));
-  if (file !== null) return file;
-  throw new UsageError(`PATH must be a regular file or a directory: "${path}" is a device or a pipe`);
+function checkTarget(given: Arguments, { isTty }: Terminal): void {
+  const url = describeUrl(given.at(0));
+  if (url !== null)
+    throw new UsageError(`PATH must be a local path, not a URL: got ${url}. Use a pipe: ${UPLOAD_EXAMPLE}`);
+  if (given.at(0) !== '-') return;
+  const flag = ['keep', 'every'].find((name) => given.has(name));
+  if (flag !== undefined)
+    throw new UsageError(`--${flag} needs a directory, but - writes one backup to standard output`);
+  if (isTty) throw new UsageError(`standard output is a terminal: give a file, or use a pipe: ${UPLOAD_EXAMPLE}`);
 }
 
-async function take(file: string, given: Arguments, terminal: Terminal, signal: AbortSignal): Promise<Backup> {
+async function saveToPath(
+  given: Arguments,
+  terminal: Terminal,
+  keep: number | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  const path = given.at(0);
+  const location = await prepareLocation(path, given.has('every') || given.has('keep'));
+  if (location === null) {
+    const problem = `PATH must be a regular file or a directory: "${path}" is a device or a pipe`;
+    throw new UsageError(`${problem}. Give - to write to standard output`);
+  }
+  const { file, revision, bytes, takenAt, removed, warnings } = await saveBackupAt(location, keep, (newFile) =>
+    take(given, terminal, signal, (chunks, onProgress) => saveBackup(chunks, newFile, onProgress)),
+  );
+  for (const warning of warnings) printWarning(given, terminal, warning);
+  const lines = [`saved revision ${revision} in ${file}, ${bytes} bytes`, ...removed.map((old) => `removed ${old}`)];
+  const text = `${lines.map(printable).join('\n')}\n`;
+  await printResult(given, terminal, { file, revision, bytes, takenAt, removed }, text);
+}
+
+async function writeToStdout(given: Arguments, terminal: Terminal, signal: AbortSignal): Promise<void> {
+  const { revision, bytes } = await take(given, terminal, signal, async (chunks, onProgress) => {
+    let sentBytes = 0;
+    const write = (chunk: Uint8Array): Promise<void> => {
+      sentBytes += chunk.length;
+      onProgress('saving', sentBytes, null);
+      return terminal.writeChecked?.(chunk) ?? terminal.write(chunk);
+    };
+    const sink = { write, end: async () => {}, hasBufferedData: () => false };
+    try {
+      return await writeBackup(verifyStream(chunks), sink, localClock, signal);
+    } catch (error) {
+      // Another member can take over only while nothing has been written.
+      if (sentBytes === 0) throw error;
+      const problem = 'the backup on standard output is incomplete, so discard it';
+      throw new BackupError('backupUnusable', `${problem}: ${errorMessage(error)}`);
+    }
+  });
+  const text = `wrote revision ${revision} to standard output, ${bytes} bytes`;
+  terminal.warn(given.has('json') ? JSON.stringify({ file: '-', revision, bytes }) : text);
+}
+
+/** Passes a backup of the server, or of the directory of `--from`, to `receive`. */
+async function take<Received>(
+  given: Arguments,
+  terminal: Terminal,
+  signal: AbortSignal,
+  receive: (chunks: AsyncIterable<Uint8Array>, onProgress: OnProgress) => Promise<Received>,
+): Promise<Received> {
   const { env } = terminal;
   using progress = new ProgressLine(terminal, given.has('json'));
   const show: OnProgress = (phase, bytes, total) => progress.update(() => `${phase}: ${describeBytes(bytes, total)}`);
   const from = given.text('from');
-  if (from !== undefined) return await withOfflineStore(from, (one) => saveBackup(streamBackup(one), file, show));
+  if (from !== undefined) return await withOfflineStore(from, (member) => receive(streamBackup(member), show));
   const [endpoints, access] = [parseEndpoints(given, env), parseConnectOptions(given, env)];
-  return await downloadBackup(endpoints, access, file, signal, show).catch(async (error) => {
+  return await downloadBackup(endpoints, access, signal, (chunks) => receive(chunks, show)).catch(async (error) => {
     throw await diagnose(error, endpoints, access);
   });
 }

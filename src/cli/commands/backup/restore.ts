@@ -18,6 +18,7 @@ import { type Command, CommandFailure, type Flag, UsageError } from '../../comma
 import { ETCDUTL_FLAGS, type Plan, parseRestorePlan } from '../../flags/restore-plan.ts';
 import { parseStartRevision, REVISION_BUMP, REVISION_FLAGS, warnOfStartRevision } from '../../flags/start-revision.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, useStore } from '../../flags/store-access.ts';
+import { describeInput, withBackupInput } from '../../input/backup-input.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
 import { programName } from '../../program-name.ts';
@@ -58,6 +59,8 @@ export const restore: Command = {
 FILE comes from 'backup', or from 'etcdctl snapshot save' against Coterie or etcd 3.4 to 3.7. Keys keep their
 revisions and leases, and users keep their roles and passwords.
 
+With - as FILE, standard input is saved to a private file in $TMPDIR, and verified before anything changes.
+
 The restored cluster has a new ID, so members of the old cluster cannot join it. It starts at a revision higher
 than any that clients have seen, with all earlier history compacted, which forces watchers to read again. To
 restore each member on its own machine, pass the same FILE, --cluster and --revision everywhere. If a release
@@ -73,15 +76,20 @@ Example:
   run: (given, terminal) => runRestore(given, terminal, parseRestorePlan(given), 'coterie'),
 };
 
-export async function runRestore(
+export function runRestore(given: Arguments, terminal: Terminal, plan: Plan, syntax: Syntax): Promise<number> {
+  return withBackupInput(given.at(0), terminal, (file) => restoreFile(file, given, terminal, plan, syntax));
+}
+
+async function restoreFile(
+  file: string,
   given: Arguments,
   terminal: Terminal,
   { members, directories, starts }: Plan,
   syntax: Syntax,
 ): Promise<number> {
-  if (await holdsEtcdData(given.at(0))) {
+  if (await holdsEtcdData(file)) {
     const remedy = "start etcd, run 'etcdctl snapshot save FILE', and restore that file";
-    throw new CommandFailure(`"${given.at(0)}" is an etcd data directory, not a snapshot: ${remedy}`);
+    throw new CommandFailure(`"${file}" is an etcd data directory, not a snapshot: ${remedy}`);
   }
   using progress = new ProgressLine(terminal, given.has('json'));
   const onProgress = (phase: string, done: number, total: number | null): void =>
@@ -92,13 +100,14 @@ export async function runRestore(
     terminal.progress(null);
     return printResult(given, terminal, json, text);
   };
-  const backup = await checkRestoreFile(given.at(0), { skipHashCheck: given.has('skip-hash-check'), onProgress });
-  const { file, format, takenAt, bytes } = backup;
-  const found = { file, format, revision: backup.revision, bytes, takenAt };
+  const backup = await checkRestoreFile(file, { skipHashCheck: given.has('skip-hash-check'), onProgress });
+  const { format, takenAt, bytes } = backup;
+  const found = { file: given.at(0), format, revision: backup.revision, bytes, takenAt };
   const what = `revision ${backup.revision} of ${takenAt === null ? 'etcd' : printable(takenAt)}`;
   warnAboutFile(given, terminal, backup, { isForEtcd: given.has('check') });
   const verdict = backup.hasChecksum ? 'intact' : 'readable';
-  if (given.has('check')) return print(found, `${printable(file)} is ${verdict} and contains ${what}\n`);
+  if (given.has('check'))
+    return print(found, `${printable(describeInput(given.at(0)))} is ${verdict} and contains ${what}\n`);
   const revision = revisionOf(given, terminal, backup, directories.size < members.size, syntax);
   const isLongExpected = backup.revision >= LONG_REVISION || backup.isBefore04;
   const into = given.text('into');
@@ -144,12 +153,12 @@ export async function runRestore(
 export function warnAboutFile(
   given: Arguments,
   terminal: Terminal,
-  { file, revision, hasChecksum, usersNeedingPasswords }: RestoreFile,
+  { revision, hasChecksum, usersNeedingPasswords }: RestoreFile,
   { isForEtcd }: { readonly isForEtcd: boolean },
 ): void {
   if (!hasChecksum) {
     const risk = `damaged values cannot be detected, and any writes after revision ${revision} are missing`;
-    printWarning(given, terminal, `${printable(file)} has no checksum: ${risk}`);
+    printWarning(given, terminal, `${printable(describeInput(given.at(0)))} has no checksum: ${risk}`);
   }
   if (isForEtcd && usersNeedingPasswords.length > 0)
     printWarning(given, terminal, describePasswordLoss(usersNeedingPasswords));

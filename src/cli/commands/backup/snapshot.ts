@@ -2,17 +2,23 @@
 import { stat } from 'node:fs/promises';
 import { printable } from '../../../kernel/text/printable.ts';
 import { checkRestoreFile, type RestoreFile } from '../../../store/admin/restore/restore-file.ts';
+import { describeUrl } from '../../../store/api/backup-target.ts';
 import { toByteString } from '../../../store/api/byte-string.ts';
 import { convertBackup } from '../../../store/etcd/snapshot/convert.ts';
 import { type DatabaseStatus, readDatabaseStatus } from '../../../store/etcd/snapshot/database-status.ts';
 import { describePasswordLoss } from '../../../store/etcd/snapshot/passwords.ts';
 import { checkBackup, type OnProgress } from '../../../store/server/maintenance/backup-file.ts';
+import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { ETCDUTL_FLAGS, planForEtcd } from '../../flags/restore-plan.ts';
 import { REVISION_FLAGS } from '../../flags/start-revision.ts';
+import { withBackupInput } from '../../input/backup-input.ts';
 import { printResult, printWarning, toJsonLine } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
+import type { Terminal } from '../../terminal.ts';
 import { runRestore, SKIP_HASH_CHECK_FLAG, warnAboutFile } from './restore.ts';
+
+type StatusFormat = 'simple' | 'table' | 'json' | 'fields';
 
 const snapshotRestore: Command = {
   name: 'snapshot restore',
@@ -54,7 +60,7 @@ const snapshotStatus: Command = {
   },
   notes: `
 The output is that of etcdutl 3.6, which counts the live keys. For a file from 'backup', the hash is the start of
-its SHA-256.
+its SHA-256. FILE may be - for standard input.
 
 Example:
 
@@ -62,15 +68,7 @@ Example:
 `,
   async run(given, terminal) {
     const format = given.oneOf('write-out', ['simple', 'table', 'json', 'fields']) ?? 'simple';
-    const file = await checkRestoreFile(given.at(0), { skipHashCheck: true, onProgress: () => {} });
-    warnAboutFile(given, terminal, file, { isForEtcd: true });
-    const { hash, totalSize, version } =
-      file.format === 'etcd'
-        ? await readDatabaseStatus(file.file)
-        : { hash: Number.parseInt(file.source.id.slice(0, 8), 16), totalSize: file.bytes, version: '' };
-    const status = { hash, revision: file.revision, totalKey: await countKeys(file), totalSize, version };
-    await terminal.write(formatStatus(status, given.has('json') ? 'json' : format));
-    return EXIT.ok;
+    return await withBackupInput(given.at(0), terminal, (path) => printStatus(path, format, given, terminal));
   },
 };
 
@@ -82,38 +80,56 @@ const snapshotConvert: Command = {
   notes: `
 'etcdutl snapshot restore' and 'restore' both read FILE. It has the keys with their revisions, and the leases, users
 and roles. It also has the history, unless the store was sharded. The command names the users whose passwords etcd
-cannot verify.
+cannot verify. BACKUP may be - for standard input.
 
 Example:
 
   $0 backup store.backup && $0 snapshot convert store.backup etcd.db
 `,
   async run(given, terminal) {
-    const [from, file] = [given.at(0), given.at(1)];
+    const file = given.at(1);
+    if (file === '-' || describeUrl(file) !== null)
+      throw new UsageError(`FILE must be a local file: got ${describeUrl(file) ?? file}`);
     if ((await stat(file).catch(() => null)) !== null)
       throw new UsageError(`"${file}" exists: give the name of a new file`);
-    using progress = new ProgressLine(terminal, given.has('json'));
-    const onProgress: OnProgress = (phase, bytes, total) =>
-      progress.update(() => `${phase}: ${describeBytes(bytes, total)}`);
-    const backup = await checkBackup(from, undefined, onProgress).catch(async (error) => {
-      const { format } = await checkRestoreFile(from, { skipHashCheck: true, onProgress });
-      throw format === 'etcd' ? new CommandFailure(`"${from}" already has etcd's format`) : error;
-    });
-    const { revision } = backup;
-    const converted = await convertBackup(backup, file, onProgress);
-    terminal.progress(null);
-    if (!converted.hasHistory) {
-      const effect = `etcd will report the revisions before ${revision} as compacted`;
-      printWarning(given, terminal, `the backup of a sharded store has no history: ${effect}`);
-    }
-    if (converted.usersNeedingPasswords.length > 0)
-      printWarning(given, terminal, describePasswordLoss(converted.usersNeedingPasswords));
-    const text = `saved revision ${revision} in ${printable(file)}, ${converted.bytes} bytes\n`;
-    return printResult(given, terminal, { file, revision, ...converted }, text);
+    return await withBackupInput(given.at(0), terminal, (from) => convert(from, file, given, terminal));
   },
 };
 
 export const snapshot: readonly Command[] = [snapshotRestore, snapshotStatus, snapshotConvert];
+
+async function printStatus(path: string, format: StatusFormat, given: Arguments, terminal: Terminal): Promise<number> {
+  const file = await checkRestoreFile(path, { skipHashCheck: true, onProgress: () => {} });
+  warnAboutFile(given, terminal, file, { isForEtcd: true });
+  const { hash, totalSize, version } =
+    file.format === 'etcd'
+      ? await readDatabaseStatus(file.file)
+      : { hash: Number.parseInt(file.source.id.slice(0, 8), 16), totalSize: file.bytes, version: '' };
+  const status = { hash, revision: file.revision, totalKey: await countKeys(file), totalSize, version };
+  await terminal.write(formatStatus(status, given.has('json') ? 'json' : format));
+  return EXIT.ok;
+}
+
+async function convert(from: string, file: string, given: Arguments, terminal: Terminal): Promise<number> {
+  using progress = new ProgressLine(terminal, given.has('json'));
+  const onProgress: OnProgress = (phase, bytes, total) =>
+    progress.update(() => `${phase}: ${describeBytes(bytes, total)}`);
+  const backup = await checkBackup(from, undefined, onProgress).catch(async (error) => {
+    const { format } = await checkRestoreFile(from, { skipHashCheck: true, onProgress });
+    throw format === 'etcd' ? new CommandFailure(`"${from}" already has etcd's format`) : error;
+  });
+  const { revision } = backup;
+  const converted = await convertBackup(backup, file, onProgress);
+  terminal.progress(null);
+  if (!converted.hasHistory) {
+    const effect = `etcd will report the revisions before ${revision} as compacted`;
+    printWarning(given, terminal, `the backup of a sharded store has no history: ${effect}`);
+  }
+  if (converted.usersNeedingPasswords.length > 0)
+    printWarning(given, terminal, describePasswordLoss(converted.usersNeedingPasswords));
+  const text = `saved revision ${revision} in ${printable(file)}, ${converted.bytes} bytes\n`;
+  return printResult(given, terminal, { file, revision, ...converted }, text);
+}
 
 async function countKeys({ source }: RestoreFile): Promise<number> {
   const keys = new Set<string>();
@@ -127,7 +143,7 @@ async function countKeys({ source }: RestoreFile): Promise<number> {
 
 function formatStatus(
   status: DatabaseStatus & Readonly<Record<'revision' | 'totalKey', number>>,
-  format: 'simple' | 'table' | 'json' | 'fields',
+  format: StatusFormat,
 ): string {
   const { hash, revision, totalKey, totalSize, version } = status;
   if (format === 'json') return toJsonLine(status);

@@ -57,7 +57,7 @@ async function isEtcdSnapshot(file: string): Promise<boolean> {
   if ((await handle.stat()).isFIFO())
     throw new BackupError(
       'backupUnusable',
-      `"${file}" is a pipe, but a restore reads it more than once: save it to a file`,
+      `"${file}" is a pipe, but a restore reads it more than once: save it to a file, or give - and pipe it to standard input`,
     );
   if (await isBackup(handle)) return false;
   const packing = describePacking(await bytesAt(handle, 0, PACKING_BYTES));

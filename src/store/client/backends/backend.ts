@@ -1,4 +1,5 @@
 import type { Permission } from '../../api/auth_pb.ts';
+import type { BackupPart } from '../../api/backup-target.ts';
 import type {
   AuthRequest,
   IncrementRequest,
@@ -36,7 +37,9 @@ export interface Backend {
   /** Reads the permissions of the user who logged in with a password. Resolves with null if no restriction is known. */
   permissions?(signal: AbortSignal): Promise<readonly Permission[] | null>;
   /** Only a backend whose member runs in this process has it. */
-  backup?(path: string, options: BackupOptions): Promise<SavedBackup>;
+  backup?(path: string, options: BackupOptions): Promise<BackupReport>;
+  /** Reads a backup for a stream. Present if `backup` is. */
+  backupParts?(): AsyncIterable<BackupPart>;
   close(): Promise<void>;
 }
 
@@ -44,8 +47,15 @@ export interface Backend {
 export type StoreStatus = MemberStatus;
 
 export interface BackupOptions extends CallOptions {
-  /** Once the backup is saved, deletes all but this many of the newest backups in the directory. Default: keep all. */
+  /**
+   * Once the backup is saved, deletes all but this many of the newest backups in the directory. Backups with a higher
+   * revision than a later one are protected, and this many of them stay in addition. Default: keep all.
+   */
   readonly keep?: number | undefined;
+}
+
+export interface BackupReport extends SavedBackup {
+  readonly warnings: readonly string[];
 }
 
 /** A backup that has been written, synced and verified. */

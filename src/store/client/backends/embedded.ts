@@ -2,6 +2,7 @@ import { isError } from '../../../kernel/realms.ts';
 import { loadLmdb } from '../../../runtimes/host/installation.ts';
 import { fireMissedTimeouts } from '../../../runtimes/host/time.ts';
 import { CertificateError } from '../../../runtimes/host/tls/certificates.ts';
+import type { BackupPart } from '../../api/backup-target.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
@@ -18,7 +19,7 @@ import {
 } from '../kv/errors.ts';
 import { StoppedError, watchStopped } from '../kv/stopped.ts';
 import { isWarningEvent, warn } from '../kv/warnings.ts';
-import type { Backend, BackupOptions, ClientRequest, SavedBackup, StoreStatus } from './backend.ts';
+import type { Backend, BackupOptions, BackupReport, ClientRequest, StoreStatus } from './backend.ts';
 
 /** Imported on first use, so that `connect()` loads neither the server nor the storage engine. */
 let server: typeof import('../../server/index.ts') | undefined;
@@ -106,21 +107,28 @@ export class EmbeddedBackend implements Backend {
     return { ...this.#member.status() }; // copying the status evaluates its getters now, so the result is a snapshot
   }
 
-  async backup(path: string, { keep, signal }: BackupOptions): Promise<SavedBackup> {
+  async backup(path: string, { keep, signal }: BackupOptions): Promise<BackupReport> {
     server ??= await import('../../server/index.ts');
+    const { BackupError, prepareLocation, saveBackup, saveBackupAt, streamBackup } = server;
     if (this.#failure.error !== null) throw new StoppedError(this.#failure.error);
     try {
-      const file = await server.newBackupPath(path, keep !== undefined);
-      if (file === null)
-        throw new InvalidArgumentError(`path must be a regular file or a directory: "${path}" is a device or a pipe`);
-      const throwIfAborted = (): void => signal?.throwIfAborted();
-      const { revision, bytes } = await server.saveBackup(server.streamBackup(this.#member), file, throwIfAborted);
-      if (keep !== undefined) await server.pruneBackups(file, keep);
-      return { file, revision, bytes };
+      const location = await prepareLocation(path, keep !== undefined);
+      if (location === null) {
+        const problem = `path must be a regular file or a directory: "${path}" is a device or a pipe`;
+        throw new InvalidArgumentError(`${problem}. Pass a writable stream instead`);
+      }
+      const save = (file: string) => saveBackup(streamBackup(this.#member), file, () => signal?.throwIfAborted());
+      const { file, revision, bytes, warnings } = await saveBackupAt(location, keep, save);
+      return { file, revision, bytes, warnings };
     } catch (error) {
-      const cause = server.explainFileError(error, `cannot delete old backups in "${path}"`, 'The new backup is saved');
-      throw cause instanceof server.BackupError ? new DirectoryError('directoryUnusable', cause.message) : cause;
+      throw error instanceof BackupError ? new DirectoryError('directoryUnusable', error.message) : error;
     }
+  }
+
+  async *backupParts(): AsyncGenerator<BackupPart> {
+    server ??= await import('../../server/index.ts');
+    if (this.#failure.error !== null) throw new StoppedError(this.#failure.error);
+    yield* server.verifyStream(server.streamBackup(this.#member));
   }
 
   close(): Promise<void> {

@@ -3,6 +3,7 @@
  * heartbeats or replication. Each request from the main thread gets one response.
  */
 import { parentPort, workerData } from 'node:worker_threads';
+import type { BackupPart } from '../../api/backup-target.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
@@ -16,6 +17,7 @@ interface ActiveWatch {
 }
 
 const watches = new Map<number, ActiveWatch>();
+const backups = new Map<number, AsyncGenerator<BackupPart>>();
 /** The cancellable calls in flight, by request id. */
 const calls = new Map<number, AbortController>();
 
@@ -64,6 +66,16 @@ async function handle(command: ThreadRequest): Promise<unknown> {
       const saved = new EmbeddedBackend(member).backup(command.path, { keep: command.keep, signal: cancelled.signal });
       return saved.finally(() => calls.delete(command.id));
     }
+    case 'readBackup': {
+      const parts = backups.get(command.backup) ?? new EmbeddedBackend(member).backupParts();
+      backups.set(command.backup, parts);
+      const part = await parts.next();
+      return part.done ? null : part.value;
+    }
+    case 'endBackup':
+      await backups.get(command.backup)?.return(null);
+      backups.delete(command.backup);
+      return null;
     case 'cancel':
       return calls.get(command.call)?.abort();
     case 'watch': {

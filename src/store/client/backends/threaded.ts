@@ -5,6 +5,7 @@ import { isError } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
 import { startThread } from '../../../runtimes/host/installation.ts';
+import type { BackupPart } from '../../api/backup-target.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import { type StoreRefusal, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
@@ -22,7 +23,7 @@ import {
   UnknownOutcomeError,
 } from '../kv/errors.ts';
 import { StoppedError, watchStopped } from '../kv/stopped.ts';
-import type { Backend, BackupOptions, ClientRequest, SavedBackup, StoreStatus } from './backend.ts';
+import type { Backend, BackupOptions, BackupReport, ClientRequest, StoreStatus } from './backend.ts';
 import { openFailure } from './embedded.ts';
 
 /**
@@ -33,6 +34,8 @@ type ThreadCommand =
   | { readonly type: 'start' | 'status' | 'close' }
   | { readonly type: 'call'; readonly request: Uint8Array; readonly isCancellable: boolean }
   | { readonly type: 'backup'; readonly path: string; readonly keep: number | undefined }
+  /** `readBackup` pulls one part of a streamed backup. The first pull starts the backup. */
+  | { readonly type: 'readBackup' | 'endBackup'; readonly backup: number }
   | { readonly type: 'cancel'; readonly call: number }
   | { readonly type: 'watch'; readonly watch: number; readonly request: Uint8Array }
   /** `next` pulls one watch response. The thread reads no further until the next pull, which gives backpressure. */
@@ -188,9 +191,22 @@ export class ThreadedBackend implements Backend {
     return this.#request({ type: 'status' }) as Promise<StoreStatus>;
   }
 
-  backup(path: string, { keep, signal }: BackupOptions): Promise<SavedBackup> {
+  backup(path: string, { keep, signal }: BackupOptions): Promise<BackupReport> {
     const stopListening = signal && this.#cancelNextOn(signal);
-    return this.#request({ type: 'backup', path, keep }).finally(stopListening) as Promise<SavedBackup>;
+    return this.#request({ type: 'backup', path, keep }).finally(stopListening) as Promise<BackupReport>;
+  }
+
+  async *backupParts(): AsyncGenerator<BackupPart> {
+    const backup = this.#next;
+    try {
+      for (;;) {
+        const part = (await this.#request({ type: 'readBackup', backup })) as BackupPart | null;
+        if (part === null) return;
+        yield part;
+      }
+    } finally {
+      await this.#request({ type: 'endBackup', backup }).catch(() => {}); // if the thread is gone, so is the snapshot
+    }
   }
 
   async close(): Promise<void> {

@@ -4,6 +4,7 @@ import { compareBytes } from '../../api/byte-string.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
+import { withoutIndexedValues } from '../../api/index-keys.ts';
 import type { Compare, Operation, OperationResponse, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import {
   LeaseGrantRequest,
@@ -19,7 +20,8 @@ import { compact } from '../../machine/requests.ts';
 import { findDuplicateKey } from '../../machine/txn/overlap.ts';
 import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
 import type { Backend, BackupOptions, ClientRequest, SavedBackup, StoreStatus } from '../backends/backend.ts';
-import { Backups } from './backups.ts';
+import { Backups } from './backups/backups.ts';
+import { toSink } from './backups/sinks.ts';
 import { type Bytes, describe, toText } from './bytes.ts';
 import { rejectForCaller, withCallerStack } from './caller-stack.ts';
 import { type Change, WATCH_OPTIONS, type WatchOptions } from './change.ts';
@@ -260,11 +262,26 @@ export class BackedKeyValueStore implements KeyValueStore {
     await this.#call(compact(wholeNumber(revision, 'revision')), options);
   }
 
-  async backup(path: string, options: BackupOptions = {}): Promise<SavedBackup> {
-    return await this.#guarded(options.signal, true, () => {
-      this.#backups ??= new Backups(this.#backend);
-      return this.#backups.take(path, options);
-    });
+  backup(
+    stream: NodeJS.WritableStream | WritableStream<Uint8Array>,
+    options?: CallOptions,
+  ): Promise<Omit<SavedBackup, 'file'>>;
+  backup(path: string, options?: BackupOptions): Promise<SavedBackup>;
+  async backup(
+    target: string | URL | NodeJS.WritableStream | WritableStream<Uint8Array>,
+    options: BackupOptions = {},
+  ): Promise<Omit<SavedBackup, 'file'>> {
+    this.#backups ??= new Backups(this.#backend);
+    const backups = this.#backups;
+    if (typeof target === 'string' || target instanceof URL)
+      return await this.#guarded(options.signal, true, () => backups.save(target, options));
+    const sink = toSink(target);
+    try {
+      return await this.#guarded(options.signal, true, () => backups.stream(sink, options));
+    } catch (error) {
+      sink.fail(error);
+      throw error;
+    }
   }
 
   async status(options: CallOptions = {}): Promise<StoreStatus> {
@@ -396,7 +413,7 @@ function withDuplicateKey(error: RefusedError, request: TxnRequest): RefusedErro
   const key = findDuplicateKey(request);
   return key === null
     ? error
-    : withCallerStack(new RefusedError(error.code, `${error.message} (key "${toText(key)}")`));
+    : withCallerStack(new RefusedError(error.code, `${error.message} (key "${withoutIndexedValues(toText(key))}")`));
 }
 
 function closedInFlight(read: boolean): ClosedError | UnknownOutcomeError {

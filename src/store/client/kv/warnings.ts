@@ -12,6 +12,7 @@ export type WarningCode =
   | 'walTailDiscarded'
   | 'dataReadable'
   | 'corrupt'
+  | 'backupsProtected'
   | 'lookAlikeDirectory'
   | 'jobFailed'
   | 'workerFailed'

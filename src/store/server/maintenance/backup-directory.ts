@@ -1,29 +1,52 @@
-/** Periodic backups into a directory, with a limit on how many are kept. */
-import { mkdir, readdir, rm, stat } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+/** Backups to a path: to a file, or periodically into a directory. */
+import { mkdir, stat } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { sleep } from '../../../runtimes/host/time.ts';
-import { explainFileError } from './backup-file.ts';
+import { type Backup, explainFileError } from './backup-file.ts';
+import { applyRetention, listBackups, pruneParts, type RetentionReport } from './backup-retention.ts';
 
-/** Matches the timestamped names of backups in a directory, which sort by age. Only such files are ever pruned. */
-const DATED = /^coterie-\d{8}T\d{6}\.\d{3}Z\.backup$/;
 const RETRY_MS = 60_000;
+/** These links look like regular files while their stream is redirected to one. A backup would replace the link. */
+const STREAM_LINK = /^\/(dev\/std(in|out|err)|(dev|proc\/\w+)\/fd\/\d+)$/;
 
-/**
- * Returns the file for a new backup: `path` itself, or a timestamped file if `path` names a directory, which is created
- * if necessary. Returns null for a device or a pipe.
- */
-export async function newBackupPath(path: string, isDirectory: boolean): Promise<string | null> {
+export interface BackupLocation {
+  readonly path: string;
+  readonly isDirectory: boolean;
+}
+
+/** Finds out whether `path` names a file or a directory, which is created if necessary. Returns null for a device or a pipe. */
+export async function prepareLocation(path: string, isDirectory: boolean): Promise<BackupLocation | null> {
+  if (STREAM_LINK.test(resolve(path))) return null;
   const found = await stat(path).catch(() => null);
   if (!(isDirectory || path.endsWith('/') || found?.isDirectory()))
-    return found === null || found.isFile() ? path : null;
+    return found === null || found.isFile() ? { path, isDirectory: false } : null;
   await mkdir(path, { recursive: true, mode: 0o700 }).catch((error) => {
     const remedy = found?.isFile()
       ? 'Choose a directory, not a file'
       : 'Choose a directory that this user can write to';
     throw explainFileError(error, `cannot keep backups in "${path}"`, remedy);
   });
-  return join(path, `coterie-${new Date().toISOString().replace(/[-:]/g, '')}.backup`);
+  return { path, isDirectory: true };
+}
+
+/** Calls `save` with the file for a new backup. In a directory, its name is timestamped, and retention is applied. */
+export async function saveBackupAt(
+  { path, isDirectory }: BackupLocation,
+  keep: number | undefined,
+  save: (file: string) => Promise<Backup>,
+): Promise<Backup & RetentionReport> {
+  if (!isDirectory) return { ...(await save(path)), removed: [], warnings: [] };
+  const earlier = await listBackups(path).catch((error) => {
+    throw explainFileError(error, `cannot list the backups in "${path}"`, 'Choose a directory that this user can read');
+  });
+  // Partial files go first, because they may have filled the disk.
+  const parts = keep === undefined ? [] : await pruneParts(path);
+  const saved = await save(join(path, `coterie-${new Date().toISOString().replace(/[-:]/g, '')}.backup`));
+  const { removed, warnings } = await applyRetention(saved, earlier, keep).catch((error) => {
+    throw explainFileError(error, `cannot protect or delete old backups in "${path}"`, 'The new backup is saved');
+  });
+  return { ...saved, removed: [...parts, ...removed], warnings };
 }
 
 /**
@@ -46,14 +69,4 @@ export async function repeatBackups(
       dueMs = Math.min(dueMs, performance.now() + RETRY_MS);
     }
   }
-}
-
-/** Deletes all but the newest `keep` backups. The backup just saved is always kept, even if the clock was set back. */
-export async function pruneBackups(saved: string, keep: number): Promise<string[]> {
-  const directory = dirname(saved);
-  const others = (await readdir(directory)).filter((name) => DATED.test(name) && name !== basename(saved));
-  const newestFirst = others.sort().reverse();
-  const older = newestFirst.slice(keep - 1).map((name) => join(directory, name));
-  for (const file of older) await rm(file, { force: true });
-  return older;
 }

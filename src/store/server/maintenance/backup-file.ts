@@ -67,6 +67,7 @@ const LENGTH_BYTES = 4;
 const FRAME_BYTES_MAX = 2 ** 31 - 1;
 export const BLOCK_BYTES = 512;
 export const CHECKSUM_BYTES = 32;
+export const RECEIVED_BACKUP = 'the backup received from the server';
 /** Releases before 0.4 do not name themselves. They send the user agent of the grpc-js version that they all pin. */
 export const OLD_USER_AGENT = 'grpc-node-js/1.14.7';
 
@@ -111,7 +112,7 @@ export async function saveBackup(
 ): Promise<Backup> {
   const backup = await saveVerified(chunks, file, onProgress, async (temporary) => {
     await checkReceived(temporary);
-    return checkBackup(temporary, 'the backup received from the server', onProgress);
+    return checkBackup(temporary, RECEIVED_BACKUP, onProgress);
   });
   return { ...backup, file };
 }
@@ -146,9 +147,35 @@ export async function saveVerified<Verified>(
 
 async function checkReceived(file: string): Promise<void> {
   await using handle = await open(file);
-  if (await isBackup(handle)) return;
+  if (!(await isBackup(handle))) throw foreignSnapshot();
+}
+
+function foreignSnapshot(): BackupError {
   const remedy = "If the server is etcd, run 'etcdctl snapshot save FILE' instead, and restore that file";
-  throw new BackupError('backupFormat', `the server did not send a Coterie backup. ${remedy}`);
+  return new BackupError('backupFormat', `the server did not send a Coterie backup. ${remedy}`);
+}
+
+/** Returns the revision of the backup that starts with these bytes from a server, or null if it needs more bytes. */
+export function parseRevision(start: Buffer): number | null {
+  const headAt = MAGIC.length + LENGTH_BYTES;
+  if (start.length < headAt) return null;
+  if (!MAGIC.equals(start.subarray(0, MAGIC.length))) throw foreignSnapshot();
+  const headEnd = headAt + start.readUInt32BE(MAGIC.length);
+  if (start.length < headEnd) return null;
+  return loadChecked(headV6, decode(start.subarray(headAt, headEnd)), 'ignore', RECEIVED_BACKUP, 'its head').revision;
+}
+
+/**
+ * Reads a backup's revision from its head, without verifying the rest.
+ * @throws BackupError  if the head is damaged. File system errors are not wrapped
+ */
+export async function readRevision(file: string): Promise<number> {
+  const what = `"${file}"`;
+  await using handle = await open(file);
+  await checkMagic(handle, what);
+  const source = { handle, what, end: (await handle.stat()).size - CHECKSUM_BYTES };
+  const stored = await decodeAt(source, MAGIC.length, await lengthAt(source, MAGIC.length));
+  return loadChecked(headV6, stored, 'ignore', what, 'its head').revision;
 }
 
 async function* counting(

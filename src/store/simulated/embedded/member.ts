@@ -91,6 +91,10 @@ export class EmbeddedMember implements Backend {
     return { ...this.member.status() };
   }
 
+  backupParts(): never {
+    throw new DirectoryError('directoryUnusable', 'a simulated member cannot take backups: turn them off in this test');
+  }
+
   async backup(): Promise<never> {
     throw new DirectoryError(
       'directoryUnusable',
