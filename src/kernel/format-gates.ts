@@ -71,4 +71,10 @@ export const FIRST_FORMAT = {
 
   /** Tombstones record what watchers need to order a delete across hash partitions; see `store/machine/mvcc/row-value.ts`. */
   orderedDeletes: 10,
+  /** A peer's handshake says what it saw before this incarnation, however many starts ago that was. */
+  confirmedHandshakes: 10,
+  /** A closing member logs a last batch, and tells its peers. */
+  closingBatch: 10,
+  /** The membership records each member's instance, and successors; see `replication/succession.ts`. */
+  successors: 10,
 } as const;

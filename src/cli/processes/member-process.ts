@@ -14,7 +14,7 @@ const CLOSE_MS_MAX = 11_500;
 
 /** Logged when a sharded store removes this node after all of its replicas have moved. */
 const DRAINED =
-  'is drained: its replicas have moved to other nodes, and it was removed from its cluster. Its data can be deleted';
+  'is drained: its replicas have moved to other nodes, and it was removed from its cluster. Move its data directory aside';
 
 /**
  * Large values live in buffers outside V8's heap. By default, Node 24 runs a full garbage collection for every 64 MB of

@@ -120,11 +120,7 @@ export async function syncDirectory(directory: string): Promise<void> {
 export async function replaceDurably(file: string, text: string): Promise<void> {
   const temporary = `${file}.${randomUUID()}`;
   await writeFile(temporary, text, { flag: 'wx', flush: true, mode: privateMode(file) });
-  // The service's user must still be able to read the file after root has run an offline command.
-  if (process.getuid?.() === 0)
-    await stat(file)
-      .then(({ uid, gid }) => lchown(temporary, uid, gid))
-      .catch(() => undefined);
+  await copyOwner(file, temporary);
   await rename(temporary, file);
   await syncDirectory(dirname(file));
 }
@@ -146,6 +142,14 @@ export function isFullDisk(error: unknown): boolean {
 
 export function isError(error: unknown, code: string): boolean {
   return isAnyError(error) && 'code' in error && error.code === code;
+}
+
+/** Lets the service's user still use a file that root has created during an offline command. */
+export async function copyOwner(from: string, to: string): Promise<void> {
+  if (process.getuid?.() !== 0) return;
+  await stat(from)
+    .then(({ uid, gid }) => lchown(to, uid, gid))
+    .catch(() => undefined);
 }
 
 async function openDurable(path: string, flags: number): Promise<DurableFile> {

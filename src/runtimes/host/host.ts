@@ -27,12 +27,16 @@ import { type NodeData, openNodeData, type RecoveredRecords } from './node-data.
 import { NodeStartError } from './node-start-error.ts';
 import { FlightRecorder } from './recording/flight-recorder.ts';
 import { createRuntime, createSpawner, now, type RuntimeParts } from './runtime.ts';
-import { defer, keepProcess } from './time.ts';
+import { defer, keepProcess, Timeout } from './time.ts';
 import type { ServerTls } from './tls/tls.ts';
 
 const CONNECT_POLL_MS = 10;
 /** The sender's name in messages that `deliver` injects. */
 const OUTSIDE = 'outside';
+/** The owner of the last record that a closing node logs. No process has this name. */
+const CLOSING = '\0closing';
+/** How long a closing node waits for that record to be durable, and again for its peers to hear of it. */
+const CLOSING_STEP_MS_MAX = 500;
 
 /**
  * Runs the processes of one node on this machine, with real sockets, timers and disks. All events of all its processes
@@ -161,7 +165,12 @@ export class Host {
       onMessage: (to, from, message) => this.#onMessage(to, address(from.node, from.process), message),
       ...(data === null
         ? {}
-        : { history: data.directory.history, knownPeers: data.knownPeers, walBatches: () => data.wal.batches }),
+        : {
+            history: data.directory.history,
+            archive: (start) => data.directory.archivedIncarnation(start),
+            knownPeers: data.knownPeers,
+            walBatches: () => data.wal.batches,
+          }),
     });
   }
 
@@ -436,12 +445,28 @@ export class Host {
   async #close(): Promise<void> {
     this.#stop('closing');
     this.#recorder?.close();
+    await this.#logClosingBatch();
     await this.#transport.close();
     await this.#data?.wal.close(); // closing makes the last log records durable, which releases the outputs that waited for them
     await this.#storage.close();
     await this.#data?.knownPeers.close();
     await this.#identityUpdates;
     await this.#data?.directory.close();
+  }
+
+  /**
+   * Logs one more batch and tells the peers, which then refuse every copy that was taken while this node ran, even if it
+   * has been idle since. The record is that of a retired process, which a node that can spawn processes ignores.
+   */
+  async #logClosingBatch(): Promise<void> {
+    if (this.#data === null || this.#node.offspring === null || !this.#transport.canAnnounceClose) return;
+    const { wal } = this.#data;
+    wal.checkpoint(CLOSING, []);
+    const late = Promise.withResolvers<void>();
+    const timeout = new Timeout(CLOSING_STEP_MS_MAX, late.resolve, true);
+    await Promise.race([wal.drain(), late.promise]);
+    timeout.cancel();
+    await this.#transport.announceClose(wal.batches, CLOSING_STEP_MS_MAX);
   }
 
   #stop(state: 'closing' | 'failed'): void {

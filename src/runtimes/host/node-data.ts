@@ -13,6 +13,7 @@ import { Wal, type WalOptions } from './wal/wal.ts';
  * The open contents of a node's data directory.
  *
  *     identity.json   the owning node and cluster, the data format, and the incarnation history
+ *     incarnations    the incarnations that have left that history
  *     peers.json      the last incarnation seen of each peer
  *     wal/            the write-ahead log
  *     storage/        the storage engine's files
@@ -26,8 +27,8 @@ export interface NodeData {
 
 /** What a host and a store keep in a data directory. Its other entries, and its own mode, are the user's. */
 const OWN_ENTRIES = [
-  ...['storage', 'wal', 'identity.json', 'peers.json', 'reserve'],
-  ...['recording', 'request-reply', 'format-2', 'removed.json', 'retention.json'],
+  ...['storage', 'wal', 'identity.json', 'incarnations', 'peers.json', 'reserve'],
+  ...['recording', 'request-reply', 'format-2', 'removed.json', 'lost-data.json', 'duplicate.json', 'retention.json'],
 ];
 
 /** The encoded log records of each process, oldest first. */

@@ -6,9 +6,17 @@ import { describeMismatch } from '../../../kernel/data/stored.ts';
 import { isRecord } from '../../../kernel/is-object.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { withoutByteOrderMark } from '../../../kernel/text/text-file.ts';
-import { isMissing, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
+import { copyOwner, isMissing, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
 import { FORMAT, OPENED_FORMATS } from './format.ts';
-import { EMPTY_HISTORY, type IncarnationHistory, incarnationHistoryV4, withNewIncarnation } from './incarnations.ts';
+import { archiveIncarnation, INCARNATION_ARCHIVE_FILE, readArchivedIncarnation } from './incarnation-archive.ts';
+import {
+  droppedStarts,
+  EMPTY_HISTORY,
+  type Incarnation,
+  type IncarnationHistory,
+  incarnationHistoryV4,
+  withNewIncarnation,
+} from './incarnations.ts';
 import { DirectoryHeldError, DirectoryLock, findHolder } from './lock.ts';
 
 export type DirectoryErrorCode = 'directoryUnusable' | 'directoryForeign' | 'directoryFormat';
@@ -117,7 +125,20 @@ export class DataDirectory {
 
   /** Durably records a new incarnation. Call it after log recovery and before connecting to any peer. */
   async beginIncarnation(walBatches: number): Promise<void> {
-    await this.#write({ ...this.#identity, history: withNewIncarnation(this.#identity.history, walBatches) });
+    const before = this.#identity.history;
+    const history = withNewIncarnation(before, walBatches);
+    const [oldest] = before.incarnations;
+    if (oldest !== undefined && !history.incarnations.includes(oldest)) {
+      const archive = this.file(INCARNATION_ARCHIVE_FILE);
+      await archiveIncarnation(archive, droppedStarts(before) + 1, oldest);
+      await copyOwner(this.file(IDENTITY_FILE), archive);
+    }
+    await this.#write({ ...this.#identity, history });
+  }
+
+  /** @internal */
+  archivedIncarnation(start: number): Incarnation | null {
+    return readArchivedIncarnation(this.file(INCARNATION_ARCHIVE_FILE), start);
   }
 
   /**

@@ -11,8 +11,11 @@
  *      with at least that batch count. Otherwise the node is refused.
  *
  * A wiped directory, or a copy from an earlier incarnation, lacks the name. A copy taken during the same incarnation
- * has the name, but restarts with too few batches. The check is best effort: it needs a peer that saw the lost state,
- * and the history keeps only the last 64 incarnations.
+ * has the name, but restarts with too few batches. The check needs a peer that saw the lost state.
+ *
+ * The history has only the last 64 incarnations, so a peer cannot judge a node that has restarted more often since they
+ * met. The node can: it keeps the earlier incarnations on disk (incarnation-archive.ts), and the peer's handshake says
+ * what the peer last saw. Both sides therefore apply step 3, and neither records anything until the other has accepted.
  */
 import { randomBytes } from 'node:crypto';
 import { count, list, record, type Schema, text } from '../../../kernel/data/schema.ts';
@@ -48,7 +51,7 @@ export interface LastSeen {
 
 export const EMPTY_HISTORY: IncarnationHistory = { starts: 0, incarnations: [] };
 const INCARNATIONS_MAX = 64;
-const INCARNATION_NAME_BYTES = 6;
+export const INCARNATION_NAME_BYTES = 6;
 
 export function withNewIncarnation(
   { starts, incarnations }: IncarnationHistory,
@@ -58,15 +61,36 @@ export function withNewIncarnation(
   return { starts: starts + 1, incarnations: [...incarnations, { name, walBatches }].slice(-INCARNATIONS_MAX) };
 }
 
+/** Returns the name of the running incarnation, which is empty for a node without a data directory. */
+export function currentIncarnation({ incarnations }: IncarnationHistory): string {
+  return incarnations.at(-1)?.name ?? '';
+}
+
+/** Returns the number of incarnations that are too old to be listed in the history. */
+export function droppedStarts({ starts, incarnations }: IncarnationHistory): number {
+  return starts - incarnations.length;
+}
+
+/** Looks up a dropped incarnation by the number of its start, counted from 1. Returns null if it is not known. */
+export type IncarnationArchive = (start: number) => Incarnation | null;
+
 /**
- * Returns whether a node still has all the data that it had when a peer last saw it, judging by its incarnation
- * history. If the incarnation in `lastSeen` is too old to be in the history, returns true.
+ * Returns false if a node lacks data that it had when a peer last saw it.
+ * @param archive  the node's dropped incarnations, if the caller is that node. An unknown incarnation proves no loss
  */
-export function continuesFrom({ starts, incarnations }: IncarnationHistory, lastSeen: LastSeen): boolean {
-  const index = incarnations.findIndex(({ name }) => name === lastSeen.incarnation);
-  if (index === -1) return starts - incarnations.length >= lastSeen.starts;
-  const next = incarnations[index + 1];
-  return next === undefined || next.walBatches >= lastSeen.walBatches;
+export function continuesFrom(
+  history: IncarnationHistory,
+  lastSeen: LastSeen,
+  archive: IncarnationArchive = () => null,
+): boolean {
+  if (lastSeen.starts < 1 || lastSeen.starts > history.starts) return false;
+  const dropped = droppedStarts(history);
+  const incarnationOf = (start: number): Incarnation | null =>
+    start <= dropped ? archive(start) : (history.incarnations[start - dropped - 1] ?? null);
+  const seen = incarnationOf(lastSeen.starts);
+  if (seen !== null && seen.name !== lastSeen.incarnation) return false;
+  const next = incarnationOf(lastSeen.starts + 1);
+  return next === null || next.walBatches >= lastSeen.walBatches;
 }
 
 export const lastSeenV4: Schema<LastSeen> = record<LastSeen>({

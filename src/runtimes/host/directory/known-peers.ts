@@ -51,8 +51,8 @@ export class KnownPeers {
    * acceptable.
    */
   checkHistory(node: NodeId, history: IncarnationHistory): string | null {
-    const recordIncarnation = this.#lastSeen.get(node);
-    if (recordIncarnation === undefined || continuesFrom(history, recordIncarnation)) return null;
+    const lastSeen = this.#lastSeen.get(node);
+    if (lastSeen === undefined || continuesFrom(history, lastSeen)) return null;
     return `node "${node}" has lost data since it was last connected: ${LOST_DATA_REMEDY}`;
   }
 
@@ -61,14 +61,18 @@ export class KnownPeers {
   }
 
   /**
-   * Records a peer's current incarnation after a handshake. If the incarnation has changed, starts saving peers.json.
+   * Records a peer's current incarnation, once the peer has shown that it accepted the handshake. If the incarnation has
+   * changed, starts saving peers.json. Returns false if another incarnation has superseded it since the handshake.
    */
-  recordIncarnation(node: NodeId, { starts, incarnations }: IncarnationHistory): void {
+  recordIncarnation(node: NodeId, history: IncarnationHistory): boolean {
+    if (this.checkHistory(node, history) !== null) return false;
+    const { starts, incarnations } = history;
     const current = incarnations.at(-1);
-    if (current === undefined || this.#lastSeen.get(node)?.incarnation === current.name) return;
+    if (current === undefined || this.#lastSeen.get(node)?.incarnation === current.name) return true;
     this.#lastSeen.set(node, { starts, incarnation: current.name, walBatches: current.walBatches });
     this.#isSaved = false;
     this.save();
+    return true;
   }
 
   /** Records a peer's log batch count. It is saved within a second, or sooner if the connection is lost. */

@@ -2,9 +2,9 @@ import type { Socket } from 'node:net';
 import type { NodeId } from '../../../kernel/address.ts';
 import { asError } from '../../../kernel/realms.ts';
 import { FORMAT_UNNAMED } from '../directory/format.ts';
-import type { IncarnationHistory } from '../directory/incarnations.ts';
+import { currentIncarnation, type IncarnationArchive, type IncarnationHistory } from '../directory/incarnations.ts';
 import type { KnownPeers } from '../directory/known-peers.ts';
-import { defer } from '../time.ts';
+import { defer, Timeout } from '../time.ts';
 import { checkCallerCertificate, onTlsFailure } from '../tls/tls.ts';
 import { PREFACE } from './channel.ts';
 import { type Frame, FrameReader, frameOf, sealFrame } from './frame.ts';
@@ -40,6 +40,7 @@ export interface ConnectionOptions {
   readonly peers: Peers;
   readonly names: ClusterNames;
   readonly history: IncarnationHistory;
+  readonly archive?: IncarnationArchive | undefined;
   /** Null for a node without a data directory, which cannot check incarnations. */
   readonly knownPeers: KnownPeers | null;
   /** The peer that this node dialed, or null for an accepted connection. */
@@ -58,6 +59,12 @@ export interface ConnectionOptions {
    * from that connection's handshake. Sending it back proves this node's identity to the real peer. Otherwise empty.
    */
   readonly echo: string;
+  /** This node's address, if it dialed an address that is not in its configuration. */
+  readonly unlistedCaller?: string;
+  /** Returns the reason to refuse a verified caller that may be a copy of a peer, or null. */
+  readonly checkCaller: (hello: Hello) => string | null;
+  /** While this returns true, nothing is written after the handshake. */
+  readonly isHeld?: () => boolean;
   readonly frameBytesMax: number;
   readonly onReady: (connection: Connection, peer: NodeId) => void;
   readonly onPayload: (peer: NodeId, payload: Buffer) => void;
@@ -105,10 +112,14 @@ const PING = sealFrame([frameOf(new Uint8Array(0))]);
 export class Connection {
   /** The newest format that the peer can read, from its handshake. */
   format: number = FORMAT_UNNAMED;
+  /** The name of the peer's incarnation, from its handshake. */
+  incarnation = '';
   readonly #socket: Socket;
   readonly #options: ConnectionOptions;
   readonly #reader = new FrameReader();
   #peer: NodeId | null = null;
+  /** The peer's history, from its handshake until its next frame confirms that handshake. */
+  #unconfirmed: IncarnationHistory | null = null;
   #queue: Uint8Array[] = [];
   #queuedBytes = 0;
   #flushTimer: NodeJS.Timeout | null = null;
@@ -165,7 +176,7 @@ export class Connection {
   }
 
   flush(): void {
-    if (this.#closed !== null) return;
+    if (this.#closed !== null || this.#options.isHeld?.()) return;
     if (this.#queue.length > 0) {
       const isJoined = this.#queue.length > 1 && this.#queuedBytes < JOINED_PART_BYTES_MAX * this.#queue.length;
       writeParts(this.#socket, isJoined ? [Buffer.concat(this.#queue)] : this.#queue);
@@ -201,6 +212,21 @@ export class Connection {
     this.#end(reason, () => this.#socket.destroy());
   }
 
+  /**
+   * Sends a last frame, and waits until the peer has read it and closed the connection, or until the timeout. Closing
+   * the socket at once could reset the connection before the peer reads.
+   */
+  async closeAfter(frame: Frame, timeoutMs: number): Promise<void> {
+    if (this.#closed !== null) return;
+    this.send(frame);
+    this.flush();
+    const timeout = new Timeout(timeoutMs, () => this.#socket.destroy(), true);
+    const closed = new Promise((resolve) => this.#socket.once('close', resolve));
+    this.#end(null, () => this.#socket.end());
+    await closed;
+    timeout.cancel();
+  }
+
   #end(reason: Error | null, leave: () => void): void {
     if (this.#closed !== null) return;
     this.#closed = { reason };
@@ -209,6 +235,7 @@ export class Connection {
   }
 
   #receive(chunk: Buffer): void {
+    if (this.#closed !== null) return;
     if (
       !this.#hasReceived &&
       this.#options.onClient !== undefined &&
@@ -225,7 +252,7 @@ export class Connection {
         if (this.#closed !== null) return;
         this.#turnFrames += 1;
         if (this.#peer === null) this.#onGreeting(decodeGreeting(payload));
-        else if (payload.length > 0) this.#options.onPayload(this.#peer, payload);
+        else this.#onFrame(this.#peer, payload);
       }
     } catch (error) {
       this.close(asError(error));
@@ -234,6 +261,13 @@ export class Connection {
     this.#turnFrames = 0;
     this.#socket.pause();
     defer(() => this.#socket.resume());
+  }
+
+  #onFrame(peer: NodeId, payload: Buffer): void {
+    if (this.#unconfirmed !== null && this.#options.knownPeers?.recordIncarnation(peer, this.#unconfirmed) === false)
+      throw new Error(`another incarnation of node "${peer}" has connected in the meantime`);
+    this.#unconfirmed = null;
+    if (payload.length > 0) this.#options.onPayload(peer, payload);
   }
 
   #handOverToClient(first: Buffer, take: NonNullable<ConnectionOptions['onClient']>): void {
@@ -265,17 +299,37 @@ export class Connection {
       return this.#end(new Error(certificateProblem), () => this.#socket.destroySoon());
     }
     const rejection = checkGreeting(greeting, { ...this.#options, expected: dialled });
+    if (rejection?.isOwnLoss && greeting.type === 'hello') this.#onOwnLoss(greeting, rejection);
     if (rejection !== null || greeting.type === 'refused')
       return this.#refuse(greeting, rejection ?? { reason: 'refused', verdict: null });
     const canCallBack = dialled === null && !checksCertificates && knownPeers !== null && hosts.length > 0;
     this.#isUnverified = canCallBack && !knowsIncarnation(greeting, this.#options);
     if (this.#isUnverified) return this.#options.onUnverified(greeting);
-    this.#peer = greeting.from;
+    const reason = dialled === null ? this.#options.checkCaller(greeting) : null;
+    if (reason === null) this.#accept(greeting);
+    else this.#refuse(greeting, { reason, verdict: null });
+  }
+
+  #accept({ from, history, format = FORMAT_UNNAMED }: Hello): void {
+    this.#peer = from;
     this.#lastReceived = performance.now();
-    this.format = greeting.format ?? FORMAT_UNNAMED;
-    knownPeers?.recordIncarnation(greeting.from, greeting.history);
-    if (dialled === null) this.#greet(greeting.from);
-    this.#options.onReady(this, greeting.from);
+    this.format = format;
+    this.incarnation = currentIncarnation(history);
+    this.#unconfirmed = history;
+    if (this.#options.dialled === null) this.#greet(from);
+    this.#options.onReady(this, from);
+    this.send(PING);
+    this.flush();
+  }
+
+  /**
+   * Stops this node if a peer that it dialed has shown that it lacks data. The peer has either replied on that
+   * connection, or called back with the name of this incarnation.
+   */
+  #onOwnLoss({ from, echo }: Hello, { reason }: Rejection): void {
+    const { dialled, history } = this.#options;
+    const isCallBack = echo !== '' && echo === currentIncarnation(history);
+    if (dialled !== null || isCallBack) this.#options.onRefused({ by: from, door: '', verdict: 'lostData', reason });
   }
 
   /**
@@ -312,7 +366,8 @@ export class Connection {
   }
 
   #greet(to: NodeId): void {
-    this.#write({ ...helloTo(to, this.#options), echo: this.#options.echo });
+    const { echo, unlistedCaller } = this.#options;
+    this.#write({ ...helloTo(to, this.#options), echo, ...(unlistedCaller !== undefined && { unlistedCaller }) });
   }
 
   #write(greeting: Greeting): void {

@@ -6,7 +6,9 @@
  *      history, and the state in which it last saw the receiver.
  *   2. The receiver checks that protocol, cluster and names match, that the sender is a member, and that neither side
  *      has lost data (directory/incarnations.ts). It replies with its own `hello`, or with `refused`.
- *   3. The dialing node applies the same checks to the reply. Messages then flow in both directions.
+ *   3. The dialing node applies the same checks to the reply.
+ *   4. Each side confirms with its first frame, which a starting member sends only once no peer has refused it. The
+ *      other side then records its incarnation. So a refused start leaves no trace at any peer.
  *
  * With TLS, the caller's certificate must be valid for the host of the member that it claims to be. Without TLS, the
  * caller must know the random name of an incarnation of either node. If it does not, as on first contact, the receiver
@@ -25,6 +27,7 @@ import { FORMAT } from '../directory/format.ts';
 import {
   continuesFrom,
   EMPTY_HISTORY,
+  type IncarnationArchive,
   type IncarnationHistory,
   incarnationHistoryV4,
   type LastSeen,
@@ -68,6 +71,8 @@ export type Greeting = ClusterNames &
          * identity.
          */
         readonly echo?: string;
+        /** The sender's address, if it dialed an address that is not in its configuration. See unlisted-callers.ts. */
+        readonly unlistedCaller?: string;
       }
     | {
         readonly type: 'refused';
@@ -95,6 +100,8 @@ export type Verdict = RefusalVerdict;
 export interface Rejection {
   readonly reason: string;
   readonly verdict: RefusalVerdict;
+  /** Present if it is the local node that has lost data. */
+  readonly isOwnLoss?: true;
 }
 
 export const PROTOCOL = 4;
@@ -131,6 +138,7 @@ const greetingV4 = union<Greeting>({
     history: ['lineage', incarnationHistoryV4],
     lastSeen: ['met', nullable(lastSeenV4)],
     echo: ['echo', optional(text)],
+    unlistedCaller: ['unlistedCaller', optional(text)],
   },
   refused: {
     ...NAME_FIELDS,
@@ -169,6 +177,8 @@ export function decodeGreeting(payload: Uint8Array): Greeting {
       incarnationHistoryV4.check(lineage, 'ignore') === null ? incarnationHistoryV4.load(lineage) : EMPTY_HISTORY, // a peer with another protocol version may send another shape; its version is refused later
     lastSeen: lastSeenV4.check(met, 'ignore') === null ? lastSeenV4.load(met) : null,
     ...('echo' in value && typeof value.echo === 'string' && { echo: value.echo }),
+    ...('unlistedCaller' in value &&
+      typeof value.unlistedCaller === 'string' && { unlistedCaller: value.unlistedCaller }),
   };
 }
 
@@ -187,6 +197,7 @@ export interface HandshakeContext {
   /** The peer that this node dialed, or null for an accepted connection. */
   readonly expected: NodeId | null;
   readonly history: IncarnationHistory;
+  readonly archive?: IncarnationArchive | undefined;
   readonly knownPeers: KnownPeers | null;
 }
 
@@ -203,7 +214,11 @@ export function checkGreeting(greeting: Greeting, context: HandshakeContext): Re
   const wrong = findMismatch(greeting, context);
   if (wrong !== null || greeting.type === 'refused') return { reason: wrong ?? '', verdict: null };
   const { node, peers, knownPeers } = context;
-  const { from, history } = greeting;
+  const { from, history, lastSeen } = greeting;
+  if (lastSeen !== null && !continuesFrom(context.history, lastSeen, context.archive)) {
+    const reason = `this node, "${node}", has lost data since it was last connected to node "${from}": ${LOST_DATA_REMEDY}`;
+    return { reason, verdict: null, isOwnLoss: true };
+  }
   const lost = knownPeers?.checkHistory(from, history) ?? null;
   // Refuse a removed member only once it has left the peer list, or if it has lost data. Until then it may connect, so
   // that it learns of its removal from the replicated log.
@@ -220,10 +235,9 @@ export function checkGreeting(greeting: Greeting, context: HandshakeContext): Re
  * not show that, because clusters share names. So one of the two nodes must also know an incarnation of the other.
  */
 function isFromFormerCluster(hello: Hello, context: HandshakeContext): boolean {
-  const { node, names, peers, history, expected } = context;
+  const { node, names, peers, expected } = context;
   if (expected !== null || hello.to !== node || !peers.removed.has(hello.from)) return false;
-  const hasMet = history.incarnations.some(({ name }) => name === hello.lastSeen?.incarnation);
-  return isOtherCluster(hello, names) && (hasMet || knowsIncarnation(hello, context));
+  return isOtherCluster(hello, names) && knowsIncarnation(hello, context);
 }
 
 /**
@@ -232,12 +246,13 @@ function isFromFormerCluster(hello: Hello, context: HandshakeContext): boolean {
  * secrets, because they are sent only to a peer's configured address or over a verified connection.
  */
 export function knowsIncarnation(
-  { from, history, echo }: Hello,
+  { from, history, echo, lastSeen: seenByCaller }: Hello,
   { history: own, knownPeers }: Pick<HandshakeContext, 'history' | 'knownPeers'>,
 ): boolean {
   const lastSeen = knownPeers?.lastSeen(from)?.incarnation;
   return (
-    history.incarnations.some(({ name }) => name === lastSeen) || own.incarnations.some(({ name }) => name === echo)
+    history.incarnations.some(({ name }) => name === lastSeen) ||
+    own.incarnations.some(({ name }) => name === echo || name === seenByCaller?.incarnation)
   );
 }
 
@@ -261,7 +276,7 @@ export function redactRefusal(
   return { ...said, reason: `it expects node "${greeting.to}" at this address, but this is another node` };
 }
 
-function findMismatch(greeting: Greeting, { node, names, expected, history }: HandshakeContext): string | null {
+function findMismatch(greeting: Greeting, { node, names, expected }: HandshakeContext): string | null {
   if (greeting.type === 'refused') return `it refused: ${greeting.reason}`;
   if (greeting.protocol !== PROTOCOL)
     return `it uses peer protocol ${greeting.protocol}, but node "${node}" uses protocol ${PROTOCOL}`;
@@ -271,9 +286,6 @@ function findMismatch(greeting: Greeting, { node, names, expected, history }: Ha
   if (greeting.to !== node) return `it expects node "${greeting.to}" at this address, but this is node "${node}"`;
   if (greeting.from === node) return `${SAME_NAME}, "${node}"`;
   if (expected !== null && greeting.from !== expected) return `it is node "${greeting.from}", not node "${expected}"`;
-  if (greeting.lastSeen !== null && !continuesFrom(history, greeting.lastSeen)) {
-    return `this node, "${node}", has lost data since it was last connected to node "${greeting.from}": ${LOST_DATA_REMEDY}`;
-  }
   return null;
 }
 

@@ -11,6 +11,7 @@ import type { Message } from '../../../kernel/process.ts';
 import { isBytes } from '../../../kernel/realms.ts';
 import { isRoute, nextHop, type Probe, type Route, Routes } from '../../../kernel/routes.ts';
 import { FORMAT_UNNAMED } from '../directory/format.ts';
+import { currentIncarnation, type IncarnationHistory } from '../directory/incarnations.ts';
 import type { Log } from '../log.ts';
 import { Timeout } from '../time.ts';
 import { FRAME_HEAD_BYTES, type Frame } from './frame.ts';
@@ -43,7 +44,7 @@ export class Relay {
   readonly routes: Routes;
   readonly #transport: RelayTransport;
   /** The peers whose relayed handshake was accepted. */
-  readonly #admitted = new Map<NodeId, { readonly incarnation: string; readonly format: number }>();
+  readonly #admitted = new Map<NodeId, { readonly history: IncarnationHistory; readonly format: number }>();
   /** The handshake of the probe that is being handled, which goes with it if it is forwarded. */
   #receivedHello: Uint8Array = NO_HELLO;
   #tick: Timeout | null = null;
@@ -68,7 +69,7 @@ export class Relay {
   send(route: Route, frame: Frame): void {
     const { node } = this.#transport;
     const next = nextHop(route, node);
-    const incarnation = this.#transport.handshakeContext().history.incarnations.at(-1)?.name ?? '';
+    const incarnation = currentIncarnation(this.#transport.handshakeContext().history);
     const payload = Buffer.concat(frame.parts).subarray(FRAME_HEAD_BYTES);
     if (next !== null) this.#transport.send(next, { type: 'relayed', route, incarnation, payload });
   }
@@ -88,7 +89,7 @@ export class Relay {
       this.routes.onProbe({ type: packet.type, route });
     } else if (next !== null) {
       this.#transport.send(next, packet);
-    } else if (!isDirect && this.#admitted.get(sender)?.incarnation === packet.incarnation) {
+    } else if (!isDirect && this.#confirm(sender, packet.incarnation)) {
       const { buffer, byteOffset, length } = packet.payload;
       this.routes.onRelayed(route);
       this.#transport.onPayload(sender, Buffer.from(buffer, byteOffset, length));
@@ -120,9 +121,15 @@ export class Relay {
     const hello = tryDecodeGreeting(encoded);
     if (hello?.type !== 'hello' || checkGreeting(hello, context) !== null) return false;
     const { history, format = FORMAT_UNNAMED } = hello;
-    context.knownPeers?.recordIncarnation(sender, history);
-    this.#admitted.set(sender, { incarnation: history.incarnations.at(-1)?.name ?? '', format });
+    this.#admitted.set(sender, { history, format });
     return true;
+  }
+
+  /** Returns whether a message comes from the admitted incarnation. It shows that the sender has accepted this node too. */
+  #confirm(sender: NodeId, incarnation: string): boolean {
+    const history = this.#admitted.get(sender)?.history;
+    if (history === undefined || currentIncarnation(history) !== incarnation) return false;
+    return this.#transport.handshakeContext().knownPeers?.recordIncarnation(sender, history) ?? true;
   }
 
   #logRoute(peer: NodeId, route: Route | null): void {
@@ -139,6 +146,11 @@ export class Relay {
       },
     );
   }
+}
+
+/** Returns a packet that no process sees, and that has no effect but a reply. */
+export function directPing(from: NodeId, to: NodeId): RelayPacket {
+  return { type: 'ping', route: [from, to], hello: NO_HELLO };
 }
 
 export function isRelayPacket(message: Message): message is RelayPacket {

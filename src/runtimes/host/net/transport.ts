@@ -2,7 +2,12 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { type Address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { Message } from '../../../kernel/process.ts';
-import { EMPTY_HISTORY, type IncarnationHistory } from '../directory/incarnations.ts';
+import {
+  currentIncarnation,
+  EMPTY_HISTORY,
+  type IncarnationArchive,
+  type IncarnationHistory,
+} from '../directory/incarnations.ts';
 import type { KnownPeers } from '../directory/known-peers.ts';
 import type { Log } from '../log.ts';
 import { defer, repeat, Timeout } from '../time.ts';
@@ -15,7 +20,8 @@ import type { ClusterNames, HandshakeContext, Hello } from './handshake.ts';
 import { ListenError } from './listen-error.ts';
 import { type AddressedMessage, decodeMessageFrame, encodeMessageFrame } from './message-frame.ts';
 import { countRefusal } from './refusals.ts';
-import { isRelayPacket, RELAY, Relay, type RelayPacket } from './relay.ts';
+import { directPing, isRelayPacket, RELAY, Relay, type RelayPacket } from './relay.ts';
+import { acceptsUnlistedCaller, type ConfiguredAddresses, describeUnlistedCaller } from './unlisted-callers.ts';
 
 /** The options of a host that concern its connections to peers. */
 export interface PeerOptions {
@@ -56,8 +62,10 @@ export interface PeerOptions {
    * no TLS.
    */
   readonly tls?: ServerTls | undefined;
-  /** Holds back the messages from peers until `releaseMessages` is called. Default: false. @internal */
+  /** Holds back the messages from and to peers until `releaseMessages` is called. Default: false. @internal */
   readonly holdsMessages?: boolean;
+  /** Lets peers refuse this node if it may be a copy. Default: none. @internal */
+  readonly configuredAddresses?: ConfiguredAddresses | null;
   /** Maximum size of an encoded message. Default: 64 MiB. */
   readonly frameBytesMax?: number;
 }
@@ -69,6 +77,7 @@ export interface TransportOptions extends PeerOptions {
   readonly clusterId?: string;
   /** This node's incarnation history. Absent for a node without a data directory. */
   readonly history?: IncarnationHistory;
+  readonly archive?: IncarnationArchive;
   readonly knownPeers?: KnownPeers;
   /** Returns this node's write-ahead log batch count, which is sent with every message. */
   readonly walBatches?: () => number;
@@ -154,6 +163,8 @@ interface Peer {
   readonly node: NodeId;
   endpoints: readonly Endpoint[];
   connection: Connection | null;
+  /** The peer's incarnation on the latest connection, or null if there has been none since this node started. */
+  incarnation: string | null;
   dialling: Connection | null;
   failures: number;
   retry: NodeJS.Timeout | null;
@@ -294,6 +305,7 @@ export class Transport {
   releaseMessages(): void {
     const messages = this.#held?.messages ?? [];
     this.#held = null;
+    for (const { connection } of this.#peers.values()) connection?.flush();
     for (const [node, received] of messages) if (this.#peers.has(node)) this.#deliver(node, received, 0);
   }
 
@@ -358,6 +370,22 @@ export class Transport {
     for (const connection of this.#unflushed) connection.flush();
     this.#unflushed.clear();
     this.#lastMessage = null;
+  }
+
+  /** Whether `announceClose` would reach a peer that understands it. */
+  get canAnnounceClose(): boolean {
+    const isConnected = this.#peers.values().some(({ connection }) => connection !== null);
+    return isConnected && this.#held === null && this.#formatMin >= FIRST_FORMAT.closingBatch;
+  }
+
+  /** Tells the connected peers the final length of this node's log, and disconnects from them. */
+  async announceClose(walBatches: number, timeoutMs: number): Promise<void> {
+    this.#isClosed = true;
+    const closing = Array.from(this.#peers.values(), ({ node, connection }) => {
+      const message = directPing(this.#options.node, node);
+      return connection?.closeAfter(encodeMessageFrame({ to: RELAY, from: '', message, walBatches }), timeoutMs);
+    });
+    await Promise.all([...closing, this.close()]);
   }
 
   async close(): Promise<void> {
@@ -444,12 +472,13 @@ export class Transport {
       names: { cluster: this.#options.cluster, clusterId: this.clusterId },
       expected: null,
       history: this.#options.history ?? EMPTY_HISTORY,
+      archive: this.#options.archive,
       knownPeers: this.#options.knownPeers ?? null,
     };
   }
 
   #connectionOptions(dialled: NodeId | null, at?: Endpoint): ConstructorParameters<typeof Connection>[1] {
-    const { onClient } = this.#options;
+    const { onClient, configuredAddresses: configured } = this.#options;
     const onOther = (connection: Connection, socket: Socket): void => {
       this.#accepted.delete(connection);
       onClient?.(socket);
@@ -462,6 +491,9 @@ export class Transport {
       hostsOf: (node) => this.#peers.get(node)?.endpoints.map(({ host }) => host) ?? [],
       onUnverified: (hello) => this.#callBack(hello),
       echo: this.#peers.get(dialled ?? '')?.echo ?? '',
+      ...(configured && at && !configured.all.includes(formatEndpoint(at)) && { unlistedCaller: configured.own }),
+      checkCaller: (hello) => this.#checkCaller(hello),
+      isHeld: () => this.#held !== null,
       frameBytesMax: this.#frameBytesMax,
       onReady: (connection, node) => this.#onReady(connection, node),
       onForeign: (peer, names) => at && this.#options.onForeign?.(peer, names, at),
@@ -475,6 +507,7 @@ export class Transport {
   #addPeer(node: NodeId): Peer {
     const none = {
       connection: null,
+      incarnation: null,
       dialling: null,
       retry: null,
       onAnswer: null,
@@ -511,8 +544,17 @@ export class Transport {
   #callBack({ from, history }: Hello): void {
     const peer = this.#peers.get(from);
     if (peer === undefined || peer.connection !== null) return;
-    peer.echo = history.incarnations.at(-1)?.name.slice(0, ECHO_CHARACTERS_MAX) ?? '';
+    peer.echo = currentIncarnation(history).slice(0, ECHO_CHARACTERS_MAX);
     this.#dial(peer);
+  }
+
+  #checkCaller({ from, history, unlistedCaller: address }: Hello): string | null {
+    const peer = this.#peers.get(from);
+    if (address === undefined || peer === undefined) return null;
+    const { endpoints, incarnation, connection } = peer;
+    const known = { addresses: endpoints.map(formatEndpoint), incarnation, isConnected: connection !== null };
+    if (acceptsUnlistedCaller({ address, incarnation: currentIncarnation(history) }, known)) return null;
+    return describeUnlistedCaller(from, address, this.#options.node);
   }
 
   #onReady(connection: Connection, node: NodeId): void {
@@ -522,6 +564,7 @@ export class Transport {
     const { connection: before, dialling } = peer;
     if (peer.retry !== null) clearTimeout(peer.retry);
     peer.connection = connection;
+    peer.incarnation = connection.incarnation;
     peer.dialling = null;
     peer.failures = 0;
     peer.lastReason = '';
@@ -551,20 +594,22 @@ export class Transport {
       if (this.#held.bytes <= this.#queueBytesMax) this.#held.messages.push([node, received]);
       return;
     }
-    const { to, from, message, walBatches } = received;
-    this.#options.knownPeers?.recordProgress(node, walBatches);
+    const { to, from, message } = received;
     this.#options.onMessage(to, { node, process: from }, message);
   }
 
   /**
-   * Decodes and validates a message. The input is untrusted, so a malformed message is dropped and counted, and never
-   * fatal.
+   * Decodes and validates a message, and records its sender's progress. The input is untrusted, so a malformed message
+   * is dropped and counted, and never fatal.
    */
   #read(payload: Buffer, node: NodeId): AddressedMessage | null {
     try {
       const received = decodeMessageFrame(payload);
-      const { to, message } = received;
-      if (to === RELAY ? isRelayPacket(message) : (this.#options.accepts?.(message, to) ?? true)) return received;
+      const { to, message, walBatches } = received;
+      if (to === RELAY ? isRelayPacket(message) : (this.#options.accepts?.(message, to) ?? true)) {
+        this.#options.knownPeers?.recordProgress(node, walBatches);
+        return received;
+      }
     } catch {
       // Counted as malformed below.
     }

@@ -200,11 +200,16 @@ export class Wal {
     return this.#pushCheckpoint(process, records);
   }
 
+  /** Waits until all records are durable, or a write has failed. @internal */
+  async drain(): Promise<void> {
+    while (this.#running !== null) await this.#running;
+  }
+
   /** Writes the pending records, syncs the final mark, and closes the files. */
   async close(): Promise<void> {
     clearTimeout(this.#idleTimer);
     if (this.#state === 'open') this.#state = 'closing';
-    while (this.#running !== null) await this.#running;
+    await this.drain();
     await this.#syncMark();
     await this.#removing;
     await this.#segment.file.close();

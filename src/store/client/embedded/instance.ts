@@ -337,7 +337,7 @@ class OtherInstances implements AsyncDisposable {
 function requireOneCluster(reports: readonly ClusterReport[]): void {
   const [first, second] = new Map(reports.flatMap(([name, id]) => (id ? [[id, name] as const] : []))).values();
   if (first === undefined || second === undefined) return;
-  const remedy = 'empty the data directory of the instance whose data you do not need, and restart it';
+  const remedy = 'move aside the data directory of the instance whose data you do not need, and restart it';
   throw new MemberError(
     'foreignCluster',
     `"${first}" and "${second}" have data from two different clusters: ${remedy}`,
@@ -345,13 +345,13 @@ function requireOneCluster(reports: readonly ClusterReport[]): void {
 }
 
 function rejoinAdvice(directory: string): string {
-  return `delete "${directory}" and start again; this instance will then rejoin the cluster and copy its data`;
+  return `move "${directory}" aside and start again; this instance will then rejoin the cluster and copy its data`;
 }
 
 function describeDifferingData(directory: string): string {
   return (
-    `the data in "${directory}" differs from that of the other instances. First save a copy of that directory, ` +
-    `which may hold the only correct data. Then ${rejoinAdvice(directory)}`
+    `the data in "${directory}" differs from that of the other instances. Keep that directory, ` +
+    `which may hold the only correct data: ${rejoinAdvice(directory)}`
   );
 }
 
@@ -370,7 +370,8 @@ function withInstanceAdvice(error: Error, directory: string): Error {
     case 'lostData':
       return new MemberError(
         'lostData',
-        `"${directory}" is missing data that other members have seen it store: ${remedy}`,
+        `"${directory}" is missing data that other members have seen this member store. Either it is an old copy, or a ` +
+          `copy of it has run in its place: check the addresses in 'coterie member list', and stop any such copy. If you do not have the current directory, ${remedy}`,
       );
     case 'removed':
       return new MemberError('removed', `the member in "${directory}" was replaced or removed: ${remedy}`);

@@ -23,7 +23,7 @@ export class RemovedError extends Error {
 
   constructor(member: NodeId) {
     super(
-      `member "${member}" has stopped: it was removed from its cluster. Delete its data once the cluster is healthy without it. ${JOIN_AGAIN}`,
+      `member "${member}" has stopped: it was removed from its cluster. Move its data directory aside. ${JOIN_AGAIN}`,
     );
   }
 }
@@ -81,15 +81,12 @@ export class DuplicateMemberError extends Error {
   override readonly name = 'DuplicateMemberError';
   readonly code = 'duplicateMember';
 
-  /** @param peer  if the member itself does not answer: another member that is running at its old address */
-  constructor(member: string, address: string, peer?: string) {
-    const evidence =
-      peer === undefined
-        ? `is already running at ${address}`
-        : `may be paused at ${address}, which accepts connections, and "${peer}" is still running at its old address`;
+  /** @param file  the file that remembers this refusal */
+  constructor(member: string, evidence: string, file: string | null) {
     super(
       `member "${member}" ${evidence}, so this data directory is a copy and must not be started. ` +
-        'To move the member, stop it before you copy its directory. To clone the store, restore a backup',
+        'To clone the store, restore a backup. To move the member, stop it, and then copy its directory to an empty one. ' +
+        `If the original has stopped for good and this copy is up to date, remove the file "${file}" and start again`,
     );
   }
 }

@@ -62,6 +62,8 @@ export interface MemberRuntime<Node extends MemberNode> {
   readonly environment: Environment;
   /** Null for a member without a data directory. */
   readonly disk: DataDisk | null;
+  /** Whether the node gets no peers until `connectPeers` is called. Default: false. */
+  readonly holdsPeers?: boolean;
 }
 
 /**
@@ -114,7 +116,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   #awaitsRecordingFile = false;
   #closed: Promise<void> | null = null;
 
-  constructor(options: MemberOptions, { node, lifecycle, environment, disk }: MemberRuntime<Node>) {
+  constructor(options: MemberOptions, { node, lifecycle, environment, disk, holdsPeers = false }: MemberRuntime<Node>) {
     const core = node.inspect(REPLICA);
     assert(core instanceof CoreReplica, `process "${REPLICA}" of member ${options.name} must be a core replica`);
     const context = { node, core, lifecycle, environment };
@@ -160,7 +162,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     const replicas = new Replicas(context);
     this.#replicas = replicas;
     this.#firstCatchUp = new FirstCatchUp({ ...context, member: this, listeners: this.#clients });
-    this.#peers = new Peers(context, options);
+    this.#peers = new Peers(context, options, holdsPeers);
     this.#membershipChanges = new MembershipChanges(context);
     this.#stopUpgrade = upgradeClusterWhenReady(context);
     this.#maintenance = new Maintenance({ ...context, member: this, keyspace, replicas, disk }, options);
@@ -221,7 +223,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     return this.#replicas.trim();
   }
 
-  /** Lets a member with the option `instances` connect to its peers. */
+  /** Ends the effect of `holdsPeers`. */
   connectPeers(): void {
     this.#peers.release();
   }

@@ -21,7 +21,7 @@ export class Peers {
   readonly #configured: ReadonlyMap<NodeId, Endpoint>;
   readonly #instances: MemberOptions['instances'];
   readonly #storedAtStart: Membership['addresses'];
-  /** While true, the node gets no peers. An instance must first check that it is not a copy of a running member. */
+  /** While true, the node gets no peers. A member must first check that it is not a copy. */
   #isHeld: boolean;
   /** Addresses to try for each peer. Recently removed members stay, because they may not have learned of their removal yet. */
   readonly #addresses = new Map<NodeId, readonly Endpoint[]>();
@@ -30,12 +30,12 @@ export class Peers {
   readonly #lost = new Set<NodeId>();
   #graceMs = REJOIN_GRACE_MS;
 
-  constructor(context: MemberContext, { cluster, instances }: MemberOptions) {
+  constructor(context: MemberContext, { cluster, instances }: MemberOptions, isHeld: boolean) {
     this.#context = context;
     this.#configured = cluster ?? new Map();
     this.#instances = instances;
     this.#storedAtStart = context.core.learner.membership.addresses;
-    this.#isHeld = instances !== undefined;
+    this.#isHeld = isHeld;
   }
 
   release(): void {

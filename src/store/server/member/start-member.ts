@@ -1,10 +1,12 @@
 /** Runs a member on this machine: opens a `Host`, with real sockets and a real disk, and connects it to a `RunningMember`. */
 import type { NodeId } from '../../../kernel/address.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { errorMessage, isError } from '../../../kernel/realms.ts';
 import { isMember } from '../../../replication/membership.ts';
+import { LOST_DATA_REMEDY } from '../../../runtimes/host/directory/known-peers.ts';
 import { Host } from '../../../runtimes/host/host.ts';
+import type { Refusal } from '../../../runtimes/host/net/connection.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
-import { type Presence, probeNode } from '../../../runtimes/host/net/find-duplicate.ts';
 import { type ClusterNames, clusterLabel, describeCluster } from '../../../runtimes/host/net/handshake.ts';
 import { GATEWAY } from '../../machine/process-names.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
@@ -16,21 +18,19 @@ import { IdleTrim } from '../memory/idle-trim.ts';
 import { planMemory } from '../memory/plan.ts';
 import { realEnvironment } from '../real-environment.ts';
 import { checkPeerPort } from '../security.ts';
-import { DuplicateMemberError, ForeignClusterError, LostDataError, RemovedError } from './errors.ts';
+import { ForeignClusterError, LostDataError, RemovedError } from './errors.ts';
 import { RunningMember } from './member.ts';
 import { defineMemberNode, initialVoters } from './node-definition.ts';
 import type { MemberOptions } from './options.ts';
+import { DUPLICATE, LOST_DATA, REMOVED, RefusalFile } from './refusal-file.ts';
+import { configuredAddresses, refuseCopy } from './refuse-copy.ts';
 import { removalError } from './removal.ts';
-import { RemovalFile } from './removal-file.ts';
 
 export type HostedMember = RunningMember<Host>;
 
 /** How long a starting member waits for peers that neither answer nor refuse the connection. */
 const PEER_ANSWER_MS_MAX = 2_000;
 const POLL_INTERVAL_MS = 10;
-/** How long a member with a new address watches its old one, where the original of a copy may be restarting. */
-const DUPLICATE_SEARCH_MS = 3_000;
-const DUPLICATE_POLL_INTERVAL_MS = 200;
 
 /**
  * Starts a member in this process, without listeners for clients.
@@ -47,7 +47,8 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
   if (listen !== null) await checkPeerPort(options, listen, options.peerAddress ?? cluster?.get(name));
   const owner = directory === null ? null : await ownerAfterMigration(directory);
   const clusterExists = options.joins !== undefined || (owner !== null && owner.clusterId !== '');
-  const mayBeCopy = options.instances !== undefined && owner !== null && listen !== null;
+  const configured = configuredAddresses(options);
+  const mayBeCopy = configured !== null && owner !== null && listen !== null;
   // Null until `Host.open` has returned. The host can invoke its callbacks before that, so they must handle null.
   let member: HostedMember | null = null;
   let idleTrim: IdleTrim | null = null;
@@ -59,7 +60,6 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     member?.onFailure(explain(error));
     if (hasStarted) options.onFailed?.(explain(error));
   });
-  const removal = new RemovalFile(directory, options.onLog);
   // After a restart the log may not yet show that the cluster's id was chosen, although handshakes already use it.
   const clusterId = (): string => member?.core.learner.membership.cluster || owner?.clusterId || options.joins || '';
   let rejected: Promise<void> | null = null;
@@ -80,7 +80,8 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     tls: options.tls,
     peersOnly: true,
     holdsMessages: true,
-    peers: new Map([...(cluster ?? [])].filter(([node]) => node !== name)),
+    configuredAddresses: configured,
+    peers: new Map(mayBeCopy ? [] : [...(cluster ?? [])].filter(([node]) => node !== name)),
     accepts: (message, to) => (to === sideChannel?.name ? sideChannel.accepts(message) : isMemberMessage(message, to)),
     mayWait: (to, message) => member?.mayDelay(to, message) ?? false,
     queueBytesMax: planMemory(options.memoryBytes).peerQueueBytes,
@@ -95,9 +96,10 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     onLogWritten: () => idleTrim?.onActivity(),
     onDisconnected: (peer) => member?.onDisconnected(peer),
     onFatal: (error) => lifecycle.fail(error),
-    onRefused: ({ verdict, by, reason, door }) => {
-      if (verdict === 'lostData') return reject(new LostDataError(name, by, reason, door));
-      reject(new RemovedError(name), () => removal.save({ clusterId: clusterId(), by }));
+    onRefused: (refusal) => {
+      const { verdict, by, reason, door } = refusal;
+      const error = verdict === 'lostData' ? new LostDataError(name, by, reason, door) : new RemovedError(name);
+      reject(error, () => rememberRefusal(refusal, clusterId(), options));
     },
     onForeign: (peer, names, at) => {
       const own = { cluster: label, clusterId: clusterId() };
@@ -120,28 +122,38 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
   });
   if (options.isOffline) host.isolate();
   const disk = directory === null ? null : dataDisk(directory, host.activity);
-  member = new RunningMember(options, { node: host, lifecycle, environment: realEnvironment, disk });
+  member = new RunningMember(options, {
+    node: host,
+    lifecycle,
+    environment: realEnvironment,
+    disk,
+    holdsPeers: mayBeCopy,
+  });
   idleTrim = new IdleTrim(member, realEnvironment);
   member.subscribe({ onClose: () => idleTrim.close() });
   if (recording !== undefined) member.startRecordingFile();
   if (options.keepProcess !== false) host.keepProcessUntilStopped(); // an idle member may have no timer
   try {
     if (mayBeCopy) {
-      await refuseCopy(member, options, { cluster: label, clusterId: clusterId() }, listen);
+      const names = { cluster: label, clusterId: clusterId() };
+      await refuseCopy({ options, configured, listen, names, membership: member.core.learner.membership });
       await host.listen(listen);
+      member.connectPeers();
     }
-    if (options.instances !== undefined) member.connectPeers();
     for (const { at, tls } of peerListeners ?? []) await host.listen(at, tls);
     if (!options.isOffline) {
       await listenAtStoredAddress(member, options);
       const accepting = await host.contactPeers(PEER_ANSWER_MS_MAX);
-      if (rejected === null && (await removal.applies(clusterId(), accepting))) reject(new RemovedError(name));
+      const earlier = rejected === null ? await findEarlierRefusal(host, accepting, clusterId(), options) : null;
+      if (earlier !== null) reject(earlier);
       if (accepting.size === 0 && hasLoggedRemoval(member)) reject(new RemovedError(name));
       await rejected;
       if (lifecycle.failure === null) host.releaseMessages();
       // `Peers` stops the member unless it soon learns that it was added again.
       while (hasLoggedRemoval(member) && lifecycle.failure === null) await realEnvironment.sleep(POLL_INTERVAL_MS);
       if (lifecycle.failure !== null) throw explain(lifecycle.failure);
+      // A copy that has taken its original's place is the member from now on.
+      if (accepting.size > 0) await new RefusalFile(DUPLICATE, options).delete();
     }
   } catch (error) {
     await member.close();
@@ -152,39 +164,29 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
   return member;
 }
 
+/** Stores a peer's refusal for later starts. */
+async function rememberRefusal({ verdict, by }: Refusal, clusterId: string, options: MemberOptions): Promise<void> {
+  if (verdict === 'lostData') await new RefusalFile(LOST_DATA, options).save({ clusterId, by });
+  else if (clusterId !== '') await new RefusalFile(REMOVED, options).save({ clusterId, by });
+}
+
 /**
- * A recent copy of a directory passes the check of incarnations, so peers would take it for the restarted member, and
- * two processes would vote under one name. This check must end before the member dials a peer, and before it listens,
- * because its stored address may lead to itself.
- * @throws DuplicateMemberError  if this member answers at its stored address, or seems to be paused there
+ * Returns the error for a refusal at an earlier start, or null. Only the peer that refused can lift it, by accepting the
+ * member again: any other peer may itself be removed, or may never have seen the lost data.
  */
-async function refuseCopy(
-  { core, name }: HostedMember,
-  { peerAddress, tls, instances }: MemberOptions,
-  names: ClusterNames,
-  listen: Endpoint,
-): Promise<void> {
-  const { addresses } = core.learner.membership;
-  const stored = addresses.get(name)?.peer ?? null;
-  if (stored === null || addresses.size === 1) return;
-  const address = formatEndpoint(stored);
-  if (address === formatEndpoint(listen)) return; // a second process cannot listen there
-  const hasMoved = address !== formatEndpoint(peerAddress ?? listen);
-  const deadlineMs = realEnvironment.now() + (hasMoved ? DUPLICATE_SEARCH_MS : 0);
-  const probe = (node: NodeId, at: Endpoint): Promise<Presence> => probeNode(at, node, names, tls?.credentials ?? null);
-  let presence = await probe(name, stored);
-  while (presence !== 'running' && realEnvironment.now() < deadlineMs) {
-    await realEnvironment.sleep(DUPLICATE_POLL_INTERVAL_MS);
-    presence = await probe(name, stored);
-  }
-  if (presence === 'running') throw new DuplicateMemberError(name, address);
-  if (presence === 'absent' || !hasMoved) return;
-  // A proxy without a backend can be silent too. So also require a member that runs outside the given instances.
-  const given = Array.from(instances?.values() ?? [], formatEndpoint);
-  for (const [other, { peer }] of addresses) {
-    if (other === name || peer === null || given.includes(formatEndpoint(peer))) continue;
-    if ((await probe(other, peer)) === 'running') throw new DuplicateMemberError(name, address, other);
-  }
+async function findEarlierRefusal(
+  host: Host,
+  accepting: ReadonlySet<NodeId>,
+  clusterId: string,
+  options: MemberOptions,
+): Promise<Error | null> {
+  const removal = await new RefusalFile(REMOVED, options).load(clusterId, ({ by }) => accepting.has(by));
+  if (removal !== null) return new RemovedError(options.name);
+  const isCleared = (by: NodeId): boolean => accepting.has(by) && host.formatOf(by) >= FIRST_FORMAT.confirmedHandshakes;
+  const loss = await new RefusalFile(LOST_DATA, options).load(clusterId, ({ by }) => isCleared(by));
+  if (loss === null) return null;
+  const reason = `at an earlier start, it found that this member has lost data: ${LOST_DATA_REMEDY}`;
+  return new LostDataError(options.name, loss.by, reason, '');
 }
 
 function hasLoggedRemoval({ core, name }: HostedMember): boolean {

@@ -1,0 +1,113 @@
+import { readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { NodeId } from '../../../kernel/address.ts';
+import { list, record, type Schema, text } from '../../../kernel/data/schema.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
+import { DirectoryError } from '../../../runtimes/host/directory/directory.ts';
+import { isMissing, replaceDurably } from '../../../runtimes/host/disk.ts';
+import type { Log } from '../../../runtimes/host/log.ts';
+import type { MemberOptions } from './options.ts';
+
+interface RefusalKind<Refusal> {
+  readonly file: string;
+  readonly schema: Schema<Refusal>;
+  /** Completes "this member …". */
+  readonly meaning: string;
+  /** Completes "Delete the file only if …". */
+  readonly condition: string;
+}
+
+interface PeerRefusal {
+  readonly clusterId: string;
+  /** The peer that refused this member. */
+  readonly by: NodeId;
+}
+
+interface Duplicate {
+  readonly clusterId: string;
+  /** The addresses at which this directory was started while its original was running. */
+  readonly addresses: readonly string[];
+}
+
+const peerRefusalV8 = record<PeerRefusal>({ clusterId: ['clusterId', text], by: ['by', text] });
+
+export const REMOVED: RefusalKind<PeerRefusal> = {
+  file: 'removed.json',
+  schema: peerRefusalV8,
+  meaning: 'was removed from its cluster',
+  condition: "'coterie member list' shows this member",
+};
+
+export const LOST_DATA: RefusalKind<PeerRefusal> = {
+  file: 'lost-data.json',
+  schema: peerRefusalV8,
+  meaning: 'has lost data',
+  condition: 'all other members are running',
+};
+
+export const DUPLICATE: RefusalKind<Duplicate> = {
+  file: 'duplicate.json',
+  schema: record<Duplicate>({ clusterId: ['clusterId', text], addresses: ['addresses', list(text)] }),
+  meaning: 'is a copy',
+  condition: 'the original has stopped for good',
+};
+
+/**
+ * Remembers why a member was refused. A supervisor restarts the member until one start finds the evidence missing,
+ * because the peer or the original that had it is down. Each kind is a file of its own, which earlier releases ignore.
+ */
+export class RefusalFile<Refusal extends { readonly clusterId: string }> {
+  /** Null for a member without a data directory. */
+  readonly path: string | null;
+  readonly #kind: RefusalKind<Refusal>;
+  readonly #onLog: Log | undefined;
+
+  constructor(kind: RefusalKind<Refusal>, { directory, onLog }: Pick<MemberOptions, 'directory' | 'onLog'>) {
+    this.path = directory === null ? null : join(directory, kind.file);
+    this.#kind = kind;
+    this.#onLog = onLog;
+  }
+
+  /** Logs a failure instead of throwing, because the member stops in any case. */
+  async save(refusal: Refusal): Promise<void> {
+    if (this.path === null) return;
+    const { schema, meaning } = this.#kind;
+    await replaceDurably(this.path, `${JSON.stringify(schema.save(refusal))}\n`).catch((error) =>
+      this.#onLog?.(
+        `cannot record in "${this.path}" that it ${meaning}, so do not start it again: ${errorMessage(error)}`,
+        { level: 'error', event: 'failed' },
+      ),
+    );
+  }
+
+  /**
+   * Returns the refusal that is still in force, or null. Deletes a refusal that `isLifted` says has ended, or that dates
+   * from before the member founded a new cluster.
+   * @throws DirectoryError if the file is damaged
+   */
+  async load(clusterId: string, isLifted: (refusal: Refusal) => boolean = () => false): Promise<Refusal | null> {
+    if (this.path === null) return null;
+    const refusal = await this.#read(this.path);
+    if (refusal === null || (refusal.clusterId === clusterId && !isLifted(refusal))) return refusal;
+    await this.delete();
+    return null;
+  }
+
+  async delete(): Promise<void> {
+    if (this.path !== null) await rm(this.path, { force: true });
+  }
+
+  async #read(path: string): Promise<Refusal | null> {
+    const { schema, meaning, condition } = this.#kind;
+    try {
+      const stored: unknown = JSON.parse(await readFile(path, 'utf8'));
+      if (schema.check(stored, 'ignore') === null) return schema.load(stored);
+    } catch (error) {
+      if (isMissing(error)) return null;
+    }
+    throw new DirectoryError(
+      'directoryFormat',
+      `"${path}" records that this member ${meaning}, but cannot be read. Delete that file only if ${condition}`,
+    );
+  }
+}
