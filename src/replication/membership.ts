@@ -1,5 +1,6 @@
 import type { NodeId } from '../kernel/address.ts';
 import { equal } from '../kernel/data/equal.ts';
+import { pairsAfterRemoval, pairsIn, pairsOf, type Successors, withPairs } from './succession.ts';
 
 /**
  * The voters and learners of a group. Phase-1 and phase-2 quorums must intersect. They are majorities by default, or
@@ -18,6 +19,8 @@ export interface Membership {
    * The replaced voter is removed after the promotion.
    */
   readonly joining: ReadonlyMap<NodeId, NodeId | null>;
+  /** Learners that share the vote of another member; see succession.ts. Absent if there are none. @internal */
+  readonly successors?: Successors;
   /**
    * The most recently removed members, oldest first; see `REMOVED_MAX`. If one of them reconnects, it is told that it was
    * removed. An earlier one is refused like any other node that is not a member.
@@ -44,6 +47,8 @@ export interface NodeAddresses {
   readonly client: string;
   /** What member lists show for the node, if that is not simply its id and these addresses. */
   readonly advertised?: Advertised;
+  /** The instance of a service that runs the node. The protocol does not interpret it. @internal */
+  readonly instance?: string;
 }
 
 /** A node's display name and URLs. The protocol stores them and does not interpret them. */
@@ -69,7 +74,13 @@ export type MembershipChange =
   | { readonly type: 'remove'; readonly node: NodeId }
   /** Raises the cluster's data format version to `format`. `node` has verified that all members support it. */
   | { readonly type: 'upgrade'; readonly node: NodeId; readonly format: number }
-  | { readonly type: 'move'; readonly node: NodeId; readonly to: NodeAddresses };
+  | { readonly type: 'move'; readonly node: NodeId; readonly to: NodeAddresses }
+  /** Adds a learner that shares the vote of `predecessor`. */
+  | { readonly type: 'addSuccessor'; readonly node: NodeId; readonly to: NodeAddresses; readonly predecessor: NodeId }
+  /** Lets the successor `node` take over from its predecessor. */
+  | { readonly type: 'handOver'; readonly node: NodeId }
+  /** Changes nothing. It succeeds once all earlier changes are complete. */
+  | { readonly type: 'barrier'; readonly node: NodeId };
 
 /** Returns the initial membership of a new cluster. Quorums are majorities by default. */
 export function membershipOf(
@@ -85,7 +96,7 @@ export function singleMemberCluster(before: Membership, node: NodeId, cluster: s
   const addresses = new Map([...before.addresses].filter(([one]) => one === node));
   const others = everyone(before).filter((one) => one !== node);
   const removed = [...before.removed.filter((one) => one !== node), ...others];
-  return { ...before, ...membershipOf([node], null, addresses), cluster, removed };
+  return { ...withPairs(before, []), ...membershipOf([node], null, addresses), cluster, removed };
 }
 
 /**
@@ -140,48 +151,24 @@ export function isAcceptQuorum(membership: Membership, nodes: NodeSet): boolean 
  * Returns the membership after a change, the same object if nothing changes, or the reason why the change is invalid.
  */
 export function changed(membership: Membership, change: MembershipChange): Membership | string {
-  const { voters, learners, addresses, joining } = membership;
+  const { voters, learners, addresses } = membership;
   const { node } = change;
-  const others = (nodes: readonly NodeId[]) => nodes.filter((one) => one !== node);
   switch (change.type) {
     case 'addLearner':
-    case 'join': {
-      if (isMember(membership, node)) return `${node} is already a member`;
-      const added = { ...membership, learners: [...learners, node], removed: others(membership.removed) };
-      const at = change.to === undefined ? added : { ...added, addresses: new Map([...addresses, [node, change.to]]) };
-      if (change.type === 'addLearner') return at;
-      const { replaces } = change;
-      if (replaces !== null && !isVoter(membership, replaces))
-        return `only a voter can be replaced, and ${replaces} is not a voter`;
-      if (replaces !== null && [...joining.values()].includes(replaces)) return `${replaces} is already being replaced`;
-      return { ...at, joining: new Map([...joining, [node, replaces]]) };
-    }
-    case 'promote': {
-      if (isVoter(membership, node)) return `${node} is already a voter`;
-      if (!learners.includes(node)) return `${node} is not a learner: add it as a learner before promoting it`;
-      const left = new Map([...joining].filter(([one, replaces]) => one !== node || replaces !== null));
-      return safeAfter(membership, {
-        ...membership,
-        voters: [...voters, node],
-        learners: others(learners),
-        joining: left,
-      });
-    }
+    case 'join':
+    case 'addSuccessor':
+      return afterAddition(membership, change);
+    case 'handOver':
+      return afterHandOver(membership, node);
+    case 'promote':
+      return afterPromotion(membership, node);
     case 'demote':
       if (!isVoter(membership, node)) return `${node} is not a voter`;
-      return safeAfter(membership, { ...membership, voters: others(voters), learners: [...learners, node] });
-    case 'remove': {
-      if (!isMember(membership, node)) return `${node} is not a member`;
-      if (others(voters).length === 0) return `cannot remove ${node}: it is the last voter`;
-      return safeAfter(membership, {
-        ...membership,
-        voters: others(voters),
-        learners: others(learners),
-        addresses: new Map([...addresses].filter(([one]) => one !== node)),
-        joining: joiningAfterRemoval(node, membership),
-        removed: [...membership.removed, node],
-      });
-    }
+      return safeAfter(membership, { ...membership, voters: without(voters, node), learners: [...learners, node] });
+    case 'remove':
+      return afterRemoval(membership, node);
+    case 'barrier':
+      return membership;
     case 'upgrade':
       return change.format > (membership.format ?? 0) ? { ...membership, format: change.format } : membership;
     case 'move': {
@@ -192,7 +179,12 @@ export function changed(membership: Membership, change: MembershipChange): Membe
       // The previous URLs describe the previous addresses, so they are kept only with those.
       const isUnmoved = equal(moved, { peer: known?.peer, client: known?.client });
       const advertised = change.to.advertised ?? (isUnmoved ? known?.advertised : undefined);
-      const to = advertised === undefined ? moved : { ...moved, advertised };
+      const instance = change.to.instance ?? known?.instance;
+      const to = {
+        ...moved,
+        ...(advertised !== undefined && { advertised }),
+        ...(instance !== undefined && { instance }),
+      };
       return equal(known, to) ? membership : { ...membership, addresses: new Map([...addresses, [node, to]]) };
     }
     default:
@@ -200,12 +192,99 @@ export function changed(membership: Membership, change: MembershipChange): Membe
   }
 }
 
+function afterAddition(
+  membership: Membership,
+  change: Extract<MembershipChange, { readonly type: 'addLearner' | 'join' | 'addSuccessor' }>,
+): Membership | string {
+  const { node, to } = change;
+  if (isMember(membership, node)) return `${node} is already a member`;
+  const added = {
+    ...membership,
+    learners: [...membership.learners, node],
+    removed: without(membership.removed, node),
+    addresses: to === undefined ? membership.addresses : new Map([...membership.addresses, [node, to]]),
+  };
+  if (change.type === 'addLearner') return added;
+  if (change.type === 'addSuccessor') {
+    if (!isMember(membership, change.predecessor)) return `${change.predecessor} is not a member`;
+    const { predecessor } = membership.successors?.get(change.predecessor) ?? change;
+    return withPairs(added, [...pairsIn(membership), { successor: node, predecessor, isTakingOver: false }]);
+  }
+  const { replaces } = change;
+  if (replaces !== null && !isVoter(membership, replaces))
+    return `only a voter can be replaced, and ${replaces} is not a voter`;
+  if (replaces !== null && replacementOf(replaces, membership) !== null) return `${replaces} is already being replaced`;
+  return { ...added, joining: new Map([...membership.joining, [node, replaces]]) };
+}
+
+/** A successor can take over in place of another one, which may have died, unless that one already votes. */
+function afterHandOver(membership: Membership, node: NodeId): Membership | string {
+  const succession = membership.successors?.get(node);
+  if (succession === undefined) return `${node} is not a successor`;
+  if (succession.isTakingOver) return membership;
+  const { predecessor } = succession;
+  const rival = replacementOf(predecessor, membership);
+  if (rival !== null && (isVoter(membership, rival) || membership.joining.has(rival)))
+    return `${predecessor} is already being replaced`;
+  const pairs = pairsIn(membership).map((pair) =>
+    pair.predecessor === predecessor ? { ...pair, isTakingOver: pair.successor === node } : pair,
+  );
+  return withPairs(membership, pairs);
+}
+
+/** A successor that is promoted takes over, because a pair must not keep two votes. */
+function afterPromotion(membership: Membership, node: NodeId): Membership | string {
+  const { voters, learners, joining } = membership;
+  if (isVoter(membership, node)) return `${node} is already a voter`;
+  if (!learners.includes(node)) return `${node} is not a learner: add it as a learner before promoting it`;
+  const handedOver = membership.successors?.has(node) ? afterHandOver(membership, node) : membership;
+  if (typeof handedOver === 'string') return handedOver;
+  return safeAfter(membership, {
+    ...handedOver,
+    voters: [...voters, node],
+    learners: without(learners, node),
+    joining: new Map([...joining].filter(([one, replaces]) => one !== node || replaces !== null)),
+  });
+}
+
+function afterRemoval(membership: Membership, node: NodeId): Membership | string {
+  if (!isMember(membership, node)) return `${node} is not a member`;
+  const voters = without(membership.voters, node);
+  if (voters.length === 0) return `cannot remove ${node}: it is the last voter`;
+  const replacement = replacementOf(node, membership) ?? pairsOf(node, membership).at(-1)?.successor ?? null;
+  const joining = joiningAfterRemoval(node, membership);
+  if (replacement !== null && membership.successors?.has(replacement)) {
+    // The successor inherits the vote, or the promotion and replacement that its predecessor was waiting for.
+    const replaces = membership.joining.get(node) ?? null;
+    const inheritsVote = isVoter(membership, node) || membership.joining.has(node);
+    if (replaces !== null || (inheritsVote && !isVoter(membership, replacement))) joining.set(replacement, replaces);
+  }
+  return safeAfter(membership, {
+    ...withPairs(membership, pairsAfterRemoval(membership, node, replacement)),
+    voters,
+    learners: without(membership.learners, node),
+    addresses: new Map([...membership.addresses].filter(([one]) => one !== node)),
+    joining,
+    removed: [...membership.removed, node],
+  });
+}
+
+/** Returns the member that has begun to replace `node`, or null. */
+function replacementOf(node: NodeId, membership: Membership): NodeId | null {
+  const [joining] = [...membership.joining].find(([, replaces]) => replaces === node) ?? [];
+  return joining ?? pairsOf(node, membership).find(({ isTakingOver }) => isTakingOver)?.successor ?? null;
+}
+
+function without(nodes: readonly NodeId[], node: NodeId): NodeId[] {
+  return nodes.filter((one) => one !== node);
+}
+
 /**
  * Returns `joining` (new members, each with the voter that it replaces) after the node `gone` is removed. A member that
  * was replacing `gone` has finished joining if it is already a voter. If it is still a learner, it keeps joining but
  * replaces nobody.
  */
-function joiningAfterRemoval(gone: NodeId, membership: Membership): Membership['joining'] {
+function joiningAfterRemoval(gone: NodeId, membership: Membership): Map<NodeId, NodeId | null> {
   const joining = new Map<NodeId, NodeId | null>();
   for (const [node, replaces] of membership.joining) {
     if (node === gone || (replaces === gone && isVoter(membership, node))) continue;

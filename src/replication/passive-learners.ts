@@ -5,6 +5,7 @@ import type { News } from './messages.ts';
 import type { Timing } from './options.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
+import { pairedMembers } from './succession.ts';
 
 /**
  * Maximum number of learners to which the leader broadcasts per millisecond, on average. The first rate applies while
@@ -19,7 +20,7 @@ const MISSED_MAX = 3;
 
 /**
  * Keeps the leader's work low in a group with many learners, such as the metadata (core) group of a large cluster. Once
- * the group has at least `learnersMin` learners, all that are not awaiting promotion become passive: they get no
+ * the group has at least `learnersMin` learners, all that are not awaiting promotion or paired become passive: they get no
  * proposals or heartbeats, and acknowledge nothing. Instead, the leader periodically broadcasts the newly chosen values
  * to them (`news`). A learner that misses a broadcast fetches the values (`catch-up.ts`).
  */
@@ -43,7 +44,8 @@ export class PassiveLearners extends Role {
   }
 
   isPassive(node: NodeId, membership: Membership): boolean {
-    return this.isEnabled(membership) && !isVoter(membership, node) && !membership.joining.has(node);
+    if (!this.isEnabled(membership) || isVoter(membership, node) || membership.joining.has(node)) return false;
+    return membership.successors === undefined || !pairedMembers(membership).includes(node);
   }
 
   isPassiveChange({ type, node }: MembershipChange, membership: Membership): boolean {
@@ -55,7 +57,7 @@ export class PassiveLearners extends Role {
   /** Returns the members that are not passive learners. */
   activeMembers(membership: Membership): NodeId[] {
     return this.isEnabled(membership)
-      ? [...new Set([...membership.voters, ...membership.joining.keys()])]
+      ? [...new Set([...membership.voters, ...membership.joining.keys(), ...pairedMembers(membership)])]
       : everyone(membership);
   }
 

@@ -81,17 +81,22 @@ export class Reconfiguration extends Role {
     // leader's initial membership may still replace this one.
     const hasBegun = membership.cluster !== '';
     if (hasBegun && changed(membership, message.change) === membership)
-      return this.answer(message, this.mayBeUndone(message.change, replica) ? IN_PROGRESS : null);
+      return this.answer(message, this.mustWait(message.change, replica) ? IN_PROGRESS : null);
     const refused = this.checkChange(message.change, replica);
     if (refused !== null) return this.answer(message, refused);
     this.pending = message;
     replica.leader.propose(replica);
   }
 
-  /** Returns whether a recovered slot or the pending change may still give a moving member another address. */
-  private mayBeUndone({ type, node }: MembershipChange, { leader: { term }, learner }: Replica): boolean {
-    if (type !== 'move') return false;
-    return term === null || learner.chosen < term.recoveredThrough || this.pending?.change.node === node;
+  /**
+   * Returns whether a request that changes nothing must wait for a recovered slot or the pending change. Either may
+   * still give a moving member another address, and a barrier waits for both.
+   */
+  private mustWait(change: MembershipChange, replica: Replica): boolean {
+    if (change.type === 'barrier') return this.checkChange(change, replica) !== null;
+    if (change.type !== 'move') return false;
+    const { term } = replica.leader;
+    return term === null || replica.learner.chosen < term.recoveredThrough || this.pending?.change.node === change.node;
   }
 
   /**
@@ -100,12 +105,20 @@ export class Reconfiguration extends Role {
    */
   advance(replica: Replica): void {
     const { membership } = replica.learner;
-    const { leader } = replica;
-    if (leader.term === null || membership.joining.size === 0 || this.deferred !== null) return;
-    const isAlive = (node: NodeId): boolean => leader.isAlive(node, replica);
-    for (const [node, replaces] of membership.joining) {
+    if (membership.joining.size === 0) return;
+    const changes = Array.from(membership.joining, ([node, replaces]): MembershipChange => {
       const gone = isVoter(membership, node) ? replaces : null;
-      const change: MembershipChange = gone === null ? { type: 'promote', node } : { type: 'remove', node: gone };
+      return gone === null ? { type: 'promote', node } : { type: 'remove', node: gone };
+    });
+    this.beginFirstSafe(changes, replica);
+  }
+
+  /** Starts the first of these automatic changes that can be made now, if any. @internal */
+  protected beginFirstSafe(changes: readonly MembershipChange[], replica: Replica): void {
+    const { leader } = replica;
+    if (leader.term === null || this.deferred !== null) return;
+    const isAlive = (node: NodeId): boolean => leader.isAlive(node, replica);
+    for (const change of changes) {
       if (this.checkChange(change, replica) !== null || this.checkLiveness(change, isAlive, replica) !== null) continue;
       return this.confirmMembers({ type: 'changeMembership', client: this.self, id: 0, change }, leader.term, replica);
     }
@@ -145,10 +158,11 @@ export class Reconfiguration extends Role {
     const { term } = leader;
     if (term === null || this.pending !== null || this.slot !== NO_SLOT || term.nextSlot <= term.recoveredThrough)
       return IN_PROGRESS;
-    if (change.type === 'remove' && !this.isRecoveryAcknowledged(term, replica)) return TOO_NEW;
+    const needsEarlierChanges = change.type === 'remove' || change.type === 'barrier';
+    if (needsEarlierChanges && !this.isRecoveryAcknowledged(term, replica)) return TOO_NEW;
     const after = changed(learner.membership, change);
     if (typeof after === 'string') return after;
-    if (change.type !== 'promote') return null;
+    if (change.type !== 'promote' && change.type !== 'handOver') return null;
     const chosen = term.progress.get(change.node)?.chosen ?? NO_SLOT;
     const behind = learner.chosen - chosen;
     // The learner must have executed the slot that added it, or at least slot 1, even if it is only a few slots behind.
@@ -170,13 +184,18 @@ export class Reconfiguration extends Role {
     );
   }
 
-  /** Returns the reason why a change is unsafe if only the members for which `isAlive` holds are running, or null. */
-  private checkLiveness(change: MembershipChange, isAlive: (node: NodeId) => boolean, replica: Replica): string | null {
+  /** Returns the reason why a change is unsafe if only the members for which `isAlive` holds are running, or null. @internal */
+  protected checkLiveness(
+    change: MembershipChange,
+    isAlive: (node: NodeId) => boolean,
+    replica: Replica,
+  ): string | null {
     const { type, node } = change;
     const { membership } = replica.learner;
     const after = changed(membership, change);
     if (typeof after === 'string' || after === membership) return null;
-    if (type === 'promote' && !isAlive(node)) return `${node} is not responding: promote it when it is running`;
+    if ((type === 'promote' || type === 'handOver') && !isAlive(node))
+      return `${node} is not responding: promote it when it is running`;
     return type === 'remove' || type === 'demote' ? this.objectionToLoss(node, after, replica, isAlive) : null;
   }
 

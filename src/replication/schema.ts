@@ -31,6 +31,7 @@ import type { Ballot } from './ballot.ts';
 import type { Slot, Vote } from './log.ts';
 import type { Advertised, Membership, MembershipChange, NodeAddresses, QuorumSizes } from './membership.ts';
 import type { Command, PaxosMessage, ReplicaRecord, Value } from './messages.ts';
+import type { Succession } from './succession.ts';
 
 /** Messages that never leave the replica's node. */
 type LocalMessage = Extract<
@@ -71,7 +72,9 @@ const addressesV4 = record<NodeAddresses>({
   peer: ['peer', nullable(endpointV4)],
   client: ['client', text],
   advertised: ['advertised', optional(advertisedV7)],
+  instance: ['instance', optional(text)],
 });
+const successionV10 = record<Succession>({ predecessor: ['predecessor', text], isTakingOver: ['isTakingOver', flag] });
 export const membershipV4: Schema<Membership> = record<Membership>({
   cluster: ['cluster', text],
   voters: ['voters', list(text)],
@@ -82,6 +85,7 @@ export const membershipV4: Schema<Membership> = record<Membership>({
   removed: ['removed', list(text)],
   format: ['format', optional(count)],
   plan: ['plan', optional(count)],
+  successors: ['successors', optional(readonlyMap(text, successionV10))],
 });
 const changeV4 = strict(
   union<MembershipChange>({
@@ -92,6 +96,9 @@ const changeV4 = strict(
     remove: { node: ['node', text] },
     upgrade: { node: ['node', text], format: ['format', count] },
     move: { node: ['node', text], to: ['to', addressesV4] },
+    addSuccessor: { node: ['node', text], to: ['to', addressesV4], predecessor: ['predecessor', text] },
+    handOver: { node: ['node', text] },
+    barrier: { node: ['node', text] },
   }),
 );
 const commandV4 = strict(

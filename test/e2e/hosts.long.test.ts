@@ -30,22 +30,10 @@ test('a host is replaced twice, and the deploy is rolled back', async (t) => {
   await service.write('c-third', '3');
   await service.stop('c-third');
 
-  await assert.rejects(service.start(first, 'c'), { code: 'removed', message: /delete ".*" and start again/ });
+  await assert.rejects(service.start(first, 'c'), { code: 'removed', message: /move ".*" aside and start again/ });
   await service.start(first, 'c-emptied');
   assert.deepEqual(await service.members('c-emptied'), { a, b, 'c.5': first.c });
   assert.deepEqual(await service.keys('c-emptied'), ['1', '2', '3']);
-});
-
-test('a member that answers is not replaced, and the warning has the command that removes it', async (t) => {
-  const service = await hosts(t);
-  const [first, { c }] = [await newAddresses(), await newAddresses()];
-  await service.start(first, 'a', 'b', 'c');
-  await service.start({ ...first, c }, 'c-new');
-  assert.deepEqual(await service.members('c-new'), { ...first, 'c.2': c });
-  const [, command = ''] = /run: coterie (.*)/.exec(service.differences()) ?? [];
-  await coterie(...command.split(' '));
-  await service.write('c-new', 'key');
-  assert.deepEqual(await service.members('c-new'), { a: first.a, b: first.b, 'c.2': c });
 });
 
 test('with TLS, all instances move to new addresses and back, and a copy is refused', async (t) => {

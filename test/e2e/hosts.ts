@@ -47,6 +47,11 @@ export async function hosts(t: TestContext, optionsOf: (name: string) => OpenOpt
   }
 
   return {
+    /** Returns the sorted names of the voters. */
+    async voters(disk: string) {
+      const status = await store(disk).status();
+      return status.members.flatMap(({ name, learner }) => (learner ? [] : [name])).sort();
+    },
     ...{ path, store, stop, startWith, members },
     start: (cluster: Cluster, ...disks: string[]) => Promise.all(disks.map((disk) => startWith(disk, { cluster }))),
     copy: (disk: string) => cp(path(disk), path(`${disk}-copy`), { recursive: true, filter: isData }),

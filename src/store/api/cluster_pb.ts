@@ -18,14 +18,19 @@ export interface Member {
   readonly hasNoPeerPort: boolean;
   /** Coterie extension: the member does not vote, although `learner` is false. New in 0.4. */
   readonly isHiddenLearner: boolean;
+  /** Coterie extension: the instance of a service that runs the member, if that is recorded. New in 0.6. */
+  readonly instance: string;
+  /** Coterie extension: the name of the member whose vote this member shares, if any. New in 0.6. */
+  readonly predecessor: string;
 }
 export const Member: Codec<Member> = message(() => ({
   id: read.uint64(1), name: read.text(2), peerUrls: read.list(3, TEXT), clientUrls: read.list(4, TEXT),
-  learner: read.bool(5), reserved: read.text(1001), hasNoPeerPort: read.bool(1002), isHiddenLearner: read.bool(1003)
+  learner: read.bool(5), reserved: read.text(1001), hasNoPeerPort: read.bool(1002), isHiddenLearner: read.bool(1003),
+  instance: read.text(1004), predecessor: read.text(1005)
 }), (m) => {
-  write.bool(1003, m.isHiddenLearner); write.bool(1002, m.hasNoPeerPort); write.text(1001, m.reserved);
-  write.bool(5, m.learner); write.list(4, TEXT, m.clientUrls); write.list(3, TEXT, m.peerUrls); write.text(2, m.name);
-  write.uint64(1, m.id);
+  write.text(1005, m.predecessor); write.text(1004, m.instance); write.bool(1003, m.isHiddenLearner);
+  write.bool(1002, m.hasNoPeerPort); write.text(1001, m.reserved); write.bool(5, m.learner);
+  write.list(4, TEXT, m.clientUrls); write.list(3, TEXT, m.peerUrls); write.text(2, m.name); write.uint64(1, m.id);
 });
 
 export interface MemberAddRequest {
@@ -35,11 +40,17 @@ export interface MemberAddRequest {
   readonly name: string;
   /** Coterie extension: id of the member that the new member replaces. */
   readonly replaces: bigint;
+  /** Coterie extension: the instance of a service that will run the member. Ignored before format 10. New in 0.6. */
+  readonly instance: string;
+  /** Coterie extension: the new member shares the vote of `replaces` until one of the two stops. New in 0.6. */
+  readonly isSuccessor: boolean;
 }
 export const MemberAddRequest: Codec<MemberAddRequest> = message(() => ({
-  peerUrls: read.list(1, TEXT), learner: read.bool(2), name: read.text(1001), replaces: read.uint64(1002)
+  peerUrls: read.list(1, TEXT), learner: read.bool(2), name: read.text(1001), replaces: read.uint64(1002),
+  instance: read.text(1003), isSuccessor: read.bool(1004)
 }), (m) => {
-  write.uint64(1002, m.replaces); write.text(1001, m.name); write.bool(2, m.learner); write.list(1, TEXT, m.peerUrls);
+  write.bool(1004, m.isSuccessor); write.text(1003, m.instance); write.uint64(1002, m.replaces);
+  write.text(1001, m.name); write.bool(2, m.learner); write.list(1, TEXT, m.peerUrls);
 });
 
 export interface MemberAddResponse extends ResponseHeader {

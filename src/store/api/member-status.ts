@@ -121,6 +121,10 @@ export interface MemberDescription {
   readonly learner: boolean;
   /** Present for a learner that will be promoted automatically. @internal */
   readonly isJoining?: true;
+  /** The instance of a service that runs the member, if that is recorded. @internal */
+  readonly instance?: string;
+  /** For a successor: the member whose vote it shares. @internal */
+  readonly predecessor?: string;
   /**
    * Whether the member that responded can reach this member. A member that hangs becomes `unreachable` after about three
    * seconds. It is `unknown` if etcd or a release before 0.4 responded, in a simulation, and while a member that has just

@@ -61,12 +61,18 @@ export class Members implements AsyncDisposable {
     peer: string,
     name: string,
     replaces: string | null,
+    ofInstance: Partial<Pick<MemberAddRequest, 'instance' | 'isSuccessor'>> = {},
   ): Promise<MemberAddResponse & { readonly member: Member }> {
     // Validate here too: a version 0.2 member accepts an invalid name and then exits.
     const problem = name === '' ? null : checkNewName(name);
     if (problem !== null) throw new RejectedError(problem);
     const replacedId = replaces === null ? 0n : (await this.find(replaces)).id;
-    const request = MemberAddRequest.of({ peerUrls: [`${this.#scheme}://${peer}`], name, replaces: replacedId });
+    const request = MemberAddRequest.of({
+      peerUrls: [`${this.#scheme}://${peer}`],
+      name,
+      replaces: replacedId,
+      ...ofInstance,
+    });
     const response = await this.#backend.request(clusterService.memberAdd, request, false);
     if (response.member === null)
       throw new RejectedError(

@@ -43,6 +43,7 @@ export function checkChange(change: MembershipChange): string | null {
   switch (change.type) {
     case 'addLearner':
     case 'join':
+    case 'addSuccessor':
       return checkNewName(change.node) ?? (change.to === undefined ? null : checkAddresses(change.to));
     case 'move':
       return checkAddresses(change.to);
@@ -50,6 +51,8 @@ export function checkChange(change: MembershipChange): string | null {
     case 'demote':
     case 'remove':
     case 'upgrade':
+    case 'handOver':
+    case 'barrier':
       return null;
     default:
       return change satisfies never;
@@ -64,7 +67,8 @@ export function checkAdvertised({ name, peerUrls, clientUrls }: Advertised): str
   return long === undefined ? null : `a URL must be at most ${ADDRESS_LENGTH_MAX} characters (got ${quote(long)})`;
 }
 
-function checkAddresses({ peer, client, advertised }: NodeAddresses): string | null {
+function checkAddresses({ peer, client, advertised, instance = '' }: NodeAddresses): string | null {
+  if (utf8Length(instance) > NAME_BYTES_MAX) return checkNewName(instance);
   const problem = advertised === undefined ? null : checkAdvertised(advertised);
   if (problem !== null) return problem;
   if (client.length > ADDRESS_LENGTH_MAX) return `a member's client address must be host:port (got ${quote(client)})`;

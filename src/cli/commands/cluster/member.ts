@@ -39,9 +39,10 @@ Example:
       return EXIT.ok;
     }
     const rows = found.members.map((listed) => {
-      const { id, name, peerAddress, clientAddress, learner } = describeMember(listed);
+      const { id, name, peerAddress, clientAddress, learner, predecessor } = describeMember(listed);
+      const kind = `${learner ? 'learner' : 'voter'}${predecessor === undefined ? '' : ` (successor of ${predecessor})`}`;
       const names = listed.name === '' || listed.name === name ? name : `${name} (${listed.name})`;
-      return [id.toString(16), names, peerAddress || '?', clientAddress || '?', learner ? 'learner' : 'voter'];
+      return [id.toString(16), names, peerAddress || '?', clientAddress || '?', kind];
     });
     await terminal.write(columns([['ID', 'MEMBER', 'PEERS', 'CLIENTS', 'KIND'], ...rows]));
     return EXIT.ok;

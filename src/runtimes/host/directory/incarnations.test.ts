@@ -25,7 +25,7 @@ test('data continues from each of its earlier incarnations, however many restart
     assert.ok(continuesFrom(after(starts, met), lastSeenAt(met)), `${starts}`);
 });
 
-test('data that were wiped or put back do not, however often they are started', () => {
+test('data that were wiped or put back do not', () => {
   const copy = after(3);
   const met = after(1, copy);
   for (const starts of [1, 2, 60]) {

@@ -465,10 +465,19 @@ function detailsOf(status: StatusResponse): Partial<StoreStatus> {
 }
 
 export function describeMember(member: Member): MemberDescription {
-  const { id, name, reserved, peerUrls, clientUrls, learner, isHiddenLearner, hasNoPeerPort } = member;
+  const { id, name, reserved, peerUrls, clientUrls, learner, isHiddenLearner, hasNoPeerPort, instance, predecessor } =
+    member;
   const peerAddress = hasNoPeerPort ? '' : withoutScheme(peerUrls[0]);
   const clientAddress = withoutScheme(clientUrls[0]);
-  return { id, name: reserved || name, peerAddress, clientAddress, learner: learner || isHiddenLearner };
+  return {
+    id,
+    name: reserved || name,
+    peerAddress,
+    clientAddress,
+    learner: learner || isHiddenLearner,
+    ...(instance && { instance }),
+    ...(predecessor && { predecessor }),
+  };
 }
 
 function withoutScheme(url = ''): string {

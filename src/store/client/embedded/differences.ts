@@ -4,18 +4,25 @@ import { namesakeOf } from '../../api/instance-names.ts';
 import type { MemberDescription } from '../../api/member-status.ts';
 
 type Cluster = ReadonlyMap<string, Endpoint>;
-type Listed = Pick<MemberDescription, 'name' | 'peerAddress'>;
+type Listed = Pick<MemberDescription, 'name' | 'peerAddress' | 'instance' | 'predecessor'>;
 
 /**
- * Returns the instance that a member belongs to, or null. That is its namesake, or the instance at its address if it has
- * none. The oldest member may have been named by a single process, and so belong to an instance of any name.
+ * Returns the instance that a member belongs to, or null. Unless the membership records it, that is its namesake, or
+ * the instance at its address if it has none. The oldest member may have been named by a single process, and so belong
+ * to an instance of any name.
  * @param members  oldest first
  */
 export function instanceOf(member: Listed, members: readonly Listed[], cluster: Cluster): string | null {
+  if (member.instance !== undefined && cluster.has(member.instance)) return member.instance;
   const namesake = namesakeOf(member.name, cluster);
   const [host] = [...cluster].find(([, at]) => formatEndpoint(at) === member.peerAddress) ?? [];
   if (host === undefined || members.some(({ name }) => namesakeOf(name, cluster) === host)) return namesake;
   return namesake === null || member === members[0] ? host : namesake;
+}
+
+/** Returns whether a member shares its vote with a predecessor or a successor. */
+function isPaired({ name, predecessor }: Listed, members: readonly Listed[]): boolean {
+  return predecessor !== undefined || members.some((other) => other.predecessor === name);
 }
 
 /** Describes the instances whose address in `cluster` is not that of their member. */
@@ -38,6 +45,7 @@ export function describeExtraMembers(members: readonly Listed[], cluster: Cluste
     const instance = instanceOf(member, members, cluster);
     const at = instance === null ? undefined : cluster.get(instance);
     if (at === undefined) return true;
+    if (isPaired(member, members)) return false;
     const current = members.filter(
       (other) => other.peerAddress === formatEndpoint(at) && instanceOf(other, members, cluster) === instance,
     );

@@ -4,8 +4,8 @@
  *
  * - If the instance's directory has data, the instance resumes as the member stored there, also at a new address.
  * - If it has no data and another instance is in a cluster, it joins that cluster. It replaces any earlier member at
- *   its own address, or else the member of its name if the leader cannot reach that member. It takes a new name,
- *   because the earlier member's Paxos promises were lost with the data.
+ *   its own address, or else its member at another address. If that member still runs, the two share one vote until
+ *   either stops. It takes a new name, because it lacks the earlier member's Paxos promises.
  * - If it has no data and all other instances report that they have none either, the instance whose name sorts first
  *   creates the cluster. A majority of reports is not enough, because an unreachable instance may be the one with the
  *   data.
@@ -14,21 +14,11 @@
 import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
-import { UnavailableError } from '../../api/calls/errors.ts';
-import { isQuarantinedMember } from '../../api/calls/member-warnings.ts';
 import { namesakeOf } from '../../api/instance-names.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
 import { createMemberServer, servePlaceholder } from '../../server/etcd.ts';
-import {
-  type MemberOptions,
-  RemovedAsCorruptError,
-  RemovedAsLostError,
-  type RunningMember,
-  type Server,
-  salvageAdvice,
-  startServer,
-} from '../../server/index.ts';
+import { type MemberOptions, type Server, startServer } from '../../server/index.ts';
 import { checkPeerPort, hostCheckFor, loadSecurity, type Security } from '../../server/security.ts';
 import type { ConnectOptions } from '../connect.ts';
 import { consoleListener } from '../console/listener.ts';
@@ -38,9 +28,14 @@ import { localClock } from '../kv/clock.ts';
 import { MemberError, RefusedError } from '../kv/errors.ts';
 import { isWarningEvent } from '../kv/warnings.ts';
 import { Members } from '../members.ts';
+import { withInstanceAdvice } from './advice.ts';
 import { describeExtraMembers, describeMissingMembers, describeMoves } from './differences.ts';
+import { handOver } from './handover.ts';
 import { join } from './join.ts';
-import { prepareReplacement } from './predecessors.ts';
+import { ExtraVoterError, prepareReplacement, type Replacement } from './predecessors.ts';
+import { waitUntilReady } from './readiness.ts';
+import { recordInstance } from './record-instance.ts';
+import { WaitReporter } from './wait-reporter.ts';
 
 export interface InstanceOptions {
   readonly directory: string;
@@ -71,16 +66,11 @@ export interface InstanceOptions {
 }
 
 /** The member that an instance runs, and the cluster that it belongs to. */
-interface Identity extends Pick<MemberOptions, 'name' | 'cluster' | 'joins'> {
-  /** The member at another address that this one replaces. */
-  readonly replaces?: string | null;
-}
+type Identity = Pick<MemberOptions, 'name' | 'cluster' | 'joins'> & Partial<Replacement>;
 
 const POLL_INTERVAL_MS = 50;
 /** Generous, because a busy instance may be slow to respond. An instance that is down refuses the connection at once. */
 const REQUEST_TIMEOUT_MS = 5_000;
-/** Waits shorter than this are normal, and are not reported. */
-const REPORT_WAIT_AFTER_MS = 3_000;
 
 /**
  * Starts this instance's member. Resolves only once the member has joined and the cluster has its full fault tolerance
@@ -102,8 +92,11 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
   const console = memberConsole(at === null ? mode : undefined);
   const owner = await ownerAfterMigration(directory);
   await using peers = new OtherInstances(options);
-  const { replaces = null, ...identity } =
-    owner === null ? await joinOrFound(options, advertised, peers, security) : storedIdentity(owner, advertised);
+  const {
+    replaces = null,
+    isSuccessor = false,
+    ...identity
+  } = owner === null ? await joinOrFound(options, advertised, peers, security) : storedIdentity(owner, advertised);
   const failed = Promise.withResolvers<never>();
   failed.promise.catch(() => {}); // a failure after start-up is reported through `onFailed` alone
   const server = await startServer({
@@ -134,13 +127,15 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     throw withInstanceAdvice(error, directory);
   });
   const { member } = server;
+  void recordInstance(member, name);
   const warn = (difference: string): void => options.onWarning(printable(difference), 'clusterDiffers');
   try {
     // These are reported first, because a wrong address can keep the member from becoming ready.
     const moves = owner === null ? [] : describeMoves(member.status().members, cluster);
     for (const move of moves) warn(move);
     const instanceCount = owner === null ? cluster.size : 1;
-    await Promise.race([failed.promise, waitUntilReady(member, advertised, instanceCount, replaces, options)]);
+    const starting = { ...options, address: formatEndpoint(advertised), instanceCount, replaces, isSuccessor };
+    await Promise.race([failed.promise, waitUntilReady(member, starting)]);
     const reports = await peers.fetchClusterIds();
     // If two instances hold data from different clusters, the one that starts last detects it here.
     requireOneCluster([...reports, [name, member.status().clusterId]]);
@@ -156,7 +151,7 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     await server.close();
     throw error;
   }
-  return server;
+  return { ...server, close: () => handOver(member).finally(server.close) };
 }
 
 function storedIdentity(
@@ -190,15 +185,16 @@ async function joinOrFound(
       const unreachable = unreachableIn(reports);
       if (through.length > 0) {
         try {
-          const replaces = await prepareReplacement(options, advertised, through);
+          const replacement = await prepareReplacement(options, advertised, through);
           const onLost = (lost: string): void => {
-            if (replaces === null || namesakeOf(lost, cluster) === name) return;
+            if (replacement.replaces === null || namesakeOf(lost, cluster) === name) return;
             throw new Error(`member "${lost}" still has this address: start it at its new address, or remove it`);
           };
-          const self = { directory, name, peer: advertised, replaces, isReserved: false, onLost };
+          const self = { directory, name, instance: name, peer: advertised, ...replacement, isReserved: false, onLost };
           const { clusterId: joins, ...joined } = await join({ ...self, through, access });
-          return { ...joined, joins, replaces };
+          return { ...joined, joins, ...replacement };
         } catch (error) {
+          if (error instanceof ExtraVoterError) throw error;
           reporter.report(`it cannot join the cluster yet: ${errorMessage(error)}`);
         }
       } else if (unreachable.length > 0) {
@@ -214,74 +210,6 @@ async function joinOrFound(
     }
   } finally {
     await placeholder.close();
-  }
-}
-
-/**
- * Waits until all of these hold: the cluster has a leader, this member is a voter, the voters number more than half of
- * `instanceCount`, its address is stored, and any member that this one replaces has been removed.
- * @throws UnavailableError  if the member is quarantined, and so will never be ready
- */
-async function waitUntilReady(
-  member: RunningMember,
-  advertised: Endpoint,
-  instanceCount: number,
-  replaces: string | null,
-  { directory, onWaiting }: InstanceOptions,
-): Promise<void> {
-  const address = formatEndpoint(advertised);
-  const reporter = new WaitReporter(onWaiting);
-  for (;;) {
-    const status = member.status();
-    if (isQuarantinedMember(status)) throw new UnavailableError(describeDifferingData(directory));
-    const { leader, members, clusterId } = status;
-    const voters = members.filter(({ learner }) => !learner);
-    const here = members.filter(({ peerAddress }) => peerAddress === address).map(({ name }) => name);
-    // Any other member that is recorded here has moved, and may start much later.
-    const ownsAddress = here.includes(member.name) && !here.some((other) => isBeingReplaced(other, member));
-    const isReplacing = members.some(({ name }) => name === replaces);
-    const isVoter = voters.some(({ name }) => name === member.name);
-    // In a sharded store, most members never become voters of the core (the Paxos group that holds the shard map). So
-    // wait instead until the shards have replaced their replicas on removed members.
-    const hasJoined = member.isSharded ? await areGroupsRepaired(member) : isVoter && 2 * voters.length > instanceCount;
-    if (leader !== null && clusterId !== 0n && hasJoined && ownsAddress && !isReplacing) return;
-    const names = members.map(({ name }) => name).join(', ');
-    reporter.report(
-      leader === null && members.length > 0
-        ? `there is no leader: a majority of ${names} must be running`
-        : 'it is catching up with the other members',
-    );
-    await localClock.wait(POLL_INTERVAL_MS);
-  }
-}
-
-/** Whether the cluster is about to remove `other` in favour of this member. A sharded store first drains it. */
-function isBeingReplaced(other: string, { name, core }: RunningMember): boolean {
-  if (other === name) return false;
-  return core.learner.membership.joining.get(name) === other || core.machine.state.map.draining.includes(other);
-}
-
-/** Whether every Paxos group of a sharded store has replaced its replicas on removed members. */
-async function areGroupsRepaired(member: RunningMember): Promise<boolean> {
-  await member.refresh();
-  const names = new Set(member.status().members.map(({ name }) => name));
-  return member.keyspace.overview?.groups.every(({ replicas }) => replicas.every((node) => names.has(node))) ?? false;
-}
-
-/** Reports why a wait is long, without repeating the same reason. */
-class WaitReporter {
-  readonly #onWaiting: (reason: string) => void;
-  readonly #startedAtMs = localClock.now();
-  #lastReason = '';
-
-  constructor(onWaiting: (reason: string) => void) {
-    this.#onWaiting = onWaiting;
-  }
-
-  report(reason: string): void {
-    if (reason === this.#lastReason || localClock.now() - this.#startedAtMs < REPORT_WAIT_AFTER_MS) return;
-    this.#lastReason = reason;
-    this.#onWaiting(reason);
   }
 }
 
@@ -342,40 +270,4 @@ function requireOneCluster(reports: readonly ClusterReport[]): void {
     'foreignCluster',
     `"${first}" and "${second}" have data from two different clusters: ${remedy}`,
   );
-}
-
-function rejoinAdvice(directory: string): string {
-  return `move "${directory}" aside and start again; this instance will then rejoin the cluster and copy its data`;
-}
-
-function describeDifferingData(directory: string): string {
-  return (
-    `the data in "${directory}" differs from that of the other instances. Keep that directory, ` +
-    `which may hold the only correct data: ${rejoinAdvice(directory)}`
-  );
-}
-
-/**
- * Replaces the advice in a `lostData` or `removed` error. The original suggests CLI commands to replace the member, but
- * an embedded instance does that by itself when it starts with an empty directory.
- */
-function withInstanceAdvice(error: Error, directory: string): Error {
-  const remedy = rejoinAdvice(directory);
-  if (error instanceof RemovedAsCorruptError) return new MemberError('removed', describeDifferingData(directory));
-  if (error instanceof RemovedAsLostError) {
-    const what = `the member in "${directory}" was replaced or removed while it was unreachable`;
-    return new MemberError('removed', `${what}. ${salvageAdvice(directory)}. Then ${remedy}`);
-  }
-  switch ('code' in error ? error.code : '') {
-    case 'lostData':
-      return new MemberError(
-        'lostData',
-        `"${directory}" is missing data that other members have seen this member store. Either it is an old copy, or a ` +
-          `copy of it has run in its place: check the addresses in 'coterie member list', and stop any such copy. If you do not have the current directory, ${remedy}`,
-      );
-    case 'removed':
-      return new MemberError('removed', `the member in "${directory}" was replaced or removed: ${remedy}`);
-    default:
-      return error;
-  }
 }

@@ -18,6 +18,10 @@ export interface JoinOptions {
   readonly peer: Endpoint;
   /** Name or id of the member to replace, or null to add a member. */
   readonly replaces: string | null;
+  /** Whether the new member shares the vote of `replaces` until one of the two stops. Default: false. */
+  readonly isSuccessor?: boolean;
+  /** The instance of a service that will run the member. Default: none. */
+  readonly instance?: string;
   /**
    * Whether to start as the member that `member add` has already registered at the `peer` address, if that member has
    * never run, instead of adding a new member.
@@ -93,7 +97,7 @@ async function pollMemberList(
 
 /** Adds the new member, replacing any member at the same address, and returns its name. */
 async function addSelf(
-  { name, peer, replaces, isReserved, onLost }: JoinOptions,
+  { name, peer, replaces, isSuccessor = false, instance = '', isReserved, onLost }: JoinOptions,
   members: Members,
   list: MemberListResponse,
 ): Promise<string> {
@@ -112,5 +116,9 @@ async function addSelf(
       await members.change('memberRemove', id); // only voters are replaced; a learner is simply removed
     else replaced = lost;
   }
-  return describeMember((await members.add(address, name, replaced)).member).name;
+  const added = await members.add(address, name, replaced, {
+    instance,
+    isSuccessor: isSuccessor && replaced === replaces,
+  });
+  return describeMember(added.member).name;
 }

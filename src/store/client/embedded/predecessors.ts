@@ -1,5 +1,6 @@
-/** Decides which member an instance replaces when it starts at a new address with an empty directory. */
+/** Decides which member an instance replaces or succeeds when it starts with an empty directory. */
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
+import { UnavailableError } from '../../api/calls/errors.ts';
 import type { MemberDescription } from '../../api/member-status.ts';
 import type { StoreStatus } from '../backends/backend.ts';
 import type { ConnectOptions } from '../connect.ts';
@@ -17,16 +18,29 @@ interface Newcomer {
   readonly access: ConnectOptions;
 }
 
+export interface Replacement {
+  /** This instance's member at another address, or null if it has none to replace. */
+  readonly replaces: string | null;
+  /** Whether that member keeps its vote for as long as it runs. */
+  readonly isSuccessor: boolean;
+}
+
+const NO_REPLACEMENT: Replacement = { replaces: null, isSuccessor: false };
+
+/** Joining would bring the store closer to losing its quorum, and waiting would not help. */
+export class ExtraVoterError extends UnavailableError {}
+
 /**
- * Returns the name of this instance's member at another address if the leader cannot reach it, and otherwise null.
- * Removes the unreachable learners that interrupted replacements have left, because they would block this one.
- * @throws if there is no leader, or it does not answer
+ * Finds this instance's member at another address. The newcomer succeeds it if it answers, and replaces it if the
+ * leader cannot reach it. Removes the unreachable learners that interrupted replacements and rollbacks have left.
+ * @throws ExtraVoterError
+ * @throws any other error if the caller should try again
  */
 export async function prepareReplacement(
   { name, cluster, access }: Newcomer,
   advertised: Endpoint,
   through: readonly string[],
-): Promise<string | null> {
+): Promise<Replacement> {
   await using client = new Members(through, access);
   const isHere = ({ peerAddress }: MemberDescription): boolean => peerAddress === formatEndpoint(advertised);
   const ownMembers = ({ members }: StoreStatus): MemberDescription[] =>
@@ -34,18 +48,47 @@ export async function prepareReplacement(
 
   for (const deadlineMs = localClock.now() + DETECTION_MS_MAX; ; await localClock.wait(POLL_INTERVAL_MS)) {
     const known = await client.status();
-    if (ownMembers(known).every(isHere)) return null;
+    if (ownMembers(known).every(isHere)) return NO_REPLACEMENT;
     const status = await leaderStatus(known, access);
     const own = ownMembers(status);
     const lost = own.filter((member) => !isHere(member) && member.reachability === 'unreachable');
-    const isDecided = own.every((member) => isHere(member) || lost.includes(member));
-    if (!isDecided && localClock.now() < deadlineMs) continue;
-    // In a sharded store, a learner of the core is a full member.
-    const isReplaceable = ({ learner }: MemberDescription): boolean => !learner || status.groups !== undefined;
-    for (const member of lost) if (!isReplaceable(member)) await client.change('memberRemove', member.id);
-    if (own.some((member) => isHere(member) && !member.learner)) return null; // `join` replaces that voter
-    return lost.find(isReplaceable)?.name ?? null;
+    const running = own.filter((member) => !isHere(member) && !lost.includes(member));
+    // Instances are recorded only from format 10, which has successors.
+    const predecessor = running.findLast(({ instance }) => instance === name);
+    if (running.length > 0 && predecessor === undefined && localClock.now() < deadlineMs) continue;
+
+    const isFull = (member: MemberDescription): boolean => isFullMember(member, status);
+    for (const member of lost) if (!isFull(member)) await client.change('memberRemove', member.id);
+    const here = own.find(isHere);
+    if (here !== undefined && running.some((member) => member.predecessor === here.name))
+      throw new Error(`member "${here.name}" has this address until its successor has replaced it`);
+    if (here !== undefined && !here.learner) return NO_REPLACEMENT; // `join` replaces that voter
+    if (predecessor !== undefined) return { replaces: predecessor.name, isSuccessor: true };
+    const replaces = lost.find(isFull)?.name ?? null;
+    if (replaces === null && running.length > 0) refuseSecondExtraVoter(status, cluster);
+    return { replaces, isSuccessor: false };
   }
+}
+
+/** In a sharded store, a learner of the core is a full member, unless it is a successor. */
+function isFullMember({ learner, predecessor }: MemberDescription, { groups }: StoreStatus): boolean {
+  return !learner || (groups !== undefined && predecessor === undefined);
+}
+
+/**
+ * Before format 10, a newcomer beside a running member is one more voter. A deploy that does this for each host, and
+ * removes none of the old members, ends with half of the voters gone.
+ */
+function refuseSecondExtraVoter({ name, members }: StoreStatus, cluster: Newcomer['cluster']): void {
+  const voters = members.filter(({ learner }) => !learner);
+  const gone = voters.find(({ reachability }) => reachability === 'unreachable');
+  if (gone === undefined || voters.length <= cluster.size) return;
+  const endpoint = members.find((member) => member.name === name)?.clientAddress;
+  throw new ExtraVoterError(
+    `this instance's previous member is still running, so it would join as voter number ${voters.length + 1}, while ` +
+      `voter "${gone.name}" is unreachable. An instance shares the vote of its previous member only once every member ` +
+      `runs version 0.6 or later. Start "${gone.name}" or, if it is retired, run: coterie member remove ${gone.name} --endpoints ${endpoint}`,
+  );
 }
 
 async function leaderStatus(known: StoreStatus, access: ConnectOptions): Promise<StoreStatus> {

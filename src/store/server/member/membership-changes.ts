@@ -40,5 +40,6 @@ export class MembershipChanges {
 
 function isInEffect({ type, node }: MembershipChange, { voters, learners }: Membership): boolean {
   if (type === 'remove') return !voters.includes(node) && !learners.includes(node);
-  return type === 'promote' ? voters.includes(node) : type !== 'move' && learners.includes(node);
+  if (type === 'promote') return voters.includes(node);
+  return (type === 'addLearner' || type === 'join' || type === 'addSuccessor') && learners.includes(node);
 }

@@ -136,9 +136,10 @@ function describeMember(
   name: NodeId,
   learner: boolean,
   reachability: Reachability,
-  { cluster, addresses, joining }: Membership,
+  { cluster, addresses, joining, successors }: Membership,
 ): MemberDescription {
-  const { peer = null, client = '', advertised } = addresses.get(name) ?? {};
+  const { peer = null, client = '', advertised, instance } = addresses.get(name) ?? {};
+  const predecessor = successors?.get(name)?.predecessor;
   const peerAddress = peer === null ? '' : formatEndpoint(peer);
   return {
     id: memberId(cluster, name),
@@ -149,6 +150,8 @@ function describeMember(
     ...(learner && joining.has(name) && { isJoining: true }),
     reachability,
     ...(advertised && { advertised }),
+    ...(instance && { instance }),
+    ...(predecessor && { predecessor }),
   };
 }
 

@@ -1,7 +1,13 @@
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { MembershipChange, NodeAddresses } from '../../../replication/membership.ts';
 import { REMOVED_MAX } from '../../../replication/membership.ts';
 import { type Endpoint, parseEndpoint, splitScheme } from '../../../runtimes/host/net/endpoint.ts';
-import { clusterService, type Member as ListedMember, type MemberListResponse } from '../../api/cluster_pb.ts';
+import {
+  clusterService,
+  type Member as ListedMember,
+  type MemberAddRequest,
+  type MemberListResponse,
+} from '../../api/cluster_pb.ts';
 import type { MemberDescription, MemberStatus } from '../../api/member-status.ts';
 import { status } from '../../api/status-codes.ts';
 import { checkAdvertised, checkNewName } from '../../machine/member-checks.ts';
@@ -13,18 +19,23 @@ import { memberHeader } from './header.ts';
 import { appearsAsLearner, runsAsEtcd, waitForPromotions } from './joining.ts';
 import type { ServiceRegistry } from './registry.ts';
 
-/** The membership changes that an operator can request. Upgrades and demotions are automatic. */
-type Change = Exclude<MembershipChange, { type: 'upgrade' | 'demote' }>;
+/** The membership changes that an operator can request. The others are automatic. */
+type Change = Exclude<MembershipChange, { type: 'upgrade' | 'demote' | 'handOver' | 'barrier' }>;
 
 const NOT_FOUND = new Failure(status.NOT_FOUND, 'etcdserver: member not found');
 const BAD_URLS = new Failure(status.INVALID_ARGUMENT, 'etcdserver: given member URLs are invalid');
 const URLS_TAKEN = new Failure(status.FAILED_PRECONDITION, 'etcdserver: Peer URLs already exists');
 const NOT_A_LEARNER = new Failure(status.FAILED_PRECONDITION, 'etcdserver: can only promote a learner member');
+const SUCCESSORS_NEED_UPGRADE = new Failure(
+  status.FAILED_PRECONDITION,
+  'coterie: a successor can join only once every member runs version 0.6 or later',
+);
 
 /** etcd's error text for each kind of rejected change. */
 const REFUSAL_TEXTS: { readonly [Type in Change['type']]: string } = {
   addLearner: 'unhealthy cluster',
   join: 'unhealthy cluster',
+  addSuccessor: 'unhealthy cluster',
   remove: 're-configuration failed due to not enough started members',
   promote: 'can only promote a learner member which is in sync with leader',
   move: 'unhealthy cluster',
@@ -65,13 +76,16 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
     if (linearizable) await member.call(range(Buffer.from('\0'), { keysOnly: true }), { isForCore: true, signal });
     return listResponse(member.status(), scheme);
   });
-  registry.unary(clusterService.memberAdd, async ({ peerUrls, learner, name, replaces }) => {
+  registry.unary(clusterService.memberAdd, async (request) => {
+    const { peerUrls, learner, name, replaces, instance, isSuccessor } = request;
     const { members, removed = [] } = member.status();
     const peer = parsePeerUrl(peerUrls);
     if (peer === null) return BAD_URLS;
     const replaced = replaces === 0n ? null : find(replaces);
     if (replaced === undefined) return NOT_FOUND;
-    if (isTaken(peerUrls, replaced)) return URLS_TAKEN;
+    if (isTaken(peerUrls, isSuccessor ? null : replaced)) return URLS_TAKEN;
+    const hasSuccessors = member.clusterFormat >= FIRST_FORMAT.successors;
+    if (isSuccessor && !hasSuccessors) return SUCCESSORS_NEED_UPGRADE;
     const used = new Set([
       ...members.flatMap((listed) => [listed.name, listed.advertised?.name || []].flat()),
       ...removed,
@@ -84,11 +98,8 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
         : newestName(wanted || 'm', used);
     const problem = checkNewName(wanted || node) ?? checkNewName(node);
     if (problem !== null) return new Failure(status.INVALID_ARGUMENT, `coterie: ${problem}`);
-    const to = addressesOf(peer, peerUrls, null);
-    const added = learner
-      ? ({ type: 'addLearner', node, to } as const)
-      : ({ type: 'join', node, to, replaces: replaced?.name ?? null } as const);
-    const response = await change(added);
+    const to = { ...addressesOf(peer, peerUrls, null), ...(hasSuccessors && instance !== '' && { instance }) };
+    const response = await change(additionOf(request, node, to, replaced?.name ?? null));
     if (response instanceof Failure) return response;
     const isAdded = (listed: ListedMember): boolean => (listed.reserved || listed.name) === node;
     // etcdctl reports the kind of member that this response shows, and scripts compare that with what they asked for.
@@ -116,6 +127,11 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
     if (isTaken(peerUrls, found)) return URLS_TAKEN;
     return change({ type: 'move', node: found.name, to: addressesOf(peer, peerUrls, found) });
   });
+}
+
+function additionOf(request: MemberAddRequest, node: string, to: NodeAddresses, replaces: string | null): Change {
+  if (request.isSuccessor && replaces !== null) return { type: 'addSuccessor', node, to, predecessor: replaces };
+  return request.learner ? { type: 'addLearner', node, to } : { type: 'join', node, to, replaces };
 }
 
 /** Returns the address in the first URL. Returns null if there is none, or if any URL is invalid. */
@@ -175,7 +191,7 @@ function unusedName(name: string, used: ReadonlySet<string>): string {
 function listResponse(of: MemberStatus, scheme: string): MemberListResponse {
   const urls = (address: string, prefix: string): string[] => (address === '' ? [] : [`${prefix}://${address}`]);
   const members = of.members.map((listed): ListedMember => {
-    const { id, name, peerAddress, clientAddress, isJoining, advertised } = listed;
+    const { id, name, peerAddress, clientAddress, isJoining, advertised, instance = '', predecessor = '' } = listed;
     const learner = appearsAsLearner(listed, of);
     const isHiddenLearner = listed.learner && !learner;
     // As in etcd, a member that was added has no name until it starts, and a voter with a name does vote.
@@ -193,6 +209,8 @@ function listResponse(of: MemberStatus, scheme: string): MemberListResponse {
       clientUrls: advertised?.clientUrls.length ? [...advertised.clientUrls] : urls(clientAddress, scheme),
       learner,
       isHiddenLearner,
+      instance,
+      predecessor,
     };
   });
   return { ...memberHeader(of), revision: 0, members }; // etcd also puts revision 0 in this response's header

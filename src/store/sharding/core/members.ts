@@ -1,7 +1,9 @@
+import type { NodeId } from '../../../kernel/address.ts';
 import { changed, isMember, type MembershipChange } from '../../../replication/membership.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { Reconfiguration } from '../../../replication/reconfiguration.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
+import { pairedMembers, pairsOf } from '../../../replication/succession.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { checkChange } from '../../machine/member-checks.ts';
 import { coreCommandV6 } from '../formats/requests.ts';
@@ -9,6 +11,7 @@ import { encodeEnvelope, type MapChange } from '../messages.ts';
 import { checkRemoval } from '../placement/admin-requests.ts';
 import { replacedMembers } from '../placement/placer.ts';
 import type { CoreReplica } from './replica.ts';
+import { checkPairs, dueChanges, type Liveness } from './successors.ts';
 
 type ChangeRequest = Extract<PaxosMessage, { readonly type: 'changeMembership' }>;
 
@@ -18,11 +21,16 @@ type ChangeRequest = Extract<PaxosMessage, { readonly type: 'changeMembership' }
  * cannot be removed while a group needs its replica.
  */
 export class CoreMembers extends Reconfiguration {
+  /**
+   * When this replica, as leader, first saw each member of a pair. A member's silence counts only from then, because it
+   * may have been sent no heartbeats before. Absent while there are no pairs.
+   */
+  declare pairedAtMs?: ReadonlyMap<NodeId, number>;
+
   override onChangeMembership(request: ChangeRequest, replica: CoreReplica): void {
     const problem = checkChange(request.change);
     if (problem !== null) return this.answer(request, problem);
-    if (!replica.isLeader || replica.machine.state.map.version === 0) return super.onChangeMembership(request, replica);
-    const change = this.reviewChange(request.change, replica);
+    const change = replica.isLeader ? this.reviewChange(request.change, replica) : request.change;
     if (typeof change === 'string') this.answer(request, change);
     else super.onChangeMembership({ ...request, change }, replica);
   }
@@ -30,9 +38,40 @@ export class CoreMembers extends Reconfiguration {
   /** In a sharded store, leaves the removal of a replaced member to the placer, which first moves its replicas. */
   override advance(replica: CoreReplica): void {
     const { membership } = replica.learner;
-    const isSharded = replica.machine.state.map.version > 0;
-    if (membership.joining.size > 0 && isSharded && replacedMembers(membership).length > 0) return;
-    super.advance(replica);
+    const isDraining = membership.joining.size > 0 && isSharded(replica) && replacedMembers(membership).length > 0;
+    if (!isDraining) super.advance(replica);
+    if (membership.successors !== undefined) this.advancePairs(replica);
+    else if (this.pairedAtMs !== undefined) delete this.pairedAtMs;
+  }
+
+  private advancePairs(replica: CoreReplica): void {
+    const { leader, learner } = replica;
+    const { term } = leader;
+    if (term === null) return;
+    const nowMs = this.now();
+    const pairedAtMs = (node: NodeId): number => this.pairedAtMs?.get(node) ?? nowMs;
+    this.pairedAtMs = new Map(pairedMembers(learner.membership).map((node) => [node, pairedAtMs(node)]));
+    const liveness: Liveness = {
+      isAlive: (node) => leader.isAlive(node, replica),
+      silentMs: (node) => {
+        const heardAtMs = term.progress.get(node)?.sentAtMs ?? Number.NEGATIVE_INFINITY;
+        // Counted up to the last heartbeat timer, which is what notices a stall of the leader itself.
+        return liveness.isAlive(node) ? 0 : term.beatAtMs - Math.max(heardAtMs, term.awakeSinceMs, pairedAtMs(node));
+      },
+    };
+    const isAllowed = (change: MembershipChange): boolean =>
+      !isSharded(replica) || this.reviewShardedChange(change, replica) === change;
+    this.beginFirstSafe(dueChanges(learner.membership, liveness, isSharded(replica)).filter(isAllowed), replica);
+  }
+
+  /** A barrier also needs a fresh heartbeat from every predecessor. */
+  protected override checkLiveness(
+    change: MembershipChange,
+    isAlive: (node: NodeId) => boolean,
+    replica: CoreReplica,
+  ): string | null {
+    if (change.type === 'barrier') return checkPairs(replica.learner.membership, isAlive);
+    return super.checkLiveness(change, isAlive, replica);
   }
 
   /**
@@ -55,11 +94,25 @@ export class CoreMembers extends Reconfiguration {
   }
 
   /**
-   * Checks a membership change in a sharded store. Returns the change to propose, which may differ from the requested
-   * one, or an error message. Keep the words "ask again" in temporary errors: members of all versions match them to
-   * decide whether to retry.
+   * Checks a membership change on the leader. Returns the change to propose, which may differ from the requested one, or
+   * an error message. Keep the words "ask again" in temporary errors: members of all versions match them to decide
+   * whether to retry.
    */
   private reviewChange(change: MembershipChange, replica: CoreReplica): MembershipChange | string {
+    const { membership } = replica.learner;
+    const isAlive = (node: NodeId): boolean => replica.leader.isAlive(node, replica);
+    // A barrier that waited for a member known to be down would hold up that member's replacement.
+    if (change.type === 'barrier') return checkPairs(membership, isAlive) ?? change;
+    if (isSharded(replica)) return this.reviewShardedChange(change, replica);
+    if (change.type !== 'remove') return change;
+    const pair = pairsOf(change.node, membership).findLast(({ successor }) => isAlive(successor));
+    const keepsQuorum = membership.voters.length > 1 && this.checkLiveness(change, isAlive, replica) === null;
+    if (pair === undefined || keepsQuorum) return change;
+    if (!pair.isTakingOver) this.beginFirstSafe([{ type: 'handOver', node: pair.successor }], replica);
+    return `${pair.successor} must vote before ${change.node} can be removed: ask again`;
+  }
+
+  private reviewShardedChange(change: MembershipChange, replica: CoreReplica): MembershipChange | string {
     const {
       leader: { term },
       learner: { membership },
@@ -72,7 +125,8 @@ export class CoreMembers extends Reconfiguration {
       return `cannot promote ${change.node}: a sharded store chooses the core's voters itself; to change their number, run 'shards set --core-voters 3' or 'shards set --core-voters 5'`;
     // A removed member's name cannot be reused. Groups identify voters, and the request ids of routers, by node name,
     // so they would confuse the new node with the removed one.
-    if ((change.type === 'join' || change.type === 'addLearner') && membership.removed.includes(change.node))
+    const isAddition = change.type === 'join' || change.type === 'addLearner' || change.type === 'addSuccessor';
+    if (isAddition && membership.removed.includes(change.node))
       return `the name ${change.node} belonged to a removed member, and a sharded store cannot reuse it: give the new member another name`;
     if (change.type === 'join') {
       const { node, to, replaces } = change;
@@ -96,4 +150,8 @@ export class CoreMembers extends Reconfiguration {
       replica,
     );
   }
+}
+
+function isSharded({ machine }: CoreReplica): boolean {
+  return machine.state.map.version > 0;
 }

@@ -5,6 +5,7 @@ import { slotAfter } from '../../../replication/log.ts';
 import { everyone, type Membership } from '../../../replication/membership.ts';
 import type { Command, Value } from '../../../replication/messages.ts';
 import type { Replica } from '../../../replication/replica.ts';
+import { withPairs } from '../../../replication/succession.ts';
 import type { GroupId } from '../../api/shard.ts';
 import type { CorruptAlarm } from '../core/corrupt-alarms.ts';
 import { applyMapChange } from '../core/map-changes.ts';
@@ -43,7 +44,7 @@ export function forceCoreQuorum(replica: Replica, map: StoreMap, message: ForceQ
       ...(quarantines && { quarantines }),
     });
   const shrink = (before: Membership): Membership => ({
-    ...before,
+    ...withPairs(before, []),
     learners: everyone(before).filter((node) => node !== replica.node && survivors.includes(node)),
     addresses: new Map([...before.addresses].filter(([node]) => survivors.includes(node))),
     joining: new Map(),

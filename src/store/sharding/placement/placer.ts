@@ -2,6 +2,7 @@ import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { everyone, type Membership, type MembershipChange, membershipOf } from '../../../replication/membership.ts';
+import { pairsIn } from '../../../replication/succession.ts';
 import type { GroupId } from '../../api/shard.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import { type CorruptAlarm, quarantinedGroups } from '../core/corrupt-alarms.ts';
@@ -220,7 +221,13 @@ export class Placer {
         isFilled,
       };
     });
-    const draining = new Set([...map.draining, ...replacedMembers(this.membership)]);
+    const pairs = pairsIn(this.membership);
+    const handingOver = pairs.filter(({ isTakingOver }) => isTakingOver).map(({ predecessor }) => predecessor);
+    const draining = new Set([...map.draining, ...replacedMembers(this.membership), ...handingOver]);
+    // A successor gets replicas only as its predecessor gives them up, so that a rollback can stop it at no cost.
+    const waiting = pairs
+      .filter(({ predecessor, isTakingOver }) => !isTakingOver && !map.draining.includes(predecessor))
+      .map(({ successor }) => successor);
     const nodes = everyone(this.membership).map((node): NodeView => {
       const { domain = node, isClosed = false, isLowOnSpace, disk } = this.reports.get(node)?.report ?? {};
       const space = { ...(isLowOnSpace !== undefined && { isLowOnSpace }), ...(disk !== undefined && { disk }) };
@@ -232,7 +239,7 @@ export class Placer {
         health: this.healthOf(node, map, nowMs),
         core,
         isDraining: draining.has(node),
-        isClosed,
+        isClosed: isClosed || waiting.includes(node),
         ...space,
         ...(quarantined.length > 0 && { quarantined, isClosed: true }),
       };

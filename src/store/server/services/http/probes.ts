@@ -24,7 +24,8 @@ const PROBES = new Map<string, Readonly<Record<string, Check>>>([
       serializable_read: (member) => read(member, true),
       linearizable_read: checkCaughtUp,
       non_learner: (member) => {
-        const isLearner = member?.status().members.some(({ name, learner }) => learner && name === member.name);
+        const self = member?.status().members.find(({ name }) => name === member.name);
+        const isLearner = self?.learner && self.predecessor === undefined; // a successor serves beside its predecessor
         return isLearner && !member?.isSharded ? 'not supported for learner' : null; // most nodes of a sharded store are learners in the core group
       },
       revocation_list: checkRevocationList,

@@ -1,0 +1,27 @@
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
+import { backgroundDelay } from '../../server/environment.ts';
+import type { RunningMember } from '../../server/index.ts';
+import { clusterFormat } from '../../server/keyspace/cluster-format.ts';
+
+const RETRY_MS = 200;
+
+/** Returns whether the membership could say that `instance` runs this member, but does not yet. */
+export function needsInstanceRecord({ name, core }: RunningMember, instance: string): boolean {
+  const { membership } = core.learner;
+  return clusterFormat(membership) >= FIRST_FORMAT.successors && membership.addresses.get(name)?.instance !== instance;
+}
+
+/**
+ * Stores in the membership which instance runs this member, as soon as the cluster's format allows. The instance's next
+ * host finds its predecessor by that. Names cannot tell: in a store that began in one process, instance `b` may run
+ * member `a`.
+ */
+export async function recordInstance(member: RunningMember, instance: string): Promise<void> {
+  const { name, core, lifecycle, environment } = member;
+  while (!lifecycle.isClosing && !lifecycle.isQuarantined && lifecycle.failure === null) {
+    if (core.learner.membership.addresses.get(name)?.instance === instance) return;
+    if (needsInstanceRecord(member, instance))
+      await member.changeMembers({ type: 'move', node: name, to: { peer: null, client: '', instance } });
+    await backgroundDelay(environment, RETRY_MS);
+  }
+}

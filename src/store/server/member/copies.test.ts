@@ -1,0 +1,137 @@
+/** What a supervisor's restarts make of a copied data directory. */
+import assert from 'node:assert/strict';
+import { cpSync, rmSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { describe, test } from 'node:test';
+import { freePorts } from '../../../../test/e2e/ports.ts';
+import { until } from '../../../../test/e2e/until.ts';
+import { IS_WIDE } from '../../../../test/seeds.ts';
+import { DataDirectory } from '../../../runtimes/host/directory/directory.ts';
+import type { MemberOptions } from './options.ts';
+import type { HostedMember } from './start-member.ts';
+import { stoppedCluster, write } from './stopped-cluster.fixture.ts';
+
+/** More than a handshake's history holds. */
+const RESTARTS = IS_WIDE ? 300 : 70;
+const LOST_DATA = { code: 'lostData' };
+const DUPLICATE = { code: 'duplicateMember', message: /remove the file ".*duplicate\.json"/ };
+
+function copyOf(root: string, name: string): string {
+  const copy = join(root, `${name}-copy`);
+  const filter = (file: string) => !/^lock|\.[0-9a-f-]{36}$/.test(basename(file));
+  cpSync(join(root, name), copy, { recursive: true, filter });
+  return copy;
+}
+
+async function newAddresses() {
+  const ports = await freePorts(3);
+  return new Map([...'abc'].map((name, index) => [name, { host: '127.0.0.1', port: ports[index] }]));
+}
+
+async function crashRepeatedly(path: string, node: string): Promise<void> {
+  const directory = await DataDirectory.open(path, { node, cluster: 'a,b,c' });
+  for (let start = 0; start < RESTARTS; start += 1) await directory.beginIncarnation(1_000_000);
+  await directory.close();
+}
+
+/** Rejects with the member's refusal, also if a busy peer answers only after the start. */
+function refusalOf(start: (options: Partial<MemberOptions>) => Promise<HostedMember>): Promise<never> {
+  return new Promise((_, reject) => {
+    const starting = start({
+      onFailed: (error) => void starting.then((member) => member.close()).then(() => reject(error)),
+    });
+    starting.catch(reject);
+  });
+}
+
+describe('copied directories', { concurrency: true }, () => {
+  test('an old copy stays refused through a restart loop, also once its only witness is down', async (t) => {
+    const { root, start } = await stoppedCluster(t);
+    const directory = copyOf(root, 'c');
+    const [b, c] = await Promise.all([start('b'), start('c')]);
+    await write(c);
+    await c.close();
+    await assert.rejects(
+      refusalOf((options) => start('c', { ...options, directory })),
+      LOST_DATA,
+    );
+    const a = await start('a');
+    for (let restart = 0; restart < RESTARTS; restart += 1) await assert.rejects(start('c', { directory }), LOST_DATA);
+    await b.close();
+    await assert.rejects(start('c', { directory }), { ...LOST_DATA, message: /at an earlier start/ });
+    // The refused starts have left no trace at a, which accepted them.
+    await start('c');
+    await write(a);
+  });
+
+  for (const [witness, copied] of ['ac', 'ca']) {
+    test(`an old copy of ${copied} is refused after many starts that reached no peer, and its original is not`, async (t) => {
+      const { root, start } = await stoppedCluster(t);
+      const directory = copyOf(root, copied);
+      const [, original] = await Promise.all([start(witness), start(copied)]);
+      await write(original);
+      await original.close();
+      for (const path of [directory, join(root, copied)]) await crashRepeatedly(path, copied);
+      await assert.rejects(
+        refusalOf((options) => start(copied, { ...options, directory })),
+        LOST_DATA,
+      );
+      await write(await start(copied));
+    });
+  }
+
+  test('a copy that was started beside its original stays refused after the original has stopped', async (t) => {
+    const { root, start } = await stoppedCluster(t);
+    const staging = { directory: copyOf(root, 'c'), cluster: await newAddresses() };
+    const c = await start('c');
+    await assert.rejects(start('c', staging), DUPLICATE);
+    await c.close();
+    await assert.rejects(start('c', staging), DUPLICATE);
+    await assert.rejects(start('c', { ...staging, cluster: await newAddresses() }), DUPLICATE);
+
+    rmSync(join(staging.directory, 'duplicate.json'));
+    const [moved] = await Promise.all([start('c', staging), start('b', { cluster: staging.cluster })]);
+    await write(moved);
+  });
+
+  test('a close outdates the copies of an idle member', async (t) => {
+    const { root, start } = await stoppedCluster(t);
+    const members = await Promise.all([start('a'), start('b'), start('c')]);
+    for (const member of members) await write(member);
+    const follower = members.find(({ core }) => !core.isLeader) ?? assert.fail();
+    const directory = copyOf(root, follower.name);
+    await follower.close();
+    await assert.rejects(
+      refusalOf((options) => start(follower.name, { ...options, directory })),
+      LOST_DATA,
+    );
+  });
+
+  test('copies of a majority, at addresses of their own, do not take in an original', async (t) => {
+    const { root, start } = await stoppedCluster(t);
+    const cluster = await newAddresses();
+    const [copy] = await Promise.all([...'ab'].map((name) => start(name, { directory: copyOf(root, name), cluster })));
+    await write(copy);
+    const lines: string[] = [];
+    const c = await start('c', { onLog: (line) => lines.push(line) });
+    await until(
+      () => lines.find((line) => /may be a copy/.test(line)),
+      () => `c has refused no copy: ${lines.join('\n')}`,
+    );
+    assert.ok(!c.node.isConnected('a') && !c.node.isConnected('b'));
+    await start('a');
+    await write(c);
+    assert.equal(c.status().revision, copy.status().revision, 'each store has one write');
+  });
+
+  test('all addresses change, one member at a time', async (t) => {
+    const { start } = await stoppedCluster(t);
+    const cluster = await newAddresses();
+    const members = await Promise.all([start('a'), start('b'), start('c')]);
+    for (const member of members) await write(member);
+    for (const member of members) {
+      await member.close();
+      await write(await start(member.name, { cluster }));
+    }
+  });
+});
