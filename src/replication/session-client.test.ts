@@ -77,3 +77,16 @@ for (const ending of ['time out', 'are cancelled']) {
     assert.deepEqual(sentAtMs, [0, 500, 1_000]);
   });
 }
+
+// A shard forgets a request some time after its deadline, and would execute a later copy again.
+test('a client that was paused beyond a deadline does not resend the call, even before its timer fires', () => {
+  const client = new SessionClient({ node: 'a', life: 1, replica: REPLICA, retryMs: 100 });
+  const run = (event, now) => step(client, event, { self: address('a'), now, choose: () => 0 });
+  const sent = (message, now) =>
+    run({ type: 'message', from: REPLICA, message }, now).filter(({ type }) => type === 'send').length;
+  sent({ type: 'call', id: 1, body: new Uint8Array(0), timeoutMs: 5_000 }, 0);
+  assert.equal(sent({ type: 'opened', nonce: '1-1', session: 7 }, 0), 1);
+  assert.equal(sent({ type: 'leaderFound', leader: REPLICA, round: 2 }, 700_000), 0);
+  assert.equal(sent({ type: 'reachable', replicas: [address('b')] }, 700_000), 0);
+  assert.match(JSON.stringify(run({ type: 'timer', timer: 'retry' }, 700_000)), /unknownOutcome/);
+});

@@ -272,6 +272,8 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
 
   private sendCopy(session: number, sequence: number, outstanding: Outstanding): void {
     if (this.target === null) return;
+    // After a pause, a message can come before the timer that ends the call. Its first copy may be forgotten by now.
+    if (outstanding.copies > 0 && this.now() > outstanding.deadlineMs) return;
     outstanding.copies += 1;
     outstanding.sentAtMs = this.now();
     const { principal = '', body } = outstanding.call;

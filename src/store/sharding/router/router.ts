@@ -7,6 +7,7 @@ import { type Boot, Process } from '../../../kernel/process.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import type { ReadMode, Timing } from '../../../replication/options.ts';
 import type { CallOutcome, Cancel } from '../../../replication/session-client.ts';
+import { LONG_PAUSE_MS } from '../../api/deduplication-ttl.ts';
 import type { Blocker, GroupId, Shard } from '../../api/shard.ts';
 import { Auth } from '../../machine/auth/auth.ts';
 import type { StoreMachineOptions } from '../../machine/machine.ts';
@@ -182,7 +183,8 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
    */
   queuedFetches: RevisionFetch[] = [];
   fetching: { readonly id: number; readonly fetches: readonly RevisionFetch[] } | null = null;
-  isTicking = false;
+  /** When the `tick` timer is due, or null if it is not set. It is set while there is any top-level task. */
+  tickAtMs: number | null = null;
   lastId: number;
 
   readonly node: NodeId;
@@ -213,6 +215,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   }
 
   override onMessage(from: Address, message: RouterMessage): void {
+    this.dropRequestsAfterPause();
     switch (message.type) {
       case 'route':
         return this.onRoute(message);
@@ -254,11 +257,12 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   }
 
   override onTimer(timer: RouterTimer): void {
+    this.dropRequestsAfterPause();
     if (timer === 'batch') return this.links.onBatchTimer(this);
     if (timer === 'admit') return this.backlog.admit(this);
     if (timer === 'pause') return this.onPauseTimer();
     if (timer === 'fetch') return this.querySequencer();
-    this.isTicking = false;
+    this.tickAtMs = null;
     this.renewMaps();
     for (const [id, { deadlineMs }] of this.roots) if (this.now() >= deadlineMs) this.giveUp(id);
     this.queuedFetches = this.queuedFetches.filter(({ id, group }) => group !== null || this.waiters.has(id));
@@ -289,8 +293,22 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   }
 
   private tick(): void {
-    if (!this.isTicking) this.setTimer('tick', this.timing.heartbeatMs);
-    this.isTicking = true;
+    if (this.tickAtMs !== null) return;
+    this.setTimer('tick', this.timing.heartbeatMs);
+    this.tickAtMs = this.now() + this.timing.heartbeatMs;
+  }
+
+  /**
+   * After a long pause of this process, ends the overdue requests before any event can make them send a command. They are
+   * not detached: the shards may have forgotten that they executed them. Recovery releases any locks that they hold.
+   */
+  private dropRequestsAfterPause(): void {
+    if (this.tickAtMs === null || this.now() - this.tickAtMs < LONG_PAUSE_MS) return;
+    for (const [id, { name, deadlineMs, blocker, isDetached }] of this.roots) {
+      if (this.now() < deadlineMs) continue;
+      if (isDetached) this.discard(id);
+      else this.fail(name, this.stop(name), blocker);
+    }
   }
 
   /**

@@ -9,6 +9,7 @@ import { FORMAT_0_2, FORMAT_0_3 } from '../../../../runtimes/host/directory/form
 import { Channel } from '../../../../runtimes/host/net/channel.ts';
 import { RANDOM_SESSION_MIN, type ToClient, type ToMember } from '../../../api/calls/native-messages.ts';
 import { IncrementRequest, StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
+import { DEDUPLICATION_TTL_MS } from '../../../api/deduplication-ttl.ts';
 import { refuse } from '../../../api/refusal.ts';
 import { DEFAULT_REQUEST_LIMITS, type RequestLimits } from '../../../machine/validate.ts';
 import { RunningMember } from '../../member/member.ts';
@@ -139,4 +140,20 @@ describe('a client of members of 0.3, which refuse outside the log', () => {
     await using store = connect(served.address, LONG_TIMEOUT);
     await assert.rejects(store.commit(TXN), { code: 'tooManyOperations' });
   });
+});
+
+test('a member that was paused until the shards forgot a write does not execute the copy in its socket', async (t) => {
+  await using served = await serveMember();
+  await enableSharding([served], ['m']);
+  const { session, channel, socket } = await openSession(t, served);
+  const { environment, keyspace } = served.member;
+  const { realNow } = environment;
+  t.mock.method(environment, 'realNow', () => realNow() + DEDUPLICATION_TTL_MS);
+  const { mock: routed } = t.mock.method(keyspace, 'route');
+  channel.send(['execute', session, 1, 0, StoreRequest.encode(TXN)]);
+  await until(
+    () => socket.destroyed || routed.callCount() > 0 || undefined,
+    () => 'the connection stays open',
+  );
+  assert.equal(routed.callCount(), 0);
 });

@@ -26,12 +26,14 @@ import {
   type View,
 } from '../../../api/calls/native-messages.ts';
 import { StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
+import { LONG_PAUSE_MS } from '../../../api/deduplication-ttl.ts';
 import type { Blocker } from '../../../api/shard.ts';
 import { status } from '../../../api/status-codes.ts';
 import { toGatewayMessage } from '../../../machine/node.ts';
 import type { StoreResult, Unfinished } from '../../../machine/outcome.ts';
 import { isOperation } from '../../../machine/validate.ts';
 import type { ClientConnection, Member, RoutedRequest } from '../../api.ts';
+import type { Environment } from '../../environment.ts';
 import type { Origin } from '../../transport/call.ts';
 import type { NativeAcceptor, NativeHandler, NativeLink } from '../../transport/native/link.ts';
 import { type Authenticator, countAuthRefusal } from '../auth/authenticator.ts';
@@ -99,6 +101,7 @@ export class NativeService implements NativeAcceptor {
     const view = clusterView(this.#member);
     for (const nativeClient of this.#clients) {
       nativeClient.login.sendView(['view', view]);
+      nativeClient.noticePause();
       nativeClient.writes.expire();
       nativeClient.reads.expire();
     }
@@ -119,6 +122,11 @@ class NativeClient {
    * other clients.
    */
   #randomSession: number | null = null;
+  readonly #environment: Environment;
+  /** When this member was last seen running, by `realNow`. */
+  #runningAtMs: number;
+  /** Whether this member was paused for long while the connection was open, so that unread writes may be that old. */
+  #hasSpannedPause = false;
 
   constructor(
     origin: Origin,
@@ -129,6 +137,8 @@ class NativeClient {
     gate: CommandGate,
     onClosed: () => void,
   ) {
+    this.#environment = counts.environment;
+    this.#runningAtMs = counts.environment.realNow();
     this.#gate = gate;
     this.#replicaLink = replicaLink;
     this.writes = new PendingNativeCalls(counts, 'writes', origin);
@@ -144,6 +154,20 @@ class NativeClient {
       },
     });
     this.login = new NativeLogin(authenticator, origin, this.connection, counts);
+  }
+
+  /** Called every second, and before each routed write. */
+  noticePause(): void {
+    const nowMs = this.#environment.realNow();
+    this.#hasSpannedPause ||= nowMs - this.#runningAtMs >= LONG_PAUSE_MS;
+    this.#runningAtMs = nowMs;
+  }
+
+  /** Passes a write to the router. After a pause, a client that still wants the write resends it on a new connection. */
+  #route(command: RoutedRequest): void {
+    this.noticePause();
+    if (this.#hasSpannedPause) this.connection.close();
+    else this.#replicaLink.route(command);
   }
 
   #onClient(message: ToMember): void {
@@ -201,7 +225,7 @@ class NativeClient {
     const client = this.#replicaLink.address;
     switch (verdict.type) {
       case 'pass':
-        if (session < SECRET_SESSION_MIN) return this.#replicaLink.route(command);
+        if (session < SECRET_SESSION_MIN) return this.#route(command);
         return this.#replicaLink.send({
           type: 'request',
           command: { type: 'execute', client, session, sequence, acknowledged, principal, body },
