@@ -7,6 +7,7 @@
  * operation. `KeyValue.decode` skips the field, so no client sees it. A split or merge would drop the field, but hash
  * partitions have neither.
  */
+import { concatBytes } from '../../../kernel/data/concat-bytes.ts';
 import { type Codec, message, read, write } from '../../api/codec.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 
@@ -21,11 +22,7 @@ const extensionV10: Codec<{ readonly indexInOperation: number }> = message(
 export function encodeRowValue(kv: KeyValue, indexInOperation: number): Uint8Array {
   const encoded = KeyValue.encode(kv);
   if (indexInOperation === 0) return encoded;
-  const extension = extensionV10.encode({ indexInOperation });
-  const row = new Uint8Array(encoded.length + extension.length);
-  row.set(encoded);
-  row.set(extension, encoded.length);
-  return row;
+  return concatBytes([encoded, extensionV10.encode({ indexInOperation })]);
 }
 
 /** Returns 0 if the row does not have the field. */

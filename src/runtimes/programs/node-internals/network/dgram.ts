@@ -1,5 +1,6 @@
 /** Puts a simulated handle under each `dgram.Socket` that a program creates. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { concatBytes } from '../../../../kernel/data/concat-bytes.ts';
 import { bytesOf } from '../../bytes-of.ts';
 import {
   canonical,
@@ -16,7 +17,6 @@ import type { Replacements } from '../../replacements.ts';
 import { nodeBinding, symbolOf } from '../binding.ts';
 import { errno } from './errno.ts';
 import { Handle } from './handle.ts';
-import { join } from './stream-handle.ts';
 
 const DATAGRAM_BYTES_MAX = 65_507;
 /** Linux's `rmem_default` and `wmem_default`. */
@@ -80,7 +80,7 @@ class DatagramHandle extends Handle {
 
   /** A connected socket is given no port and address. Returns the length plus one, which Node takes as a completed send. */
   send(_request: object, parts: readonly Uint8Array[], _count: number, port: unknown, address?: string): number {
-    const bytes = join(parts.map(bytesOf));
+    const bytes = concatBytes(parts.map(bytesOf));
     if (this.isClosed) return bytes.length + 1;
     const to = typeof address === 'string' ? { address: destination(address), port: Number(port) } : this.#remote;
     if (to === null || this.#receiver === null) return errno('EDESTADDRREQ');

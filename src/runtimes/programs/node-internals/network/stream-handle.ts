@@ -1,4 +1,5 @@
 import type { AsyncResource } from 'node:async_hooks';
+import { concatBytes } from '../../../../kernel/data/concat-bytes.ts';
 import { canonical, describeEndpoint, destination, type Endpoint } from '../../network/addresses.ts';
 import { NO_REAL_SERVERS } from '../../network/names.ts';
 import { type KeepAlive, SEGMENT_BYTES_MAX, type TcpConnection, type TcpRoute } from '../../network/tcp.ts';
@@ -257,7 +258,7 @@ export class StreamHandle extends Handle {
 
   /** Node 26 passes no request, and gets one back if the write has to wait. */
   #write(request: Request | null, parts: readonly Uint8Array[]): number | Request {
-    const bytes = join(parts);
+    const bytes = concatBytes(parts);
     const connection = this.#connection;
     streams.streamBaseState[streams.kBytesWritten] = bytes.length;
     streams.streamBaseState[streams.kLastWriteWasAsync] = 0;
@@ -342,15 +343,4 @@ function takeWriteError(connection: TcpConnection): number {
   const code = connection.error ?? 'EPIPE';
   connection.error = null;
   return errno(code);
-}
-
-/** Copies the parts into memory of their own, which neither the program nor Node's buffer pool can change. */
-export function join(parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let offset = 0;
-  for (const part of parts) {
-    bytes.set(part, offset);
-    offset += part.length;
-  }
-  return bytes;
 }
