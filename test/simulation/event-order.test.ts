@@ -1,19 +1,27 @@
 /** As in etcd, the events of a revision are in the order of its operations, and those of one operation in key order. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Random } from '../../src/exports/kernel.ts';
+import { address, Random } from '../../src/exports/kernel.ts';
 import { membershipOf } from '../../src/exports/protocols.ts';
 import { FORMAT, FORMAT_0_5 } from '../../src/runtimes/host/directory/format.ts';
-import { fromByteString as bytes } from '../../src/store/api/byte-string.ts';
+import { fromByteString as bytes, toByteString } from '../../src/store/api/byte-string.ts';
 import { partitionOf } from '../../src/store/api/shard.ts';
-import { EVERYTHING, put, remove, txn } from '../../src/store/machine/requests.ts';
+import { WatchCreate } from '../../src/store/api/watch_pb.ts';
+import { TRUSTED } from '../../src/store/machine/auth/principal.ts';
+import { REPLICA } from '../../src/store/machine/process-names.ts';
+import { EVERYTHING, put, range, remove, txn } from '../../src/store/machine/requests.ts';
 import { NODES } from '../../src/store/sharding/cluster.fixture.ts';
+import { replicaName } from '../../src/store/sharding/map.ts';
 import { shardableNode } from '../../src/store/sharding/node.ts';
+import { CoordinatorTask } from '../../src/store/sharding/router/commit.ts';
+import { HistoryTask } from '../../src/store/sharding/router/history.ts';
+import { PAUSE } from '../../src/store/sharding/router/task.ts';
 import { WatchedCluster } from './watched-cluster.ts';
 
 const KEYS = Array.from({ length: 30 }, (_, at) => `key${10 + at}`);
 const SHUFFLED = new Random(1).shuffle([...KEYS]);
 const PARTITIONS = 3;
+const BY_PARTITION = KEYS.toSorted((a, b) => partitionOf(a, PARTITIONS) - partitionOf(b, PARTITIONS));
 /** With these, a delete takes several commands, and a watch reads its revision in several parts. */
 const SMALL_LIMITS = { deleteKeysMax: 3, pageRowsMax: 2, historyPageBytesMax: 200 };
 
@@ -32,6 +40,12 @@ function storeOf({ shards, limits = {}, format = FORMAT, ttlSeconds = 3_600 }) {
   return cluster;
 }
 
+function restart(cluster, nodes) {
+  for (const node of nodes) cluster.simulation.crash(node);
+  for (const node of nodes) cluster.simulation.restart(node);
+  cluster.wait(2_000);
+}
+
 /** Checks watches that are open during `change`, and watches that read it from history after a restart. */
 function assertOrder(cluster, change, expected) {
   const some = { key: bytes('key15'), end: bytes('key33'), previous: true };
@@ -40,9 +54,7 @@ function assertOrder(cluster, change, expected) {
   const startRevision = live[0].next;
   change();
   cluster.wait(1_000);
-  for (const node of NODES) cluster.simulation.crash(node);
-  for (const node of NODES) cluster.simulation.restart(node);
-  cluster.wait(2_000);
+  restart(cluster, NODES);
   const late = [EVERYTHING, some].map((keys) => cluster.watch({ ...keys, startRevision }, 'c'));
   cluster.wait(1_000);
   for (const [wide, narrow] of [live, late]) {
@@ -103,6 +115,109 @@ for (const [layout, options] of Object.entries({
 
 test('while a member of 0.5 remains, every member reports a delete in the order of the partitions, as 0.5 does', () => {
   const cluster = storeOf({ shards: PARTITIONS, limits: SMALL_LIMITS, format: FORMAT_0_5 });
-  const byPartition = KEYS.toSorted((a, b) => partitionOf(a, PARTITIONS) - partitionOf(b, PARTITIONS));
-  assertOrder(cluster, () => cluster.call(removeRange('key', 'kez')), byPartition);
+  assertOrder(cluster, () => cluster.call(removeRange('key', 'kez')), BY_PARTITION);
+});
+
+const beginRequest = (cluster, request) => cluster.begin({ type: 'request', request, principal: TRUSTED });
+
+describe('in the middle of a delete across hash partitions', () => {
+  /** Deletes all keys, and reads the first parts of that revision from history at node a. */
+  function halfRead() {
+    const cluster = storeOf({ shards: PARTITIONS, limits: SMALL_LIMITS });
+    const { revision } = cluster.call(removeRange('key', 'kez'));
+    cluster.wait(1_000);
+    const { watches } = cluster.servers.at('a');
+    const now = cluster.reply(cluster.begin({ type: 'position' }));
+    const watch = watches.open(WatchCreate.of({ ...EVERYTHING, startRevision: revision }), () => {}, now);
+    const readPart = () => {
+      let part = null;
+      watches.read(watch, null, (read) => {
+        part = read;
+      });
+      cluster.until(() => part !== null);
+      cluster.wait(100);
+      return part.events.map(({ kv }) => toByteString(kv.key));
+    };
+    const read = (countMin = Number.POSITIVE_INFINITY) => {
+      const keys = [];
+      for (let parts = 0; keys.length < countMin && watch.nextRevision <= revision; parts += 1) {
+        assert(parts < 200, 'the watch does not advance');
+        keys.push(...readPart());
+      }
+      return keys;
+    };
+    const first = read(KEYS.length / 3);
+    assert(watch.nextSub > 0, 'the revision must be read only in part');
+    return { cluster, watch, first, readPart, read };
+  }
+
+  test('a watch whose read times out continues where it was', (t) => {
+    const { first, readPart, read } = halfRead();
+    const { mock } = t.mock.method(HistoryTask.prototype, 'begin', function () {
+      return this.after(PAUSE, 'begin');
+    });
+    assert.deepEqual(readPart(), []);
+    assert(mock.callCount() > 0);
+    mock.restore();
+    assert.deepEqual([...first, ...read()], KEYS);
+  });
+
+  test('a watch that is reset gets the whole revision again', () => {
+    const { watch, read } = halfRead();
+    watch.nextSub = 0; // as a stream does that has no memory for the rest
+    assert.deepEqual(read(), KEYS);
+  });
+
+  test('a watch continues where it was after the other nodes restart', () => {
+    const { cluster, first, read } = halfRead();
+    restart(cluster, ['b', 'c']);
+    assert.deepEqual([...first, ...read()], KEYS);
+  });
+
+  test('a restart of all nodes keeps the order of the keys that are yet to be deleted', () => {
+    const cluster = storeOf({ shards: PARTITIONS, limits: SMALL_LIMITS });
+    const replicas = cluster.map.shards.map(({ group }) =>
+      cluster.simulation.process(address('a', replicaName(group))),
+    );
+    const countRows = () => replicas.reduce((sum, { machine }) => sum + machine.versions.rows, 0);
+    const startRevision = cluster.call(range(bytes('key'))).revision + 1;
+    cluster.wait(1_000);
+    beginRequest(cluster, removeRange('key', 'kez'));
+    cluster.until(() => countRows() > KEYS.length);
+    assert(countRows() < 2 * KEYS.length, 'the delete must be unfinished');
+    restart(cluster, NODES);
+    const watch = cluster.watch({ ...EVERYTHING, startRevision });
+    cluster.until(() => watch.keys.length > 0);
+    assert.deepEqual(watch.keys, KEYS);
+  });
+});
+
+test('if the format rises between two prepares of a delete, all partitions keep the order of 0.5', (t) => {
+  const cluster = storeOf({ shards: PARTITIONS, limits: SMALL_LIMITS, format: FORMAT_0_5 });
+  // Only one partition is prepared before the upgrade, as if the others had to wait for a lock.
+  const { sendPrepares } = CoordinatorTask.prototype;
+  const formats = [];
+  t.mock.method(CoordinatorTask.prototype, 'sendPrepares', function (context) {
+    if (formats.includes(context.clusterFormat)) return this.after(PAUSE, 'sendPrepares');
+    formats.push(context.clusterFormat);
+    if (formats.length === 1) {
+      const first = this.prepare.attempt.participants.slice(0, 1);
+      t.mock.method(CoordinatorTask.prototype, 'undecided', () => first, { times: 1 });
+    }
+    return sendPrepares.call(this, context);
+  });
+  const deleteDuringUpgrade = () => {
+    const id = beginRequest(cluster, removeRange('key', 'kez'));
+    cluster.until(() => formats.length > 0);
+    const change = { type: 'upgrade', node: 'a', format: FORMAT };
+    cluster.simulation.deliver('a', REPLICA, {
+      type: 'changeMembership',
+      client: address('a', REPLICA),
+      id: 0,
+      change,
+    });
+    cluster.reply(id);
+  };
+  assertOrder(cluster, deleteDuringUpgrade, BY_PARTITION);
+  assert.deepEqual(formats, [FORMAT_0_5, FORMAT]);
 });
