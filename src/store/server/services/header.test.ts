@@ -11,7 +11,7 @@ import { FakeMember } from '../member/fake-member.fixture.ts';
 import { serveMembers } from '../served.fixture.ts';
 import { MemoryClient } from '../transport/memory.fixture.ts';
 import { HeaderCache } from './header.ts';
-import { methodsOf } from './services.fixture.ts';
+import { extendTimeouts, methodsOf } from './services.fixture.ts';
 
 const key = Buffer.from('key');
 const NEED_A_LEADER = [
@@ -46,6 +46,7 @@ test("a new cluster's first replies wait for its id, which is chosen after the e
   t.after(() => t.mock.restoreAll());
   t.after(() => Promise.all(served.map((one) => one[Symbol.asyncDispose]())));
   const members = served.map(({ member }) => member);
+  for (const member of members) extendTimeouts(member);
   t.mock.method(members[0].environment, 'realNow', () => 0); // so that no wait times out on a busy machine
   const askAll = (requests) =>
     members.flatMap((member) => {

@@ -21,7 +21,7 @@ export function methodsOf(t: TestContext, member: Member): MethodTable {
 }
 
 /** On a busy machine, a member's own requests can take longer than their default timeout of a few seconds. */
-function extendTimeouts(member: Member): void {
+export function extendTimeouts(member: Member): void {
   const [call, run] = [member.call.bind(member), member.run.bind(member)];
   member.call = (request, options) => call(request, { timeoutMs: PATIENCE_MS, ...options });
   member.run = (job, options) => run(job, { timeoutMs: PATIENCE_MS, ...options });
