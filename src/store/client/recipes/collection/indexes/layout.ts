@@ -9,7 +9,9 @@
  * A row's value is the key of its entry, without the prefix, and its lease is the entry's. A row is stale if that
  * entry is missing or has other values. Only writes that bypass the indexes leave stale rows.
  */
+import { concatBytes } from '../../../../../kernel/data/concat-bytes.ts';
 import { compareBytes } from '../../../../api/byte-string.ts';
+import { INDEXES_PREFIX } from '../../../../api/index-keys.ts';
 import { toBytes } from '../../../kv/bytes.ts';
 import { IndexError, type IndexErrorCode } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
@@ -17,8 +19,6 @@ import { jsonOrText } from '../entry-codec.ts';
 import { isFields } from '../merge-update.ts';
 import type { Reader } from '../snapshot.ts';
 import { asStored, encodeValue, INDEXABLE, isIndexable } from './encoding.ts';
-
-export const INDEXES_PREFIX = '_coterie/index/';
 
 export interface StoredIndexV1 {
   readonly name: string;
@@ -66,7 +66,7 @@ export class IndexLayout {
     const values = this.definition.fields.map((field) => fieldOf(json, field));
     if (!values.every(isIndexable)) return null;
     const start = toBytes(this.rowPrefix + values.map(encodeValue).join(''), 'an indexed value');
-    return this.definition.unique ? start : concat(start, this.rowValue(entryKey));
+    return this.definition.unique ? start : concatBytes([start, this.rowValue(entryKey)]);
   }
 
   rowValue(entryKey: Uint8Array): Uint8Array {
@@ -74,7 +74,7 @@ export class IndexLayout {
   }
 
   async resolve(reader: Reader, rows: readonly KeyValue[]): Promise<ResolvedRow[]> {
-    const named = rows.map((row) => ({ row, entryKey: concat(this.#collection, row.value) }));
+    const named = rows.map((row) => ({ row, entryKey: concatBytes([this.#collection, row.value]) }));
     const entries = await reader.getMany(named.map(({ entryKey }) => entryKey));
     return named.map(({ row, entryKey }, at) => {
       const entry = entries[at] ?? null;
@@ -110,8 +110,4 @@ export function fieldOf(value: unknown, path: string): unknown {
 
 export function isSameKey(a: Uint8Array | null, b: Uint8Array | null): boolean {
   return a !== null && b !== null && compareBytes(a, b) === 0;
-}
-
-function concat(start: Uint8Array, end: Uint8Array): Uint8Array {
-  return new Uint8Array(Buffer.concat([start, end]));
 }
