@@ -9,9 +9,8 @@ import { parseArgs } from 'node:util';
 import { COMPILE_CACHE, fillCompileCache } from './test/compile-cache.ts';
 import { DURATIONS_FILE, recordCosts, seconds } from './test/durations.ts';
 import { groupFiles } from './test/groups.ts';
-import { isQuick } from './test/quick.ts';
 import { runGroup } from './test/run-group.ts';
-import { type Selection, SUITES, type Suite, select, suiteOf } from './test/select.ts';
+import { onlyQuick, type Selection, SUITES, type Suite, select, suiteOf, withoutQuick } from './test/select.ts';
 import { Summary } from './test/summary.ts';
 
 const PROCESSES_AT_ONCE = 4;
@@ -42,8 +41,9 @@ A PATH is a test file, a folder, or a source file with tests of the same name.
 Each file's latest CPU time and duration are kept in ${DURATIONS_FILE}.`;
 
 interface Plan extends Selection {
-  /** Number of files that only `npm run check` runs, or null unless this is the quick run. */
-  readonly omittedSlow: number | null;
+  readonly isQuickRun: boolean;
+  /** Number of short files that the quick run or --skip-quick leaves out. */
+  readonly omittedShort: number;
   readonly check: boolean;
   readonly names: RegExp[];
   readonly testTimeoutMs: number;
@@ -92,18 +92,16 @@ function planOrExit(): Plan {
         : select(positionals, process.env['INIT_CWD'] ?? '.', suites);
     const names = [...(values.name ?? []), ...(values['test-name-pattern'] ?? [])].map((name) => new RegExp(name));
     const isQuickRun = positionals.length + names.length === 0 && !SELECTING_FLAGS.some((flag) => values[flag]);
-    const isWanted = (file: string): boolean =>
-      suiteOf(file) !== 'long' && isQuick(file) ? !values['skip-quick'] : !isQuickRun;
-    const files = selection.files.filter(isWanted);
-    if (files.length === 0) throw new Error('--skip-quick leaves no test to run');
-    // In alphabetical order, the real processes of test/e2e start late, and find their modules compiled.
-    if (isQuickRun) files.sort();
+    let { files } = selection;
+    if (isQuickRun) files = onlyQuick(files);
+    else if (values['skip-quick']) files = withoutQuick(files);
     return {
       ...values,
       files,
       names,
       omittedLong: selection.omittedLong,
-      omittedSlow: isQuickRun ? selection.files.length - files.length : null,
+      omittedShort: selection.files.length - files.length,
+      isQuickRun,
       verbose: values.verbose ?? (names.length > 0 || files.length === 1),
       testTimeoutMs: timeoutMsOf(values.timeout, files),
     };
@@ -134,12 +132,12 @@ async function runStaticChecks(): Promise<void> {
     if (code !== 0) process.exit(code ?? 1);
 }
 
-function prepareEnvironment({ files, omittedSlow }: Plan): void {
+function prepareEnvironment({ files, isQuickRun }: Plan): void {
   const resolver = join(import.meta.dirname, '../test/resolve-sources.cjs');
   process.env['NODE_COMPILE_CACHE'] = COMPILE_CACHE;
   process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} --require ${JSON.stringify(resolver)}`;
   // The quick run starts few processes, and filling the cache would delay its first result.
-  if (omittedSlow === null && files.some((file) => suiteOf(file) !== 'unit')) {
+  if (!isQuickRun && files.some((file) => suiteOf(file) !== 'unit')) {
     fillCompileCache([...files, ...globSync(['src/{cli,protocols,store,runtimes}/**/*.ts', 'test/e2e/*.ts'])]);
   }
 }
@@ -172,7 +170,7 @@ async function runTests(plan: Plan): Promise<void> {
   // Node waits only for a process's first file to declare its tests before it filters them by name.
   const isolate = plan.isolate || names.length > 0;
   // Progress is printed for whole groups, so the quick run's first file runs alone, to show a result at once.
-  const alone = plan.omittedSlow === null ? 0 : 1;
+  const alone = plan.isQuickRun ? 1 : 0;
   const waiting = [...groupFiles(files.slice(0, alone), true), ...groupFiles(files.slice(alone), isolate)].values();
   let ended = 0;
   const work = async (): Promise<void> => {
@@ -199,10 +197,10 @@ async function runTests(plan: Plan): Promise<void> {
   if (summary.hasFailure(files)) process.exitCode = 1;
 }
 
-function printOmitted({ omittedSlow, omittedLong }: Plan): void {
-  if (omittedSlow !== null) {
+function printOmitted({ isQuickRun, omittedShort, omittedLong }: Plan): void {
+  if (isQuickRun) {
     console.log('\nThis was the quick run. To run what it left out:');
-    console.log(`  npm run check       types, lint and ${omittedSlow} slower test files, as well as these`);
+    console.log(`  npm run check       types, lint and ${omittedShort} slower test files, as well as these`);
     console.log(`  npm run test:long   ${omittedLong} long test files`);
   } else if (omittedLong > 0) console.log(`Long test files left out: ${omittedLong}. Add --long to run them.`);
 }

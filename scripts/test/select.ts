@@ -1,6 +1,7 @@
 /** Chooses the test files for the paths and flags of `npm test`. */
 import { globSync, statSync } from 'node:fs';
 import { relative, resolve, sep } from 'node:path';
+import { isQuick } from './quick.ts';
 
 export const SUITES = ['unit', 'e2e', 'long'] as const;
 export type Suite = (typeof SUITES)[number];
@@ -56,6 +57,21 @@ export function select(paths: readonly string[], from: string, suites: readonly 
     files: [...selected].sort((a, b) => rank(a) - rank(b) || a.localeCompare(b)),
     omittedLong: [...covered].filter((file) => !selected.has(file) && suiteOf(file) === 'long').length,
   };
+}
+
+/** In alphabetical order, the real processes of test/e2e start late, and find their modules compiled. */
+export function onlyQuick(files: readonly string[]): string[] {
+  return files.filter(isInQuickRun).sort();
+}
+
+export function withoutQuick(files: readonly string[]): string[] {
+  const rest = files.filter((file) => !isInQuickRun(file));
+  if (rest.length === 0) throw new Error('--skip-quick leaves no test to run');
+  return rest;
+}
+
+function isInQuickRun(file: string): boolean {
+  return suiteOf(file) !== 'long' && isQuick(file);
 }
 
 function testsOf(path: string, all: readonly string[], typed: string): string[] {
