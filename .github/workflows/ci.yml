@@ -9,9 +9,28 @@ permissions:
   contents: read
 
 jobs:
-  test:
+  parts:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        shell: bash
+        run: |
+          names=$(.ci/run --list | jq --compact-output --null-input --raw-input '[inputs]')
+          echo "names=$names" >> "$GITHUB_OUTPUT"
+
+  test:
+    name: ${{ matrix.part }}
+    needs: parts
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
     # .ci/run needs root, and Debian 12's packages of etcd and Chromium.
     container:
       image: node:20-bookworm
@@ -26,10 +45,15 @@ jobs:
         with:
           init-shell: none
           generate-run-shell: false
+      # The tests of the course and of the manual's clients need Go too. .ci/run installs their JDK and Maven.
       - uses: actions/setup-go@v5
         with:
           go-version: "1.26"
+          # The first job to end would save the cache, and only this one fills it.
+          cache: ${{ matrix.part == 'conformance' }}
           cache-dependency-path: test/conformance/go.sum
       - name: Check that the container may create namespaces
         run: unshare --map-root-user --net --mount --pid --fork --mount-proc true
-      - run: .ci/run
+      - run: .ci/run "$PART"
+        env:
+          PART: ${{ matrix.part }}
