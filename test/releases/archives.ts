@@ -13,7 +13,7 @@ import type { connect, op } from '../../src/exports/coterie.ts';
 const UNPACKED = join(import.meta.dirname, '../../.tmp/releases');
 /** The modules with which a release's members and clients begin. */
 const RELEASE_MODULES =
-  'src/{cli/{run,start,commands/{,run/}serve},store/server/{index,start,etcd},store/client/index,exports/coterie}.ts';
+  'src/{cli/{main,run,start,processes/readiness,commands/{,run/}serve},store/server/{index,start,etcd},store/client/index,exports/coterie}.ts';
 
 /** The released commits. docs/reference/mixed-releases.md lists their versions and formats. */
 export type Commit = 'd0d8ec7' | 'd408555' | 'bb9b3f3' | '39c9ff22' | '136f8113' | '67963e5b';
