@@ -6,6 +6,7 @@ import { before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { BENCHMARKS } from '../bench/benchmarks.ts';
 import { fillCompileCache } from '../scripts/test/compile-cache.ts';
+import { IS_WIDE, sample } from './seeds.ts';
 import { skipWithout } from './tools.ts';
 
 const ROOT = join(import.meta.dirname, '..');
@@ -23,9 +24,12 @@ function rowsOf(output) {
 }
 
 // These run as nodes that are killed before they write the cache.
-before(() => fillCompileCache(['groups.ts', 'scale/real.ts'].map((file) => join(ROOT, 'bench', file))));
+if (IS_WIDE) before(() => fillCompileCache(['groups.ts', 'scale/real.ts'].map((file) => join(ROOT, 'bench', file))));
 
-for (const [name, { peer }] of BENCHMARKS) {
+/** One benchmark with each peer, one of a sharded store, and one of the lab. The hunt runs all. */
+const USUAL = ['client', 'jobs', 'sharded', 'check'];
+
+for (const [name, { peer }] of sample(BENCHMARKS, ([each]) => USUAL.includes(each))) {
   const skip = process.platform !== 'linux' ? 'needs Linux' : peer !== undefined && skipWithout(peer);
   test(`the benchmark "${name}" prints figures`, { skip }, async (t) => {
     const { stdout } = await bench(t, name, '--quick');

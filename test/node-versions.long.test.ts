@@ -3,10 +3,12 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NODES } from './e2e/nodes.ts';
+import { IS_WIDE } from './seeds.ts';
 
 const SUITES = {
   "the simulator's replacements of Node": ['src/runtimes/programs/**/*.test.ts'],
-  'simulated programs': ['src/store/simulated/{isolation.long,embedded/stores}.test.ts'],
+  // clients/tools.long.test.ts also simulates programs on each version.
+  ...(IS_WIDE && { 'simulated programs': ['src/store/simulated/{isolation.long,embedded/stores}.test.ts'] }),
   'the store': ['src/store/client/open.test.ts'],
 };
 

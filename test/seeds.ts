@@ -1,4 +1,6 @@
 /** The suites run a sample of seeds and cases. `npm run hunt` runs all, in each test file that imports this module. */
+import assert from 'node:assert/strict';
+import { type TestFn, type TestOptions, test } from 'node:test';
 
 export const IS_WIDE: boolean = process.env['SEEDS'] === 'wide';
 
@@ -10,4 +12,21 @@ export function seedCount(usual: number, wide: number): number {
   if (!/^[1-9]\d*$/.test(wanted))
     throw new RangeError(`SEEDS must be "wide" or a whole number above 0 (got "${wanted}")`);
   return Number(wanted);
+}
+
+/** Returns all cases in the hunt, and otherwise those that `isUsual` accepts. */
+export function sample<T>(cases: Iterable<T>, isUsual: (each: T, index: number) => boolean): T[] {
+  const chosen = [...cases].filter((each, index) => IS_WIDE || isUsual(each, index));
+  assert(chosen.length > 0, 'a sample must have at least one case');
+  return chosen;
+}
+
+/** Samples cases that are all of one kind, beginning with the first. */
+export function everyNth<T>(step: number, cases: Iterable<T>): T[] {
+  return sample(cases, (_, index) => index % step === 0);
+}
+
+/** Declares a test that only the hunt runs. */
+export function wideTest(name: string, options: TestOptions, body: TestFn): void {
+  if (IS_WIDE) void test(name, options, body);
 }

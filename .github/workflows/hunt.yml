@@ -12,7 +12,7 @@ permissions:
 jobs:
   hunt:
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 330
     container:
       image: node:20-bookworm
       # Tests create namespaces, which Docker forbids by default.

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
+import { IS_WIDE, sample } from '../../test/seeds.ts';
 import { entryFile, folders } from '../cli/modules/catalogue.ts';
 import { loadCheckable } from '../cli/modules/checkable.ts';
 import {
@@ -45,7 +46,9 @@ function unreduced(options: ProcessModelOptions<unknown>): Violation<unknown, un
 describe('whatever the checker leaves out, and from a saved trace as well, it is the same run in which', async () => {
   const pages: string[] = [];
 
-  for (const [subject, mistake] of await mistakes()) {
+  // The short tests find the main mistake of every entry. Other mistakes are found only here.
+  const cases = sample(await mistakes(), ([subject], index) => index % 8 === 0 || !subject.endsWith('/mistake'));
+  for (const [subject, mistake] of cases) {
     test(`${subject}: ${mistake}`, async () => {
       assert.equal(unreduced(await optionsOf(subject.replace(/\/.*/, ''))), undefined);
       const options = await optionsOf(subject);
@@ -63,6 +66,12 @@ describe('whatever the checker leaves out, and from a saved trace as well, it is
   }
 
   test('in words that a person can follow', (t) => {
+    if (!IS_WIDE) {
+      const golden = readFileSync(new URL('mistakes.txt', import.meta.url), 'utf8');
+      for (const page of pages)
+        assert.ok(golden.includes(page), `mistakes.txt lacks this; rewrite it with SEEDS=wide and --update:\n${page}`);
+      return;
+    }
     const serializers = [(text: string) => `${text}\n`];
     t.assert.fileSnapshot(pages.join('\n\n'), 'src/protocols/mistakes.txt', { serializers });
   });

@@ -8,6 +8,7 @@ import { connect } from '../../src/exports/coterie.ts';
 import { TestCluster } from '../e2e/cluster.ts';
 import { execute } from '../e2e/command.ts';
 import { Etcd, isEtcdMissing } from '../e2e/etcd.ts';
+import { IS_WIDE } from '../seeds.ts';
 import { skipUnless, skipWithoutClients } from '../tools.ts';
 
 /** Resolves with the names of the tests that pass at an etcd, or at what takes its place. */
@@ -55,7 +56,7 @@ describe("others' clients pass the same tests here as on a real etcd", { skip: i
   const isToozThere = spawnSync(PYTHON, ['-c', 'import testtools, fixtures, tooz.tests']).status === 0;
   const noTooz = skipUnless(isToozThere, 'needs tooz: apt-get install python3-tooz python3-testtools python3-fixtures');
   compare('tooz, its locks and groups', inPython('test_coordination.TestAPI'), noTooz);
-  compare('tooz, its partitions', inPython('test_partitioner.TestPartitioner'), noTooz);
+  if (IS_WIDE) compare('tooz, its partitions', inPython('test_partitioner.TestPartitioner'), noTooz);
 
   for (const asked of ['member list', 'endpoint status', 'endpoint hashkv', 'endpoint health', 'role list']) {
     it(`etcdctl ${asked} prints the same fields`, async () => {

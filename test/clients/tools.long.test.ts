@@ -8,6 +8,7 @@ import { TestCluster } from '../e2e/cluster.ts';
 import { Etcd, isEtcdMissing } from '../e2e/etcd.ts';
 import { NODES } from '../e2e/nodes.ts';
 import { freePorts } from '../e2e/ports.ts';
+import { sample } from '../seeds.ts';
 import { lacksPackages, Project } from './project.ts';
 
 const tool = createRequire(import.meta.url);
@@ -255,7 +256,7 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
         assert.match(output, /^(2 \w{64}\n)\1\1$/);
       });
 
-      for (const pool of ['forks', 'threads']) {
+      for (const pool of sample(['forks', 'threads'], (each) => (each === 'forks') === (node === process.execPath))) {
         it(`pass and fail under Vitest, in its pool "${pool}"`, () => {
           const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'simulation.test', `--pool=${pool}`];
           const { status, output } = project.node(vitest, { NO_COLOR: '1' }, node);

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { blocksOf, patternOf } from '../page.ts';
+import { wideTest } from '../seeds.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { coterie, skeleton, skipFor, solution, temporaryDirectory } from './grading.ts';
 
@@ -47,7 +48,7 @@ for (const [language, file] of Object.entries(FILES)) {
   });
 }
 
-test('Maven is needed for the first build in Java, and not afterwards', { skip: skipFor('java') }, async (t) => {
+wideTest('Maven is needed for the first build in Java, and not afterwards', { skip: skipFor('java') }, async (t) => {
   const [directory, PATH, XDG_CACHE_HOME] = [
     await solution(t, 'rpc', 'java'),
     temporaryDirectory(t),
@@ -86,16 +87,20 @@ test('state in a static field is reported, and no test sees that of an earlier o
   assert.match(stderr, /^run 1\nrun 1\n(?:run 1\n)?$/);
 });
 
-test('a Java solution that opens a file gets a new process for each restart', { skip: skipFor('java') }, async (t) => {
-  const logs =
-    'static { try { new java.util.logging.FileHandler("debug.log"); } catch (Exception e) { throw new Error(e); } }';
-  const directory = await solution(t, 'rpc', 'java', [['  record Config', `${logs} record Config`]]);
-  assert.equal((await coterie(TEST, directory)).code, 0);
-  // A handler takes the next name while an earlier one holds its lock, and only two instances run at a time.
-  assert.deepEqual(globSync('debug.log.[2-9]', { cwd: directory }), []);
-});
+wideTest(
+  'a Java solution that opens a file gets a new process for each restart',
+  { skip: skipFor('java') },
+  async (t) => {
+    const logs =
+      'static { try { new java.util.logging.FileHandler("debug.log"); } catch (Exception e) { throw new Error(e); } }';
+    const directory = await solution(t, 'rpc', 'java', [['  record Config', `${logs} record Config`]]);
+    assert.equal((await coterie(TEST, directory)).code, 0);
+    // A handler takes the next name while an earlier one holds its lock, and only two instances run at a time.
+    assert.deepEqual(globSync('debug.log.[2-9]', { cwd: directory }), []);
+  },
+);
 
-test('endless recursion in Go is named, with its place', { skip: skipFor('go') }, async (t) => {
+wideTest('endless recursion in Go is named, with its place', { skip: skipFor('go') }, async (t) => {
   const directory = await solution(t, 'rpc', 'go', [['c.seq++', 'c.OnMessage(node, src, message)']]);
   assert.match((await coterie(TEST, directory)).stdout, /fatal error: stack overflow.*solution\.go:\d+/s);
 });

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { IS_WIDE } from '../seeds.ts';
-import { grade, solution, testMistakes, testReference, testSecondReference, testSkeletons } from './grading.ts';
+import { IS_WIDE, wideTest } from '../seeds.ts';
+import { grade, solution, testMistakes, testReference, testSampledReference, testSkeletons } from './grading.ts';
 
 testSkeletons('consensus', 'one-client');
-testReference('consensus', 'raft');
-testSecondReference('consensus', 'paxos');
+testSampledReference('consensus', 'raft');
+testSampledReference('consensus', 'paxos');
 
 const UP_TO_DATE = 'lastTerm > ownTerm || (lastTerm === ownTerm && lastIndex >= this.lastIndex)';
 const WRITE_NEW_ENTRIES = 'if (firstNew >= 0) this.write(after + firstNew, entries.slice(firstNew));';
@@ -265,7 +264,7 @@ testMistakes('consensus', 'raft', [
   },
 ]);
 
-test('a Raft with pre-vote passes the tests that catch its mistakes, under a grading seed', async (t) => {
+wideTest('a Raft with pre-vote passes the tests that catch its mistakes, under a grading seed', {}, async (t) => {
   const only =
     'restart-after-takeover,old-votes,old-snapshot,restart-after-checkpoint,two-candidates,elections-of-five';
   const { tests } = await grade(await solution(t, 'consensus', 'pre-vote'), '--only', only, '--seed', '7');

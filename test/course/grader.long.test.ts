@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parseTrace } from '../../src/exports/kernel.ts';
+import { sample } from '../seeds.ts';
 import { coterie, grade, skeleton, solution } from './grading.ts';
 
 const COUNTER = fileURLToPath(new URL('../../examples/labs/counter.ts', import.meta.url));
@@ -76,7 +77,9 @@ const BROKEN = {
   floods: [{ onRestart: "node.send(node.id, { type: 'echo' })" }, 'flood', /more than .*echo/],
 };
 
-for (const [what, [code, property, message]] of Object.entries(BROKEN)) {
+const USUAL = ['throws', 'counts in a global variable', 'exits', 'sends to an unknown node', 'floods'];
+
+for (const [what, [code, property, message]] of sample(Object.entries(BROKEN), ([name]) => USUAL.includes(name))) {
   test(`a solution that ${what} fails only the test in which it does`, async (t) => {
     const { score, tests } = await grade(await counter(t, code));
     assert.equal(score, 4);

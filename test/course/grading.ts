@@ -12,13 +12,15 @@ import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { buildSolution } from '../../src/lab/course/build.ts';
 import { runSeeds } from '../../src/lab/course/grade.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
-import { IS_WIDE } from '../seeds.ts';
+import { IS_WIDE, sample } from '../seeds.ts';
 import { skipWithout } from '../tools.ts';
 
 const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
 const SOLUTIONS = fileURLToPath(new URL('solutions/', import.meta.url));
 /** A busy machine must not turn a step into a hang. */
 const STEP_TIMEOUT_MS = 120_000;
+/** Outside the hunt, this lab stands for all in what they share: the languages' libraries, and shrinking. */
+const FIRST_LAB = 'rpc';
 
 // For the solutions' processes, also when a file is run without `npm test`.
 process.env['NODE_COMPILE_CACHE'] = COMPILE_CACHE;
@@ -94,7 +96,7 @@ export async function grade(directory, ...flags) {
 
 /** Declares the tests that the skeletons run, and earn nothing in the lab's first test. */
 export function testSkeletons(lab, firstTest) {
-  for (const language of LANGUAGES) {
+  for (const language of sample(LANGUAGES, (each) => lab === FIRST_LAB || each === 'typescript')) {
     test(`the ${language} skeleton of ${lab} runs, and only lacks replies`, { skip: skipFor(language) }, async (t) => {
       const { score, tests } = await grade(await skeleton(t, lab, language), '--only', firstTest);
       assert.deepEqual([score, tests[0].failure.property], [0, 'progress'], tests[0].failure.message);
@@ -113,8 +115,8 @@ export function testReference(lab, name, ...flags) {
   });
 }
 
-/** For a lab's second solution: `npm run hunt` grades it whole, and the long suite runs one seed of each simulation. */
-export function testSecondReference(labName, name) {
+/** `npm run hunt` grades the solution whole, and the long suite runs one seed of each simulation. */
+export function testSampledReference(labName, name) {
   if (IS_WIDE) return testReference(labName, name);
   const language = languageOf(name);
   test(`the ${name} solution of ${labName} passes one seed of each simulation`, {
@@ -148,7 +150,7 @@ function addsKind(kinds: readonly string[]): boolean {
 /**
  * Declares the tests that the mistakes in `solutions/LAB/NAME` lose points. `npm run hunt` grades all of them, and the
  * long suite grades a lab's first mistake with each kind of failure. Shrinking a failed run takes far longer than finding
- * it, so the hunt shrinks one failure of each kind, and the long suite one of a simulation and one of a search.
+ * it, so the hunt shrinks one failure of each kind, and the long suite two of the first lab: a simulation's and a search's.
  */
 export function testMistakes(lab, name, mistakes: readonly Mistake[]) {
   const language = languageOf(name);
@@ -162,7 +164,7 @@ export function testMistakes(lab, name, mistakes: readonly Mistake[]) {
     }
     test(`${lab}: a solution that ${what} loses points`, { skip: skipFor(language) }, async (t) => {
       const directory = await solution(t, lab, name, edits);
-      if (IS_WIDE ? isNewKind : isNewMethod) await assertReported(directory, fails);
+      if (IS_WIDE ? isNewKind : isNewMethod && lab === FIRST_LAB) await assertReported(directory, fails);
       else await assertCaught(directory, lab, language, fails);
     });
   }

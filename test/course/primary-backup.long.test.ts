@@ -1,8 +1,8 @@
-import { testMistakes, testReference, testSecondReference, testSkeletons } from './grading.ts';
+import { testMistakes, testSampledReference, testSkeletons } from './grading.ts';
 
 testSkeletons('primary-backup', 'no-faults');
-testReference('primary-backup', 'typescript');
-testSecondReference('primary-backup', 'python');
+testSampledReference('primary-backup', 'typescript');
+testSampledReference('primary-backup', 'python');
 
 const ENQUEUE = 'if (state.queue.push(call) === 1) replicate(node, state);';
 const PROMOTE = 'else if (state.isSynced && isAlive(state, backup)) change(backup);';

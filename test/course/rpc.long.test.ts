@@ -1,10 +1,10 @@
-import { testMistakes, testReference, testSecondReference, testSkeletons } from './grading.ts';
+import { testMistakes, testReference, testSampledReference, testSkeletons } from './grading.ts';
 
 testSkeletons('rpc', 'one-client');
 testReference('rpc', 'typescript');
-testSecondReference('rpc', 'python');
-testReference('rpc', 'go');
-testSecondReference('rpc', 'java');
+testSampledReference('rpc', 'python');
+testSampledReference('rpc', 'go');
+testSampledReference('rpc', 'java');
 
 const RETRY = 'onTimer: (node, state) => transmit(node, state),';
 const IGNORE_OLD = 'if (cached !== undefined && seq < cached.seq) return;';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { grade, solution, testMistakes, testReference, testSkeletons } from './grading.ts';
+import { wideTest } from '../seeds.ts';
+import { grade, solution, testMistakes, testSampledReference, testSkeletons } from './grading.ts';
 
 testSkeletons('sharding', 'configurations');
-testReference('sharding', 'typescript');
+testSampledReference('sharding', 'typescript');
 
 // A full grade of the second design would take as long again. These tests are the ones that catch its mistakes below.
-test('a solution of sharding with sequential configurations and aborts passes too', async (t) => {
+wideTest('a solution of sharding with sequential configurations and aborts passes too', {}, async (t) => {
   const only = 'retry-after-move,missed-configurations,no-starvation,late-votes';
   const { tests } = await grade(await solution(t, 'sharding', 'sequential'), '--only', only);
   assert.deepEqual(

@@ -25,6 +25,7 @@ import {
 import { type Protocol, protocolTrial } from '../../src/lab/scenarios/index.ts';
 import { Host } from '../../src/runtimes/host/host.ts';
 import { sleep } from '../../src/runtimes/host/time.ts';
+import { everyNth } from '../seeds.ts';
 import { MAIN } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { excludeStallsFromClock } from './stall-free-clock.ts';
@@ -128,7 +129,7 @@ describe('on real sockets and disks', { concurrency: 6 }, () => {
   });
   after(() => restoreClock());
 
-  for (const protocol of protocols) {
+  for (const protocol of everyNth(4, protocols)) {
     test(`${protocol.name} reaches what it is for`, async (t) => {
       const world = await opened(t, protocol);
       // Some goals take a failure, and none happens here. What must come in the end does, or else the first goal.

@@ -22,6 +22,7 @@ import { queueSuite } from '../../src/store/client/recipes/queue/queue.suite.ts'
 import { recipesSuite } from '../../src/store/client/recipes/recipes.suite.ts';
 import { storeSuite } from '../../src/store/client/store.suite.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
+import { IS_WIDE, sample } from '../seeds.ts';
 import { MAIN, TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
@@ -29,8 +30,10 @@ import { Instances } from './instances.ts';
 import { until } from './until.ts';
 
 const SUITES = [lockSuite, queueSuite, recipesSuite];
+/** The short tests run all suites on an embedded store in memory. */
+const EMBEDDED_SUITES = sample(SUITES, (suite) => suite === lockSuite);
 
-for (const suite of SUITES) {
+for (const suite of EMBEDDED_SUITES) {
   suite('a store in this process', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'coterie-locks-'));
     return embedded(directory, () => rm(directory, { recursive: true }));
@@ -163,6 +166,9 @@ for (const { name, skip, start } of SERVERS) {
         await assert.rejects(without, { code: 2, details: '"leader" field must be provided' });
       }
     });
+
+    // The commands use only the client, which the suites have tested with each server.
+    if (!IS_WIDE && name !== 'three members') return;
 
     it('coterie lock runs a command while it holds the lock, and ends as it does', async () => {
       const script = 'echo $COTERIE_LOCK_KEY; exit 7';

@@ -11,6 +11,7 @@ import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
+import { IS_WIDE } from '../seeds.ts';
 import { NODES } from './nodes.ts';
 import { freePorts } from './ports.ts';
 import { readmeExample } from './readme-example.ts';
@@ -54,8 +55,10 @@ before(async () => {
   }
   const commit = 'git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm test';
   await shell(`git init -q && git add . && ${commit}`, checkout);
-  [packed] = JSON.parse(await shell('NODE_ENV=production npm pack --silent --json', checkout));
-  tarball = join(checkout, `coterie-${version}.tgz`);
+  // npm installs from git by packing a clone, so outside the hunt one build serves as both sources.
+  const [source, cwd] = IS_WIDE ? ['', checkout] : [`'git+${pathToFileURL(checkout)}'`, directory];
+  [packed] = JSON.parse(await shell(`NODE_ENV=production npm pack --silent --json ${source}`, cwd));
+  tarball = join(cwd, `coterie-${version}.tgz`);
 });
 after(() => rm(directory, { recursive: true }));
 
@@ -100,12 +103,12 @@ describe('the tarball', () => {
 
   test('passes arethetypeswrong', async () => {
     // The tool does not expand patterns, so one protocol stands for all.
-    const flags = '--profile esm-only --include-entrypoints protocols/gossip';
-    await shell(`node_modules/.bin/attw '${tarball}' ${flags}`, checkout, process.execPath);
+    const flags = `--profile esm-only ${IS_WIDE ? '--include-entrypoints' : '--entrypoints .'} protocols/gossip`;
+    await shell(`node_modules/.bin/attw '${tarball}' ${flags}`, ROOT, process.execPath);
   });
 });
 
-for (const source of ['git', 'tarball']) {
+for (const source of IS_WIDE ? ['git', 'tarball'] : ['tarball']) {
   describe(`installed from ${source}`, () => {
     let project = '';
     before(async () => {

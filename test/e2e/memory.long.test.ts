@@ -10,6 +10,7 @@ import { connect, op } from '../../src/exports/coterie.ts';
 import { WatchCreate, watchService } from '../../src/store/api/watch_pb.ts';
 import { loadGlibc } from '../../src/store/server/memory/glibc.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
+import { IS_WIDE } from '../seeds.ts';
 import { skipUnless } from '../tools.ts';
 import { MAIN } from './cluster.ts';
 import { freePorts } from './ports.ts';
@@ -57,7 +58,7 @@ test('a server returns its memory after a load, and still has all data', { skip 
   await readAll();
 });
 
-for (const layout of ['single-group', 'sharded'])
+for (const layout of IS_WIDE ? ['single-group', 'sharded'] : ['sharded'])
   test(`${layout}: watchers of a large prefix delete keep a server within the chart's limit`, { skip }, async (t) => {
     const { address, statusMib } = await serve(t, '--memory', '256MiB');
     await using store = await connect(address, { timeoutMs: 120_000 });

@@ -7,6 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { copyBuild } from '../built.ts';
+import { sample } from '../seeds.ts';
 import { TestCluster } from './cluster.ts';
 import { testMemberModules } from './member-modules.ts';
 
@@ -73,7 +74,7 @@ describe('an installed package', () => {
       const { stdout } = await typed(`coterie ${command} --help`);
       const examples = stdout.match(/(?<=^ {2})coterie .*$/gm) ?? [];
       assert.notEqual(examples.length, 0, command);
-      for (const example of examples) recommended.add(example);
+      for (const example of sample(examples, (_, index) => index === 0)) recommended.add(example);
       for (const [page] of stdout.matchAll(/\S*docs\/[\w/-]+\.md/g)) await access(join(directory, page));
     }
     for (const line of recommended) {

@@ -41,7 +41,8 @@ interface Variant {
 }
 
 export function testRollingUpgrades(old: OldRelease, { isLong = true } = {}): void {
-  for (const isSharded of [false, true]) {
+  // Outside the hunt, a single group is left to upgrade.test.ts, and to released-data.long.test.ts for every release.
+  for (const isSharded of IS_WIDE ? [false, true] : [true]) {
     const cluster = `a ${isSharded ? 'sharded ' : ''}cluster of ${old.version}`;
     test(`${cluster} is upgraded under load${isLong ? ', and may go back until the last member' : ''}`, (t) =>
       upgrade(t, old, { isSharded, isLong }));

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { grade, skipFor, solution } from '../course/grading.ts';
+import { sample } from '../seeds.ts';
 import { skipWithout } from '../tools.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from './until.ts';
@@ -101,10 +102,12 @@ test('a failed Python solution is debugged with the command that lab test prints
   await page.locator('.source .handler').getByText('"missing"').waitFor();
 });
 
-for (const [language, correct, wrong, branch] of [
+const COMPILED = [
   ['go', 'm.seq > s.latest', 'm.seq >= s.latest', 'case Call'],
   ['java', 'call.seq() > executed', 'call.seq() >= executed', 'instanceof Call'],
-]) {
+];
+
+for (const [language, correct, wrong, branch] of sample(COMPILED, ([each]) => each === 'go')) {
   test(`a solution in ${language} is shown, branched, checked, and built again after an edit`, {
     skip: skip || skipFor(language),
   }, async (t) => {

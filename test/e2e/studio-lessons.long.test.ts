@@ -20,6 +20,7 @@ import { findCounterexample, withoutLastSteps } from '../../src/studio/lessons/l
 import { startRun } from '../../src/studio/open.ts';
 import { formatLink, NO_LINK } from '../../src/studio/run-link.ts';
 import type { ProtocolModule } from '../../src/studio/runs/system.ts';
+import { sample } from '../seeds.ts';
 import { MAIN } from './cluster.ts';
 import { crawlSite, sharedPhrases } from './site-crawler.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
@@ -115,7 +116,8 @@ test('no lesson shows its answer before the student has chosen, and links of 0.3
   await page.exposeFunction('counterexampleOf', (name: string) => formatTrace(traces.get(name) ?? assert.fail(name)));
   await page.evaluate(WORKER_STAND_IN);
   const answers = page.getByRole('group', { name: 'Answers' }).getByRole('button');
-  for (const name of COURSE.flatMap(({ protocols }) => protocols)) {
+  // Outside the hunt, the first entry stands for its unit.
+  for (const name of COURSE.flatMap(({ protocols }) => sample(protocols, (_, index) => index === 0))) {
     const { lesson, mistake } = await importModule<Mistake>(`${name}/mistake`);
     const whole = await counterexampleOf(name);
     traces.set(name, whole);

@@ -4,6 +4,7 @@ import { connect } from '../../src/exports/coterie.ts';
 import { TestCluster } from '../e2e/cluster.ts';
 import { coterie } from '../e2e/command.ts';
 import { until } from '../e2e/until.ts';
+import { IS_WIDE } from '../seeds.ts';
 import { skipWithout } from '../tools.ts';
 import { ApiServer, CONFIG_MAPS, namesOf } from './api-server.ts';
 
@@ -15,7 +16,8 @@ function namesWith(word: string, count: number): string[] {
   return Array.from({ length: count }, (_, index) => `${index % 2 === 0 ? 'a' : 'z'}-${word}-${index}`).sort();
 }
 
-for (const isSharded of [false, true]) {
+// Outside the hunt, kubernetes-migration.long.test.ts and the conformance tests stand for a single group.
+for (const isSharded of IS_WIDE ? [false, true] : [true]) {
   const title = `kube-apiserver on ${isSharded ? 'a sharded store' : 'a single group'}`;
   describe(title, { skip: skipWithout('kube-apiserver'), timeout: 900_000 }, () => {
     let cluster: TestCluster;

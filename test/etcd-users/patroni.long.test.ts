@@ -8,6 +8,7 @@ import { base64, post } from '../../src/store/server/transport/gateway/client.fi
 import { TestCluster } from '../e2e/cluster.ts';
 import { coterie } from '../e2e/command.ts';
 import { PATIENCE_MS, until } from '../e2e/until.ts';
+import { sample } from '../seeds.ts';
 import { skipWithout } from '../tools.ts';
 import { PATRONI_PREFIX, PATRONI_TOOLS, Patroni } from './patroni.ts';
 
@@ -33,11 +34,14 @@ function insert(note: string): string {
   return `CREATE TABLE IF NOT EXISTS notes (note text PRIMARY KEY); INSERT INTO notes VALUES ('${note}') ON CONFLICT DO NOTHING`;
 }
 
-for (const { title, isSharded = false, hasAuth = false } of [
+const VARIANTS = [
   { title: 'Patroni on a single group' },
   { title: 'Patroni on a sharded store', isSharded: true },
   { title: 'Patroni as a user with access to its prefix only', hasAuth: true },
-]) {
+  { title: 'Patroni on a sharded store, as a user with access to its prefix only', isSharded: true, hasAuth: true },
+];
+
+for (const { title, isSharded, hasAuth } of sample(VARIANTS, (each) => each.isSharded && each.hasAuth)) {
   describe(title, { skip: skipWithout(...PATRONI_TOOLS), timeout: 900_000 }, () => {
     let cluster: TestCluster;
     let directory: string;

@@ -50,7 +50,7 @@ for (const [name, scenario] of Object.entries(SCENARIOS)) {
     while (failure === null && seed < SEEDS_MAX) failure = failureOf('lease', ++seed);
     assert.match(failure?.property ?? 'none', /^(linearizable|revisions|serializable)$/, failure?.what);
     t.diagnostic(`seed ${seed}: ${failure?.property}: ${failure?.what.split('\n')[0]}`);
-    for (let count = 0; count < seedCount(3, 50); count += 1)
+    for (let count = 0; count < seedCount(1, 50); count += 1)
       assert.equal(failureOf('quorum', seed + count), null, `seed ${seed + count}`);
   });
 }

@@ -13,10 +13,13 @@ import {
 } from '../../src/exports/coterie.ts';
 import { print } from '../../src/exports/kernel.ts';
 import { type Fault, type SimulatedCluster, type SimulateOptions, simulate } from '../../src/exports/testing.ts';
+import { seedCount } from '../seeds.ts';
 
 /** Clients of a store suffer every fault at once: what the recipes promise holds in each seed, and not if they are broken. */
 
-const SEEDS = 10;
+const SEEDS = seedCount(3, 10);
+/** The search for a planted bug ends at the first seed that catches it. */
+const SEARCH_SEEDS = 10;
 /** Nobody waits for ever: everybody is done so long after the faults, or the simulation says so. */
 const DONE_WITHIN_MS = 120_000;
 const FAULTS_UNTIL_MS = 15_000;
@@ -117,11 +120,11 @@ const BROKEN_LOCKS: Readonly<Record<string, Guard>> = {
 
 for (const [name, guard] of Object.entries(BROKEN_LOCKS)) {
   test(`simulation catches ${name}`, async (t) => {
-    for (let seed = 1; seed <= SEEDS; seed += 1) {
+    for (let seed = 1; seed <= SEARCH_SEEDS; seed += 1) {
       const wrong = await countTogether(seed, guard);
       if (wrong !== null) return t.diagnostic(`seed ${seed}: ${wrong}`);
     }
-    assert.fail(`${SEEDS} seeds did not catch it`);
+    assert.fail(`${SEARCH_SEEDS} seeds did not catch it`);
   });
 }
 
@@ -169,11 +172,11 @@ test('simulation catches a job whose result is written before it is done', async
     await own.clock.wait(own.clock.random() * 1_000);
     await job.done();
   };
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
+  for (let seed = 1; seed <= SEARCH_SEEDS; seed += 1) {
     const wrong = await workTogether(seed, careless);
     if (wrong !== null) return t.diagnostic(`seed ${seed}: ${wrong}`);
   }
-  assert.fail(`${SEEDS} seeds did not catch it`);
+  assert.fail(`${SEARCH_SEEDS} seeds did not catch it`);
 });
 
 test(`each run of a cron is done once, and they go on after the faults, in ${SEEDS} seeds`, async () => {

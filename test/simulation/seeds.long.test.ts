@@ -4,12 +4,12 @@ import { assertHolds } from './holds.ts';
 
 /** The number of seeds of each scenario. `npm run coverage:sim` measures what the wide ranges execute. */
 const SEEDS = {
-  everything: seedCount(15, 80),
+  everything: seedCount(5, 80),
   'native-clients': seedCount(1, 20),
-  shards: seedCount(6, 45),
+  shards: seedCount(2, 45),
   'link-cut': seedCount(1, 20),
   'dead-shard': seedCount(1, 300),
-  partitions: seedCount(3, 20),
+  partitions: seedCount(1, 20),
   failover: seedCount(1, 20),
   'large-values': seedCount(1, 5),
 };

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { wideTest } from '../../../test/seeds.ts';
 import { loadCheckable } from '../../cli/modules/checkable.ts';
 import { explore, processModel } from '../../exports/check.ts';
 import { holdsInAllStates } from '../entry.suite.ts';
@@ -8,7 +9,7 @@ import { check, servers, spec } from './index.ts';
 
 holdsInAllStates('raft', 189_179);
 
-test('three servers hold through three elections, which is enough for Figure 8', () => {
+wideTest('three servers hold through three elections, which is enough for Figure 8', {}, () => {
   const nodes = new Map(Object.entries(servers((others) => new BoundedServer(others))));
   const model = processModel({ ...spec, ...check, nodes, goals: {}, budgets: { timers: 3 } });
   assert.deepEqual(explore(model).violations, []);

@@ -5,7 +5,7 @@ import { importModule } from '../../cli/modules/import-module.ts';
 import { checked } from '../entry.suite.ts';
 import { MUTANTS } from './without.ts';
 
-describe('a scenario holds with all rules, and not without', () => {
+describe(`each rule is needed, and ${IS_WIDE ? 'every' : 'the first'} scenario holds with all rules`, () => {
   const lines: string[] = [];
 
   for (const mutants of Map.groupBy(Object.entries(MUTANTS), ([, { scenario }]) => scenario).values()) {

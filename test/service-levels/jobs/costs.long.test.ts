@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IS_WIDE, seedCount } from '../../seeds.ts';
+import { IS_WIDE, sample, seedCount } from '../../seeds.ts';
 import { Deployment, TOPOLOGIES, type Topology } from '../deployment.ts';
 import { COST_FACTOR_MAX } from './budgets.ts';
 
@@ -46,7 +46,7 @@ function measure(topology: Topology, seed: number, workers: number, groups: numb
 
 for (let seed = 1; seed <= seedCount(1, 2); seed += 1) {
   for (const topology of TOPOLOGIES) {
-    for (const groups of [0, 10]) {
+    for (const groups of sample([0, 10], (count) => (count === 0) === (topology === 'sharded'))) {
       test(`seed ${seed}, ${topology}, ${groups} groups: a job's requests do not grow with the workers`, async (t) => {
         const costs = [];
         for (const workers of IS_WIDE ? [1, 10, 50] : [1, 10])

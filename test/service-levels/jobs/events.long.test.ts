@@ -1,5 +1,5 @@
 import { Random } from '../../../src/kernel/random.ts';
-import { seedCount } from '../../seeds.ts';
+import { IS_WIDE, seedCount } from '../../seeds.ts';
 import { TOPOLOGIES } from '../deployment.ts';
 import { testScenario } from './events.suite.ts';
 import { EVENTS, INSTANCES_MAX } from './events.ts';
@@ -11,6 +11,8 @@ const SIZES = [1, 2, 3, 1, 5, 2, 10, 1, 2, 3, 2, 5, 1, 3, 2, 4, INSTANCES_MAX];
 for (let seed = 1; seed <= seedCount(2 * NAMES.length, 300); seed += 1) {
   const event = NAMES[seed % NAMES.length];
   const topology = TOPOLOGIES[Math.floor((seed - 1) / NAMES.length) % 2];
+  // Outside the hunt, each event happens in one topology, and they alternate.
+  if (!IS_WIDE && topology !== TOPOLOGIES[NAMES.indexOf(event) % 2]) continue;
   const instances = SIZES[(seed + 10) % SIZES.length];
   if (event === 'ten times the workers')
     testScenario({ seed, topology, instances: Math.min(instances, 5), event, times: 1 });

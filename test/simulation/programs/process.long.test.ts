@@ -1,21 +1,23 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { seedCount } from '../../seeds.ts';
 import { runScript } from './run-script.ts';
 
 /** A retained run holds 400 kB in the service's array alone. V8's compiled code still grows a little. */
 const BYTES_PER_SEED_MAX = 60_000;
+const RUNS = seedCount(10, 100);
 
 describe('simulations', () => {
   it('pass, fail, and leave the process as they found it', async () => {
     assert.deepEqual(await runScript('print-changes.js'), ['passed: true', 'failed: simulationFailed, SyntaxError']);
   });
 
-  it('give the same trace in a hundred runs, and in a process that is busy with real I/O', async () => {
+  it(`give the same trace in ${RUNS} runs, and in a process that is busy with real I/O`, async () => {
     const [quiet, disturbed] = await Promise.all([
-      runScript('print-traces.js', ...Array(100).fill('2')),
+      runScript('print-traces.js', ...Array(RUNS).fill('2')),
       runScript('print-traces.js', '--disturb', ...Array(5).fill('2')),
     ]);
-    assert.equal(quiet.length + disturbed.length, 105);
+    assert.equal(quiet.length + disturbed.length, RUNS + 5);
     assert.deepEqual([...new Set([...quiet, ...disturbed])], [quiet[0]]);
   });
 

@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writ
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { sample, seedCount } from '../../seeds.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
@@ -31,14 +32,17 @@ function simulateCopy(edits: Record<string, readonly [from: string | RegExp, to:
 
 describe('the example shop', () => {
   it('never charges or refunds twice, and loses no stock', () => {
-    const { stdout, stderr } = simulateCopy({ 'simulation.js': ['simulate({ setup', 'simulate({ seeds: 4, setup'] });
+    const { stdout, stderr } = simulateCopy({
+      'simulation.js': ['simulate({ setup', `simulate({ seeds: ${seedCount(1, 4)}, setup`],
+    });
     assert.deepEqual([stdout, stderr], ['no order was charged or refunded twice, and no stock was lost\n', '']);
   });
 
   it('does so too when its instances hold the store', () => {
-    const { stdout, stderr } = simulateCopy({ 'simulation.js': ['simulate({ setup', 'simulate({ seeds: 2, setup'] }, [
-      '--embedded',
-    ]);
+    const { stdout, stderr } = simulateCopy(
+      { 'simulation.js': ['simulate({ setup', `simulate({ seeds: ${seedCount(1, 2)}, setup`] },
+      ['--embedded'],
+    );
     assert.deepEqual([stdout, stderr], ['no order was charged or refunded twice, and no stock was lost\n', '']);
   });
 
@@ -54,11 +58,12 @@ describe('the example shop', () => {
     assert.deepEqual([status, stderr], [0, '']);
   });
 
-  for (const [mistake, edit, failure] of [
+  const mistakes = [
     ["without the charge's idempotency key", [/, { 'idempotency-key': `charge.*` }/, ''], /was charged [2-9] times/],
     ['if it returns no stock', [/await tx.increment\(.*job.value.quantity\);/, ''], /lamps are sold/],
     ['if it cancels an order twice', ['if (!from.includes(current.state)) return false;', ''], /lamps are sold/],
-  ] as const) {
+  ] as const;
+  for (const [mistake, edit, failure] of sample(mistakes, (_, index) => index < 2)) {
     it(`fails with the default seeds ${mistake}`, () => {
       const { status, stderr } = simulateCopy({
         'orders.js': edit,

@@ -4,6 +4,7 @@ import { LeaseLostError } from '../../../src/exports/coterie.ts';
 import { HeldJob } from '../../../src/store/client/recipes/queue/worker/held-job.ts';
 import { Endings } from '../../../src/store/client/recipes/queue/worker/job-endings.ts';
 import { QueuePolicy } from '../../../src/store/client/recipes/queue/worker/queue-policy.ts';
+import { seedCount } from '../../seeds.ts';
 import type { Plan } from './plan.ts';
 import { planOf, simulateQueue } from './run.ts';
 
@@ -18,9 +19,10 @@ async function simulateSeeds(count: number, isWanted: (plan: Plan) => boolean = 
 
 /** The search for a planted bug ends at the first seed that catches it. */
 const SEARCH_SEEDS = 30;
+const MORE_SEEDS = seedCount(2, 8);
 
 // `npm run hunt` runs hundreds of seeds of `queue.test.ts`.
-test('a queue keeps every property under faults, in 8 more seeds', () => simulateSeeds(8));
+test(`a queue keeps every property under faults, in ${MORE_SEEDS} more seeds`, () => simulateSeeds(MORE_SEEDS));
 
 test('simulation catches a worker that completes a job that it should hand back', async (t) => {
   const { interrupt } = HeldJob.prototype;

@@ -1,4 +1,5 @@
 import { test } from 'node:test';
+import { sample } from '../../../../../../test/seeds.ts';
 import { assertHolds } from './model.fixture.ts';
 import type { Scenario } from './system.fixture.ts';
 
@@ -11,8 +12,9 @@ const SCENARIOS: Record<string, Scenario> = {
   'a group with a cancellation': { ...FAULTS, clients: [['add a', 'add b', 'cancel a']], groupLimit: 1, expiries: 0 },
   'a group with two slots': { ...FAULTS, clients: [['add a', 'add b', 'add c']], groupLimit: 2, expiries: 0 },
 };
+const USUAL = ['two timeouts and a crash', 'a hint and a priority', 'a group with a cancellation'];
 
-for (const [name, scenario] of Object.entries(SCENARIOS)) {
+for (const [name, scenario] of sample(Object.entries(SCENARIOS), ([each]) => USUAL.includes(each))) {
   test(`the queue's protocol holds with two workers, for ${name}`, (t) =>
     t.diagnostic(`${assertHolds(scenario)} states`));
 }
