@@ -4,7 +4,7 @@ import { constants } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { fillCompileCache } from '../../scripts/test/compile-cache.ts';
-import { buildEtcd, buildEtcdutl, OUTPUT } from './etcd.ts';
+import { buildControl, buildEtcdutl, OUTPUT } from './etcd.ts';
 import { run } from './programs.ts';
 import { Report } from './report.ts';
 import { buildAndLint, fetchDependencies, GO_FLAGS, SUITES, type Suite } from './suites.ts';
@@ -74,7 +74,7 @@ async function attemptEach(
 
 /** Returns the suites that passed. */
 async function runSuites(suites: readonly Suite[], { short, name, buildOnly }: Options): Promise<Suite[]> {
-  const [etcd, etcdutl] = [buildEtcd(), buildEtcdutl()];
+  const [etcd, etcdutl] = [buildControl(), buildEtcdutl()];
   if (buildOnly) return attemptEach(suites, 'FAIL', buildAndLint);
   const modules = globSync('{cli,store,runtimes}/**/*.ts', { cwd: SOURCES, exclude: ['**/*.{test,suite,fixture}.ts'] });
   fillCompileCache(modules.map((file) => join(SOURCES, file)));

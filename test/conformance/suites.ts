@@ -18,9 +18,19 @@ export const SUITES: readonly Suite[] = [
   { name: 'migration', folder: './migration', summary: 'snapshots and copies, from etcd and to it' },
 ];
 
-/** Kubernetes' packages are large and need no speed. All others are compiled once, for etcd and for the tests. */
-const UNOPTIMIZED = ['k8s.io/api...', 'k8s.io/client-go/...', 'k8s.io/kube-openapi/...'];
-export const GO_FLAGS: readonly string[] = UNOPTIMIZED.map((pattern) => `-gcflags=${pattern}=-N -l -dwarf=false`);
+/** Kubernetes' packages are large and need no speed. */
+const UNOPTIMIZED = ['k8s.io/...', 'github.com/google/gnostic-models/...'];
+/**
+ * Go's cache is keyed by these flags, so every command of the tests must pass them. A package gets the last that matches.
+ * Inlining and debug information take much of the compiler's time. The standard library keeps the defaults, because the
+ * course's solutions share it, and so does the linearizability checker, which needs the speed.
+ */
+export const GO_FLAGS: readonly string[] = [
+  'all=-l -dwarf=false',
+  ...UNOPTIMIZED.map((pattern) => `${pattern}=-N -l -dwarf=false`),
+  'std=',
+  'github.com/anishathalye/porcupine=',
+].map((flags) => `-gcflags=${flags}`);
 
 /** Downloads what a suite needs. Rejects if a program or a module cannot be had. */
 export async function fetchDependencies(suite: Suite): Promise<void> {

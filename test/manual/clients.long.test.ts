@@ -9,6 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
+import { GO_FLAGS } from '../conformance/suites.ts';
 import { TestCluster } from '../e2e/cluster.ts';
 import { freePorts } from '../e2e/ports.ts';
 import { PATIENCE_MS } from '../e2e/until.ts';
@@ -69,7 +70,7 @@ describe("the manual's clients", () => {
   test("the Go example works, and shares Node's lock", { skip: skipWithout('go') }, async (t) => {
     const [, module, version] = /go get (.*)@(.*)/.exec(read('docs/clients/go.md'));
     assert.ok(read('test/conformance/go.mod').includes(`${module} ${version}\n`), 'the page names the tested version');
-    await runBehindLock(t, 'go', 'main.go', ['go', 'run']);
+    await runBehindLock(t, 'go', 'main.go', ['go', 'run', ...GO_FLAGS]);
   });
 
   test("the Java example works, and shares Node's lock", { skip: skipWithout('javac', 'mvn') }, async (t) => {
