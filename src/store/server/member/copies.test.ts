@@ -6,7 +6,9 @@ import { describe, test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/e2e/until.ts';
 import { IS_WIDE } from '../../../../test/seeds.ts';
+import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
 import { DataDirectory } from '../../../runtimes/host/directory/directory.ts';
+import { Credentials } from '../../../runtimes/host/tls/credentials.ts';
 import type { MemberOptions } from './options.ts';
 import type { HostedMember } from './start-member.ts';
 import { stoppedCluster, write } from './stopped-cluster.fixture.ts';
@@ -14,6 +16,8 @@ import { stoppedCluster, write } from './stopped-cluster.fixture.ts';
 /** More than a handshake's history holds. */
 const RESTARTS = IS_WIDE ? 300 : 70;
 const LOST_DATA = { code: 'lostData' };
+/** The peer cannot judge so old an incarnation, and the member has found the loss in its own archive. */
+const OWN_LOSS = { ...LOST_DATA, message: /this node, "c", has lost data/ };
 const DUPLICATE = { code: 'duplicateMember', message: /remove the file ".*duplicate\.json"/ };
 
 function copyOf(root: string, name: string): string {
@@ -32,6 +36,13 @@ async function crashRepeatedly(path: string, node: string): Promise<void> {
   const directory = await DataDirectory.open(path, { node, cluster: 'a,b,c' });
   for (let start = 0; start < RESTARTS; start += 1) await directory.beginIncarnation(1_000_000);
   await directory.close();
+}
+
+/** Returns TLS settings that suit every member, because all have the same host. */
+async function createTls(root: string) {
+  await runRecorded(['certs', '--out', join(root, 'tls')]);
+  const [ca, cert, key] = ['ca.pem', 'a.pem', 'a.key'].map((file) => join(root, 'tls', file));
+  return { credentials: new Credentials({ ca, cert, key }), isMutual: true };
 }
 
 /** Rejects with the member's refusal, also if a busy peer answers only after the start. */
@@ -79,6 +90,38 @@ describe('copied directories', { concurrency: true }, () => {
       await write(await start(copied));
     });
   }
+
+  test('with TLS, an old copy is refused after many starts that reached no peer, and its original is not', async (t) => {
+    const { root, start } = await stoppedCluster(t);
+    const tls = await createTls(root);
+    const directory = copyOf(root, 'c');
+    const [, original] = await Promise.all([start('a', { tls }), start('c', { tls })]);
+    await write(original);
+    await original.close();
+    for (const path of [directory, join(root, 'c')]) await crashRepeatedly(path, 'c');
+    await assert.rejects(
+      refusalOf((options) => start('c', { ...options, tls, directory })),
+      OWN_LOSS,
+    );
+    await write(await start('c', { tls }));
+  });
+
+  test('an old copy learns of its loss from a call-back if its witness has restarted many times too', async (t) => {
+    const { root, start } = await stoppedCluster(t);
+    const directory = copyOf(root, 'c');
+    const members = await Promise.all([start('a'), start('c')]);
+    for (const member of members) await write(member);
+    await Promise.all(members.map((member) => member.close()));
+    // Neither history has an incarnation that the other node knows, so without TLS a does not reply to c, but dials it.
+    await crashRepeatedly(directory, 'c');
+    for (const name of 'ac') await crashRepeatedly(join(root, name), name);
+    await start('a');
+    await assert.rejects(
+      refusalOf((options) => start('c', { ...options, directory })),
+      OWN_LOSS,
+    );
+    await write(await start('c'));
+  });
 
   test('a copy that was started beside its original stays refused after the original has stopped', async (t) => {
     const { root, start } = await stoppedCluster(t);
