@@ -76,10 +76,10 @@ export class Deployment {
     );
   }
 
-  async stop(name: string, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
-    const { child } = this.hosts[name];
+  async stop(name: string, signal: 'SIGTERM' | 'SIGKILL', host: Host = this.hosts[name]): Promise<void> {
+    const { child } = host;
     assert.ok(child !== null);
-    this.hosts[name].child = null;
+    host.child = null;
     child.kill(signal);
     const [code] = await once(child, 'exit', { signal: AbortSignal.timeout(PATIENCE_MS) });
     assert.ok(signal === 'SIGKILL' || code === 0, `instance ${name} exited with ${code} on SIGTERM`);

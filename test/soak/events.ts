@@ -11,8 +11,8 @@ const PAUSE_MS = 3_000;
 export const SCHEDULE = [
   [0.05, 'rolling deploy'],
   [0.12, 'leader killed'],
-  [0.19, 'host replaced'],
-  [0.26, 'rolling deploy'],
+  [0.19, 'stop-first deploy'],
+  [0.26, 'start-first deploy'],
   [0.45, 'leader paused'],
   [0.6, 'majority paused'],
   [0.75, 'leader paused'],
@@ -33,10 +33,26 @@ export function eventsOf(deployment: Deployment, store: Store) {
       await deployment.stop(name, 'SIGKILL');
       await deployment.start(name);
     },
-    async 'host replaced'() {
-      await deployment.stop('c', 'SIGKILL');
-      await deployment.provision('c');
-      await deployment.start('c');
+    /** Stops each host before its replacement starts. The last one is killed, as if it had failed. */
+    async 'stop-first deploy'() {
+      for (const name of NAMES) {
+        await deployment.stop(name, name === NAMES.at(-1) ? 'SIGKILL' : 'SIGTERM');
+        await deployment.provision(name);
+        await deployment.start(name);
+      }
+    },
+    /** Stops each host when its replacement is ready. */
+    async 'start-first deploy'() {
+      for (const name of NAMES) {
+        const old = deployment.hosts[name];
+        await deployment.provision(name);
+        await deployment.start(name);
+        await deployment.stop(name, 'SIGTERM', old);
+      }
+      await eventually('the last handover', async () => {
+        const { members } = await store.status();
+        return (members.length === NAMES.length && members.every(({ learner }) => !learner)) || undefined;
+      });
     },
     'leader paused': async () => deployment.pause([await leader()], PAUSE_MS),
     'majority paused': () => deployment.pause(['a', 'b'], PAUSE_MS),
