@@ -6,6 +6,7 @@ import { type Bytes, describe, toBytes, toKey } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { Lease } from './lease.ts';
 import { type CallOptions, READ_OPTIONS, type ReadOptions } from './options/call-options.ts';
+import { checkBranch, refuseIgnoredWrites } from './options/txn-shape.ts';
 import { type OptionNames, warnOfUnknownOptions } from './options/unknown-options.ts';
 import { checkWriteOptions } from './options/unsafe-options.ts';
 import { type Selection, toDeletedRange, toKeyRange } from './selection.ts';
@@ -133,6 +134,9 @@ export const op: {
   txn(txn) {
     const { compares = [], success = [], failure = [] } = txn;
     const request: TxnRequest = { type: 'txn', compares, success, failure };
+    checkBranch('success', success);
+    checkBranch('failure', failure);
+    refuseIgnoredWrites(txn, request, TXN_FIELDS);
     // Callers may also pass an already built `TxnRequest`, recognized by its `type` field. Check only plain objects for
     // unknown fields.
     if (!('type' in txn)) checkCommitOptions(request, txn, TXN_FIELDS);

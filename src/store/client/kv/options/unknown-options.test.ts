@@ -125,6 +125,33 @@ for (const [mistake, message] of HARMFUL_MISTAKES) {
   });
 }
 
+test('a transaction whose writes would be ignored is refused, and an empty one is not', async (t) => {
+  collectWarnings(t);
+  await using store = await open(':memory:');
+  const put = op.put('k', 'v');
+  for (const [txn, message] of [
+    [[put], /\{ success: \[.*got an array/],
+    [put, /\{ success: \[.*got a single operation/],
+    [{ ops: [put] }, /writes in "ops"/],
+    [{ success: [put], else: [put] }, /writes in "else".*"failure"/],
+    [(tx) => tx.put('k', 'v'), /store\.transact/],
+    [store.txn().then(put), /its own commit\(\)/],
+    [Promise.resolve({ success: [put] }), /await/],
+  ])
+    await assert.rejects(store.commit(txn), { code: 'invalidArgument', message });
+  assert.equal(await store.get('k'), null);
+  for (const txn of [[], {}, { success: [put], undo: [op.delete('k')] }]) assert((await store.commit(txn)).succeeded);
+});
+
+test('a branch with anything but operations is refused, and does not stop the member', async () => {
+  await using store = await open(':memory:');
+  const put = op.put('k', 'v');
+  await assert.rejects(store.txn().then([put]).commit(), { code: 'invalidArgument', message: /spread/ });
+  for (const failure of [put, [{ key: 'k' }], [Promise.resolve()], [null], [{ success: [put] }]])
+    await assert.rejects(store.commit({ failure }), { code: 'invalidArgument', message: /"failure"/ });
+  assert.equal(await store.get('k'), null);
+});
+
 test('a write whose unknown options ask for no less than it does is executed', async (t) => {
   collectWarnings(t);
   await using store = await open(':memory:');
