@@ -102,6 +102,18 @@ test('the command line does not repeat a key', async () => {
   }
 });
 
+test('a key that is taken for a flag, or whose flag precedes the command, is not repeated', async () => {
+  const endpoints = ['--endpoints', `127.0.0.1:${await freePorts(1)}`];
+  for (const [typed, advice] of [
+    [['put', 'tls/key', pem], /put -- before/],
+    [[`--key=${pem}`, 'status'], /must follow the command: got '--key'/],
+  ]) {
+    const { stderr } = await runRecorded([...typed, ...endpoints]);
+    assertHidden(stderr, pem);
+    assert.match(stderr, advice);
+  }
+});
+
 test('a suggested command has a placeholder for an inline private key', () => {
   assert.equal(shellLine([...flagWords('key', pem), ...flagWords('cert', `\n${pem}`)]), '--key=FILE --cert FILE');
 });

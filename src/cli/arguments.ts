@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { KEY_NOT_SHOWN, looksLikeKey } from '../kernel/text/key-material.ts';
+import { KEY_NOT_SHOWN, looksLikeKey, quoteUnlessKey } from '../kernel/text/key-material.ts';
 import { nearest } from '../kernel/text/nearest.ts';
 import { argumentWords, flagWords, shellLine } from '../kernel/text/shell.ts';
 import { splitList } from '../runtimes/host/net/endpoint.ts';
@@ -221,8 +221,8 @@ function checkFlag(token: FlagToken, known: Readonly<Record<string, Flag>>, repe
   const { name, rawName, value } = token;
   const flag = Object.hasOwn(known, name) ? known[name] : undefined;
   if (flag === undefined) {
-    if (!rawName.startsWith('--')) {
-      return new UsageError(`unknown flag '${rawName}': put -- before arguments that start with '-'`);
+    if (!rawName.startsWith('--') || looksLikeKey(rawName)) {
+      return new UsageError(`unknown flag ${quoteUnlessKey(rawName)}: put -- before arguments that start with '-'`);
     }
     const close = nearest(name, Object.keys(known));
     return new UsageError(`unknown flag '${rawName}'${close === null ? '' : `: did you mean --${close}?`}`);

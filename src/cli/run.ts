@@ -134,7 +134,8 @@ async function find(typed: readonly string[]): Promise<Command> {
   if (first.startsWith('-')) {
     const isForEtcd = typed.some((word) => ETCD_FLAG.test(word));
     const hint = isForEtcd ? "for etcd's flags, run 'coterie etcd'" : "see 'coterie --help'";
-    throw new UsageError(`flags must follow the command: got '${first}'; ${hint}`);
+    const [flag] = first.split('='); // its value may be a key or a password
+    throw new UsageError(`flags must follow the command: got '${flag}'; ${hint}`);
   }
   if (wanted === 'snapshot save')
     throw new UsageError("unknown command 'snapshot save': use 'etcdctl snapshot save FILE' or 'coterie backup FILE'");
