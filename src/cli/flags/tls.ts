@@ -38,9 +38,10 @@ export function readSecurity(given: Arguments): Security {
   });
 }
 
-/** Returns the flags that give another member the same security settings. */
-export function securityWords(given: Arguments): string[] {
-  return wordsOf(given, Object.keys(SECURITY_FLAGS));
+/** Returns the flags that give another member the same security settings, without the `omitted` ones. */
+export function securityWords(given: Arguments, omitted: readonly string[] = []): string[] {
+  const flags = Object.keys(SECURITY_FLAGS).filter((flag) => !omitted.includes(flag));
+  return wordsOf(given, flags);
 }
 
 /**

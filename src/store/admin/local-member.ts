@@ -12,6 +12,8 @@ export interface LocalNode {
   readonly requestReply: string | null;
   /** Arguments for `coterie serve` that start this member. */
   readonly serveFlags: readonly string[];
+  /** Further settings, by flag name. They go in the environment, because other users can read a process's arguments. */
+  readonly secrets: ReadonlyMap<string, string>;
 }
 
 export const LOCAL_HOST = '127.0.0.1';
@@ -22,6 +24,7 @@ export interface LocalServing {
   /** The first member's port for the UDP request-reply protocol, or null if that protocol is disabled. */
   readonly requestReplyPort: number | null;
   readonly flags: readonly string[];
+  readonly secrets: LocalNode['secrets'];
 }
 
 /** Plans a local cluster: names the members a, b, c, …, and assigns their ports and data directories. */
@@ -29,7 +32,7 @@ export function localNodes(
   count: number,
   clientPort: number,
   directory: string,
-  { requestReplyPort, flags }: LocalServing = { requestReplyPort: null, flags: [] },
+  { requestReplyPort, flags, secrets }: LocalServing = { requestReplyPort: null, flags: [], secrets: new Map() },
 ): LocalNode[] {
   const members = Array.from({ length: count }, (_, index) => ({
     name: String.fromCharCode('a'.charCodeAt(0) + index),
@@ -49,6 +52,7 @@ export function localNodes(
       ...(calls === null ? [] : ['--request-reply', `${calls}`]),
       ...flags,
     ],
+    secrets,
   }));
 }
 
@@ -75,6 +79,7 @@ export class LocalNodeProcess {
     // variables are removed: the parent has applied them, and a value such as COTERIE_DATA is wrong for a single
     // member.
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('COTERIE_')));
+    for (const [flag, value] of node.secrets) env[`COTERIE_${flag.toUpperCase().replaceAll('-', '_')}`] = value;
     const child = fork(main, ['serve', ...node.serveFlags], { env, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
     this.node = node;
     this.pid = child.pid ?? 0;

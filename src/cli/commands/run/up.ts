@@ -27,7 +27,7 @@ import {
   REQUEST_REPLY_FLAGS,
 } from '../../flags/request-reply.ts';
 import { parseConnectOptions } from '../../flags/store-access.ts';
-import { clientWords, readSecurity, SECURITY_FLAGS, securityWords } from '../../flags/tls.ts';
+import { clientWords, readSecurity, SECURITY_FLAGS, securityWords, TLS_FLAGS } from '../../flags/tls.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { nextSteps } from '../../output/next-steps.ts';
 import { programName, withProgramName } from '../../program-name.ts';
@@ -110,7 +110,12 @@ async function servingOf(given: Arguments): Promise<LocalServing> {
     const value = flag === 'request-reply' ? undefined : given.text(flag);
     return value === undefined ? [] : flagWords(flag, value);
   });
-  return { requestReplyPort: read?.port ?? null, flags: [...flags, ...securityWords(given)] };
+  const inlineKeys = Object.keys(TLS_FLAGS).filter((flag) => given.text(flag)?.includes('PRIVATE KEY-----'));
+  return {
+    requestReplyPort: read?.port ?? null,
+    flags: [...flags, ...securityWords(given, inlineKeys)],
+    secrets: new Map(inlineKeys.map((flag) => [flag, given.text(flag) ?? ''])),
+  };
 }
 
 /** Checks all ports before any member starts, so that a failed start leaves no data directories behind. */
@@ -161,9 +166,10 @@ async function runCluster(
       const event = { event: 'serving', name, pid, client, peer, ...(requestReply !== null && { requestReply }) };
       return report(event, `${name}: pid ${pid}, clients on ${client}, peers on ${peer}${calls}\n`);
     },
-    onExit: ({ name, serveFlags }, { pid, code, signal, isRemoved }) => {
+    onExit: ({ name, serveFlags, secrets }, { pid, code, signal, isRemoved }) => {
       const how = signal === null ? `with code ${code}` : `on ${signal}`;
-      const advice = isRemoved ? '' : `; to restart it:\n  ${programName()} serve ${shellLine(serveFlags)}`;
+      const flags = [...serveFlags, ...secrets.keys().map((flag) => `--${flag}=FILE`)];
+      const advice = isRemoved ? '' : `; to restart it:\n  ${programName()} serve ${shellLine(flags)}`;
       return report({ event: 'exited', name, pid, code, signal }, `${name}: pid ${pid} exited ${how}${advice}\n`);
     },
   });
