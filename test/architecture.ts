@@ -230,6 +230,7 @@ const inServer = (...paths: string[]): string[] => paths.map((path) => SERVER + 
 const ASSEMBLY = inServer('start.ts', 'etcd.ts', 'client-server.ts', 'request-reply.ts');
 /** The files that connect the console to a member. Its pages know only `Store`. */
 const CONSOLE_AT_MEMBER = ['src/store/client/console/member.ts', 'src/store/client/console/listener.ts'];
+const CLUSTER_INSTANCE = ['instance', 'readiness', 'advice'].map((name) => `src/store/client/embedded/${name}.ts`);
 const SERVER_ORDER = 'imports in the server run start → services → member → keyspace';
 
 const CLIENT = 'src/store/client/';
@@ -291,11 +292,7 @@ const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     from: ['src/store/client/'],
-    exceptFrom: [
-      'src/store/client/backends/embedded.ts',
-      'src/store/client/embedded/instance.ts',
-      ...CONSOLE_AT_MEMBER,
-    ],
+    exceptFrom: ['src/store/client/backends/embedded.ts', ...CLUSTER_INSTANCE, ...CONSOLE_AT_MEMBER],
     to: [SERVER],
     reason: 'only the backends that run a member may import the server; shared code belongs in store/api',
   },
@@ -312,7 +309,7 @@ const IMPORT_RULES: readonly ImportRule[] = [
     reason: "the embedded backend may import only the server's entry point",
   },
   {
-    from: ['src/store/client/embedded/instance.ts', ...CONSOLE_AT_MEMBER],
+    from: [...CLUSTER_INSTANCE, ...CONSOLE_AT_MEMBER],
     to: [SERVER],
     exceptTo: inServer('index.ts', 'etcd.ts', 'security.ts'),
     reason: "a cluster instance may import only the server's entry point, its client listener and its security checks",

@@ -26,22 +26,13 @@ test('beside 0.5, a deploy adds at most one voter, and after the upgrade a newco
   assert.deepEqual(await service.voters('c-new'), ['a', 'b', 'c', 'c.2']);
   assert.match(service.differences(), /member "c" .* run: coterie member remove c /);
 
-  await old.c.close();
-  await until(
-    async () => {
-      const statuses = await Promise.all([old.a, old.b, service.store('c-new')].map((store) => store.status()));
-      const ofLeader = statuses.find(({ name, leader }) => name === leader);
-      return ofLeader?.members.find(({ name, reachability }) => name === 'c' && reachability === 'unreachable');
-    },
-    () => 'the leader does not notice that c is gone',
-  );
   const afterB = { ...next, a: cluster.a };
   const refusal = await service.start(afterB, 'b-new').then(
     () => assert.fail('a fifth voter has joined'),
     (error) => error,
   );
   assert.equal(refusal.code, 'unavailable');
-  assert.match(refusal.message, /voter number 5, while voter "c" is unreachable/);
+  assert.match(refusal.message, /voter number 5, while instance "c" already has two votes/);
   assert.deepEqual(Object.keys(await service.members('c-new')).sort(), ['a', 'b', 'c', 'c.2']);
 
   const [, command] = /run: coterie (.*)$/.exec(refusal.message) ?? assert.fail(refusal.message);
@@ -53,6 +44,7 @@ test('beside 0.5, a deploy adds at most one voter, and after the upgrade a newco
     () => `"${command}" does not remove c`,
   );
 
+  await old.c.close();
   for (const name of 'ab') {
     await old[name].close();
     await service.start({ ...cluster, c: next.c }, name);

@@ -225,7 +225,7 @@ describe('the instances of a service', () => {
     await assert.rejects(open(b.directory, { name: 'b', cluster }), {
       name: 'MemberError',
       code: 'foreignCluster',
-      message: /"\w" and "\w" have data from two different clusters: empty the data directory/,
+      message: /"\w" and "\w" have data from two different clusters: move aside the data directory/,
     });
     await assert.rejects(open(join(directory, 'other'), { name: 'a', cluster }), {
       name: 'MemberError',
@@ -257,7 +257,7 @@ it('an instance whose member was removed says so, and what to do', async (t) => 
   const { id } = await members.find((await store.status()).name);
   const watching = assert.rejects(store.watch('k')[Symbol.asyncIterator]().next(), {
     code: 'closed',
-    message: /the member in ".*" was replaced or removed: delete ".*" and start again/,
+    message: /the member in ".*" was replaced or removed: move ".*" aside and start again/,
   });
   await members.change('memberRemove', id);
   await watching;

@@ -249,7 +249,7 @@ export function withRemedy(error: Error, { name, directory }: EtcdConfig): Error
     return failure(`it was removed from its cluster. To add it again, ${rejoin}. ${salvageAdvice(directory)}`);
   if (error instanceof LostDataError) {
     return failure(
-      `its peers know it with data that "${directory}" lacks. Start it on its original data directory. If that is lost, run "etcdctl member remove", then ${rejoin}`,
+      `its peers know it with data that "${directory}" lacks. Start it on its original data directory. If that is lost, run "etcdctl member remove", then ${rejoin}${error.note}`,
     );
   }
   if (error instanceof DirectoryError && error.code === 'directoryForeign') {

@@ -193,7 +193,7 @@ test('a node that is drained with a quarantined replica is told to keep its data
   cluster.assertWhole();
   assert.equal(cluster.replica('c', GROUP).machine.store.stats().keys, 1);
   const error = removalError(cluster.coreAt('c'), 'data');
-  assert(!(error instanceof RemovedError), 'a RemovedError says that the data can be deleted');
+  assert(!(error instanceof RemovedError), 'a RemovedError does not say that the data may still be needed');
   assert.match(error.message, /may be the only correct copy/);
 });
 

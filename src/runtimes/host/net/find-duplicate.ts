@@ -13,8 +13,6 @@ import {
   SAME_NAME,
 } from './handshake.ts';
 
-const ANSWER_MS_MAX = 2_000;
-
 /** `silent` means that the port accepts a connection and sends nothing, as that of a paused process does. */
 export type Presence = 'running' | 'silent' | 'absent';
 
@@ -27,6 +25,7 @@ export async function probeNode(
   node: NodeId,
   names: ClusterNames,
   credentials: Credentials | null,
+  timeoutMs: number,
 ): Promise<Presence> {
   const hello = { ...names, protocol: PROTOCOL, from: node, to: node, history: EMPTY_HISTORY, lastSeen: null };
   const socket = dial(at, credentials);
@@ -34,7 +33,7 @@ export async function probeNode(
   const timeout = setTimeout(() => {
     isSilent = !socket.connecting;
     socket.destroy();
-  }, ANSWER_MS_MAX);
+  }, timeoutMs);
   const reader = new FrameReader();
   try {
     socket.write(frameOf(encodeGreeting({ type: 'hello', ...hello })));

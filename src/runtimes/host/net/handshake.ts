@@ -8,7 +8,7 @@
  *      has lost data (directory/incarnations.ts). It replies with its own `hello`, or with `refused`.
  *   3. The dialing node applies the same checks to the reply.
  *   4. Each side confirms with its first frame, which a starting member sends only once no peer has refused it. The
- *      other side then records its incarnation. So a refused start leaves no trace at any peer.
+ *      other side then records its incarnation. So a start that is refused in time leaves no trace at any peer.
  *
  * With TLS, the caller's certificate must be valid for the host of the member that it claims to be. Without TLS, the
  * caller must know the random name of an incarnation of either node. If it does not, as on first contact, the receiver

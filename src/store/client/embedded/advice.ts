@@ -1,5 +1,5 @@
-/** Says what to do when the cluster rejects an instance's data. */
-import { RemovedAsCorruptError, RemovedAsLostError, salvageAdvice } from '../../server/index.ts';
+/** Says what to do with an instance's data directory, when the cluster rejects it or still needs it. */
+import { LostDataError, RemovedAsCorruptError, RemovedAsLostError, salvageAdvice } from '../../server/index.ts';
 import { MemberError } from '../kv/errors.ts';
 
 function rejoinAdvice(directory: string): string {
@@ -8,8 +8,15 @@ function rejoinAdvice(directory: string): string {
 
 export function describeDifferingData(directory: string): string {
   return (
-    `the data in "${directory}" differs from that of the other instances. Keep that directory, ` +
-    `which may hold the only correct data: ${rejoinAdvice(directory)}`
+    `the data in "${directory}" differs from that of the other instances. First save a copy of that directory, ` +
+    `which may hold the only correct data. Then ${rejoinAdvice(directory)}`
+  );
+}
+
+export function describeUnfinishedHandover(directory: string): string {
+  return (
+    'this instance is closing before a handover to a new host has finished, and the store may have no quorum without it. ' +
+    `Keep "${directory}", and start the instance on it again if 'coterie status' reports a lost quorum`
   );
 }
 
@@ -24,16 +31,14 @@ export function withInstanceAdvice(error: Error, directory: string): Error {
     const what = `the member in "${directory}" was replaced or removed while it was unreachable`;
     return new MemberError('removed', `${what}. ${salvageAdvice(directory)}. Then ${remedy}`);
   }
-  switch ('code' in error ? error.code : '') {
-    case 'lostData':
-      return new MemberError(
-        'lostData',
-        `"${directory}" is missing data that other members have seen this member store. Either it is an old copy, or a ` +
-          `copy of it has run in its place: check the addresses in 'coterie member list', and stop any such copy. If you do not have the current directory, ${remedy}`,
-      );
-    case 'removed':
-      return new MemberError('removed', `the member in "${directory}" was replaced or removed: ${remedy}`);
-    default:
-      return error;
+  if (error instanceof LostDataError) {
+    return new MemberError(
+      'lostData',
+      `"${directory}" is missing data that other members have seen it store. Either it is an old copy, or a copy of ` +
+        "it has run in its place: check the addresses in 'coterie member list', and stop any such copy. " +
+        `If you do not have the current directory, ${remedy}${error.note}`,
+    );
   }
+  if (!('code' in error) || error.code !== 'removed') return error;
+  return new MemberError('removed', `the member in "${directory}" was replaced or removed: ${remedy}`);
 }

@@ -18,7 +18,7 @@ import { namesakeOf } from '../../api/instance-names.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
 import { createMemberServer, servePlaceholder } from '../../server/etcd.ts';
-import { type MemberOptions, type Server, startServer } from '../../server/index.ts';
+import { handOver, type MemberOptions, recordInstance, type Server, startServer } from '../../server/index.ts';
 import { checkPeerPort, hostCheckFor, loadSecurity, type Security } from '../../server/security.ts';
 import type { ConnectOptions } from '../connect.ts';
 import { consoleListener } from '../console/listener.ts';
@@ -28,13 +28,11 @@ import { localClock } from '../kv/clock.ts';
 import { MemberError, RefusedError } from '../kv/errors.ts';
 import { isWarningEvent } from '../kv/warnings.ts';
 import { Members } from '../members.ts';
-import { withInstanceAdvice } from './advice.ts';
+import { describeUnfinishedHandover, withInstanceAdvice } from './advice.ts';
 import { describeExtraMembers, describeMissingMembers, describeMoves } from './differences.ts';
-import { handOver } from './handover.ts';
 import { join } from './join.ts';
 import { ExtraVoterError, prepareReplacement, type Replacement } from './predecessors.ts';
 import { waitUntilReady } from './readiness.ts';
-import { recordInstance } from './record-instance.ts';
 import { WaitReporter } from './wait-reporter.ts';
 
 export interface InstanceOptions {
@@ -151,7 +149,11 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     await server.close();
     throw error;
   }
-  return { ...server, close: () => handOver(member).finally(server.close) };
+  const close = async (): Promise<void> => {
+    if (!(await handOver(member))) options.onWarning(describeUnfinishedHandover(directory), 'handoverUnfinished');
+    await server.close();
+  };
+  return { ...server, close };
 }
 
 function storedIdentity(

@@ -81,13 +81,16 @@ function isFullMember({ learner, predecessor }: MemberDescription, { groups }: S
  */
 function refuseSecondExtraVoter({ name, members }: StoreStatus, cluster: Newcomer['cluster']): void {
   const voters = members.filter(({ learner }) => !learner);
-  const gone = voters.find(({ reachability }) => reachability === 'unreachable');
-  if (gone === undefined || voters.length <= cluster.size) return;
+  const instances = voters.map((voter) => instanceOf(voter, members, cluster));
+  const doubled = instances.find((instance, index) => instance !== null && instances.indexOf(instance) < index);
+  const [older, newer] = voters.filter((_, index) => instances[index] === doubled);
+  if (older === undefined || newer === undefined || voters.length <= cluster.size) return;
+  const retired = newer.reachability === 'unreachable' ? newer : older;
   const endpoint = members.find((member) => member.name === name)?.clientAddress;
   throw new ExtraVoterError(
     `this instance's previous member is still running, so it would join as voter number ${voters.length + 1}, while ` +
-      `voter "${gone.name}" is unreachable. An instance shares the vote of its previous member only once every member ` +
-      `runs version 0.6 or later. Start "${gone.name}" or, if it is retired, run: coterie member remove ${gone.name} --endpoints ${endpoint}`,
+      `instance "${doubled}" already has two votes. An instance shares the vote of its previous member only once every ` +
+      `member runs version 0.6 or later. If "${retired.name}" is being retired, run: coterie member remove ${retired.name} --endpoints ${endpoint}`,
   );
 }
 

@@ -3,11 +3,10 @@ import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoi
 import { UnavailableError } from '../../api/calls/errors.ts';
 import { isQuarantinedMember } from '../../api/calls/member-warnings.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
-import type { RunningMember } from '../../server/index.ts';
+import { needsInstanceRecord, type RunningMember } from '../../server/index.ts';
 import { localClock } from '../kv/clock.ts';
 import { describeDifferingData } from './advice.ts';
 import type { Replacement } from './predecessors.ts';
-import { needsInstanceRecord } from './record-instance.ts';
 import { WaitReporter } from './wait-reporter.ts';
 
 const POLL_INTERVAL_MS = 50;

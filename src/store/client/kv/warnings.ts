@@ -7,6 +7,7 @@ export type WarningCode =
   | 'transactionStarved'
   | 'notAMember'
   | 'clusterDiffers'
+  | 'handoverUnfinished'
   | 'cronNeverRuns'
   | 'mostlyHistory'
   | 'walTailDiscarded'

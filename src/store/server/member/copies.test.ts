@@ -137,6 +137,23 @@ describe('copied directories', { concurrency: true }, () => {
     await write(moved);
   });
 
+  test('a clone with the same configuration does not take the place of its running original', async (t) => {
+    const { root, start } = await stoppedCluster(t);
+    const directory = copyOf(root, 'c');
+    await start('c');
+    const listen = (await newAddresses()).get('c');
+    // On a busy machine, the original may answer the probe too late.
+    const refusal = await until(
+      () =>
+        start('c', { directory, listen }).then(
+          (clone) => clone.close(),
+          (error) => error,
+        ),
+      () => 'the clone is not refused',
+    );
+    assert.equal(refusal.code, 'duplicateMember');
+  });
+
   test('a close outdates the copies of an idle member', async (t) => {
     const { root, start } = await stoppedCluster(t);
     const members = await Promise.all([start('a'), start('b'), start('c')]);

@@ -9,9 +9,17 @@ export class LostDataError extends Error {
   readonly code = 'lostData';
   /** Client address of the peer, through which a replacement can join. Empty if the peer serves no clients. */
   readonly joinAddress: string;
+  /** For a refusal at an earlier start, the end of the message, which says how to lift it. Otherwise empty. */
+  readonly note: string;
 
-  constructor(member: NodeId, peer: NodeId, reason: string, joinAddress: string) {
-    super(`member "${member}" has stopped because peer "${peer}" refuses it: ${reason}`);
+  /** @param file  the file that remembers the refusal, if it happened at an earlier start */
+  constructor(member: NodeId, peer: NodeId, reason: string, joinAddress: string, file: string | null = null) {
+    const note =
+      file === null
+        ? ''
+        : `. "${peer}" found the loss at an earlier start: if you have put the current data back since, remove the file "${file}"`;
+    super(`member "${member}" has stopped because peer "${peer}" refuses it: ${reason}${note}`);
+    this.note = note;
     this.joinAddress = joinAddress;
   }
 }

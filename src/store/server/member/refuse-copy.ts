@@ -18,6 +18,9 @@ import { DUPLICATE, RefusalFile } from './refusal-file.ts';
 /** How long a member with a new address watches its old one, where the original of a copy may be restarting. */
 const DUPLICATE_SEARCH_MS = 3_000;
 const DUPLICATE_POLL_INTERVAL_MS = 200;
+const PROBE_MS_MAX = 2_000;
+/** A pod's name may still resolve to its previous IP address, where nothing answers. That delays every start. */
+const UNMOVED_SERVER_PROBE_MS_MAX = 1_000;
 
 /**
  * Returns the addresses in the `cluster` of `open()` or the `--cluster` of `serve`, or null for a member that has
@@ -53,7 +56,11 @@ export async function refuseCopy(starting: StartingMember): Promise<void> {
     .some(({ peer }) => peer !== null && configured.all.includes(formatEndpoint(peer)));
   // A container may get another address at each start, so a known copy is also refused among any new addresses.
   if (refusedAt.includes(configured.own) || (refusedAt.length > 0 && !sharesAddress))
-    throw new DuplicateMemberError(options.name, 'was already running elsewhere at an earlier start', file.path);
+    throw new DuplicateMemberError(
+      options.name,
+      'was running, or seemed paused, elsewhere at an earlier start',
+      file.path,
+    );
   const evidence = await findOriginal(starting);
   if (evidence === null) return;
   await file.save({ clusterId: names.clusterId, addresses: [...refusedAt, configured.own] });
@@ -69,10 +76,10 @@ async function findOriginal(starting: StartingMember): Promise<string | null> {
   const address = formatEndpoint(stored);
   if (address === formatEndpoint(listen)) return null; // a second process cannot listen there
   const hasMoved = address !== configured.own;
-  // A pod's name may still resolve to its previous IP address, where a probe would delay every start of a server.
-  if (!hasMoved && instances === undefined) return null;
+  const timeoutMs = hasMoved || instances !== undefined ? PROBE_MS_MAX : UNMOVED_SERVER_PROBE_MS_MAX;
   const deadlineMs = realEnvironment.now() + (hasMoved ? DUPLICATE_SEARCH_MS : 0);
-  const probe = (node: NodeId, at: Endpoint): Promise<Presence> => probeNode(at, node, names, tls?.credentials ?? null);
+  const probe = (node: NodeId, at: Endpoint): Promise<Presence> =>
+    probeNode(at, node, names, tls?.credentials ?? null, timeoutMs);
   let presence = await probe(name, stored);
   while (presence !== 'running' && realEnvironment.now() < deadlineMs) {
     await realEnvironment.sleep(DUPLICATE_POLL_INTERVAL_MS);

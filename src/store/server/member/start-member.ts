@@ -183,10 +183,10 @@ async function findEarlierRefusal(
   const removal = await new RefusalFile(REMOVED, options).load(clusterId, ({ by }) => accepting.has(by));
   if (removal !== null) return new RemovedError(options.name);
   const isCleared = (by: NodeId): boolean => accepting.has(by) && host.formatOf(by) >= FIRST_FORMAT.confirmedHandshakes;
-  const loss = await new RefusalFile(LOST_DATA, options).load(clusterId, ({ by }) => isCleared(by));
+  const file = new RefusalFile(LOST_DATA, options);
+  const loss = await file.load(clusterId, ({ by }) => isCleared(by));
   if (loss === null) return null;
-  const reason = `at an earlier start, it found that this member has lost data: ${LOST_DATA_REMEDY}`;
-  return new LostDataError(options.name, loss.by, reason, '');
+  return new LostDataError(options.name, loss.by, `it has lost data: ${LOST_DATA_REMEDY}`, '', file.path);
 }
 
 function hasLoggedRemoval({ core, name }: HostedMember): boolean {

@@ -10,6 +10,7 @@ import { coreCommandV6 } from '../formats/requests.ts';
 import { encodeEnvelope, type MapChange } from '../messages.ts';
 import { checkRemoval } from '../placement/admin-requests.ts';
 import { replacedMembers } from '../placement/placer.ts';
+import { AUTOMATIC_MOVES_OFF } from '../placement/under-replication.ts';
 import type { CoreReplica } from './replica.ts';
 import { checkPairs, dueChanges, type Liveness } from './successors.ts';
 
@@ -102,7 +103,7 @@ export class CoreMembers extends Reconfiguration {
     const { membership } = replica.learner;
     const isAlive = (node: NodeId): boolean => replica.leader.isAlive(node, replica);
     // A barrier that waited for a member known to be down would hold up that member's replacement.
-    if (change.type === 'barrier') return checkPairs(membership, isAlive) ?? change;
+    if (change.type === 'barrier') return checkDrainsRun(replica) ?? checkPairs(membership, isAlive) ?? change;
     if (isSharded(replica)) return this.reviewShardedChange(change, replica);
     if (change.type !== 'remove') return change;
     const pair = pairsOf(change.node, membership).findLast(({ successor }) => isAlive(successor));
@@ -150,6 +151,11 @@ export class CoreMembers extends Reconfiguration {
       replica,
     );
   }
+}
+
+/** In a sharded store a handover is a drain, so a deploy must not stop any predecessor while drains cannot run. */
+function checkDrainsRun({ machine }: CoreReplica): string | null {
+  return machine.state.map.settings?.movesMax === 0 ? `it could not take over, because ${AUTOMATIC_MOVES_OFF}` : null;
 }
 
 function isSharded({ machine }: CoreReplica): boolean {

@@ -218,3 +218,9 @@ test('a passive learner is not taken for silent when it gets a successor, which 
   assert.deepEqual(passive(), ['e', 'd.2']);
   deploy.assertWhole();
 });
+
+test('a barrier is refused while a sharded store could not drain the predecessor', () => {
+  const deploy = new Deploy(true).addSuccessor('c.2', 'c');
+  deploy.growBy({ movesMax: 0 });
+  assert.match(deploy.barrier() ?? '', /automatic moves are turned off/);
+});

@@ -1,0 +1,38 @@
+/** How long a closing member c waits for a handover that never finishes, on a fake clock. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { membershipOf } from '../../../replication/membership.ts';
+import { handOver } from './handover.ts';
+
+async function close({ predecessor = 'c', down = [] as string[], replicas = ['a', 'b', 'c'], hasLeader = true }) {
+  let nowMs = 0;
+  const successors = new Map([['next', { predecessor, isTakingOver: true }]]);
+  const membership = { ...membershipOf(['a', 'b', 'c']), learners: ['next'], successors };
+  const map = { groups: new Map([[1, { replicas, move: null }]]) };
+  const member = {
+    name: 'c',
+    hasLeader,
+    leaderLostAtMs: 0,
+    lifecycle: { failure: null },
+    core: { learner: { membership }, machine: { state: { map } } },
+    environment: { now: () => nowMs, sleep: async (ms: number) => (nowMs += ms) },
+    reachabilityOf: (node: string) => (down.includes(node) ? 'unreachable' : 'reachable'),
+  };
+  const isSafe = await handOver(member as never);
+  return { isSafe, seconds: Math.floor(nowMs / 1_000) };
+}
+
+test('a close waits briefly if the others have a quorum, or if there is no leader', async () => {
+  assert.deepEqual(await close({}), { isSafe: true, seconds: 5 });
+  assert.equal((await close({ hasLeader: false })).seconds, 3);
+});
+
+test('a close does not wait for a successor that is down, or for a pair that runs', async () => {
+  assert.deepEqual(await close({ down: ['next'] }), { isSafe: true, seconds: 0 });
+  assert.deepEqual(await close({ predecessor: 'b' }), { isSafe: true, seconds: 0 });
+});
+
+test('a close waits for a minute while a quorum needs the member, and then reports that', async () => {
+  for (const cause of [{ down: ['b'] }, { replicas: ['a', 'c'] }, { predecessor: 'b', down: ['b'] }])
+    assert.deepEqual(await close(cause), { isSafe: false, seconds: 60 }, JSON.stringify(cause));
+});
