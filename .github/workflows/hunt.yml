@@ -31,3 +31,4 @@ jobs:
         run: .ci/run --install-only
       - run: npm run hunt
       - run: npm run conformance
+        if: ${{ !cancelled() }}

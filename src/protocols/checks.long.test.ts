@@ -5,9 +5,10 @@ import { furtherChecksOf } from '../cli/modules/checkable.ts';
 import { COURSE } from './course.ts';
 import { checked } from './entry.suite.ts';
 
-// Outside the hunt, the first entry stands for its unit. Each entry's own tests run its default check.
-for (const name of COURSE.flatMap(({ protocols }) => sample(protocols, (_, index) => index === 0))) {
-  for (const subject of await furtherChecksOf(name)) {
+// Outside the hunt, the first and last check stand for their unit. Each entry's own tests run its default check.
+for (const { protocols } of COURSE) {
+  const subjects = (await Promise.all(protocols.map((name) => furtherChecksOf(name)))).flat();
+  for (const subject of sample(subjects, (_, index) => index === 0 || index === subjects.length - 1)) {
     test(`${subject} holds, and reaches its goals`, async () => {
       const { violations, goals } = await checked(subject);
       assert.deepEqual(violations, []);

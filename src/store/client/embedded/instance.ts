@@ -31,7 +31,7 @@ import { Members } from '../members.ts';
 import { describeUnfinishedHandover, withInstanceAdvice } from './advice.ts';
 import { describeExtraMembers, describeMissingMembers, describeMoves } from './differences.ts';
 import { join } from './join.ts';
-import { ExtraVoterError, prepareReplacement, type Replacement } from './predecessors.ts';
+import { confirmExtraVoter, ExtraVoterError, prepareReplacement, type Replacement } from './predecessors.ts';
 import { waitUntilReady } from './readiness.ts';
 import { WaitReporter } from './wait-reporter.ts';
 
@@ -150,8 +150,11 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     throw error;
   }
   const close = async (): Promise<void> => {
-    if (!(await handOver(member))) options.onWarning(describeUnfinishedHandover(directory), 'handoverUnfinished');
-    await server.close();
+    try {
+      if (!(await handOver(member))) options.onWarning(describeUnfinishedHandover(directory), 'handoverUnfinished');
+    } finally {
+      await server.close();
+    }
   };
   return { ...server, close };
 }
@@ -187,13 +190,14 @@ async function joinOrFound(
       const unreachable = unreachableIn(reports);
       if (through.length > 0) {
         try {
-          const replacement = await prepareReplacement(options, advertised, through);
+          const { isExtraVoter, ...replacement } = await prepareReplacement(options, advertised, through);
           const onLost = (lost: string): void => {
             if (replacement.replaces === null || namesakeOf(lost, cluster) === name) return;
             throw new Error(`member "${lost}" still has this address: start it at its new address, or remove it`);
           };
           const self = { directory, name, instance: name, peer: advertised, ...replacement, isReserved: false, onLost };
           const { clusterId: joins, ...joined } = await join({ ...self, through, access });
+          if (isExtraVoter) await confirmExtraVoter(options, joined.name, through);
           return { ...joined, joins, ...replacement };
         } catch (error) {
           if (error instanceof ExtraVoterError) throw error;

@@ -40,7 +40,7 @@ export async function prepareReplacement(
   { name, cluster, access }: Newcomer,
   advertised: Endpoint,
   through: readonly string[],
-): Promise<Replacement> {
+): Promise<Replacement & { readonly isExtraVoter?: true }> {
   await using client = new Members(through, access);
   const isHere = ({ peerAddress }: MemberDescription): boolean => peerAddress === formatEndpoint(advertised);
   const ownMembers = ({ members }: StoreStatus): MemberDescription[] =>
@@ -65,8 +65,11 @@ export async function prepareReplacement(
     if (here !== undefined && !here.learner) return NO_REPLACEMENT; // `join` replaces that voter
     if (predecessor !== undefined) return { replaces: predecessor.name, isSuccessor: true };
     const replaces = lost.find(isFull)?.name ?? null;
-    if (replaces === null && running.length > 0) refuseSecondExtraVoter(status, cluster);
-    return { replaces, isSuccessor: false };
+    if (replaces !== null || running.length === 0) return { replaces, isSuccessor: false };
+    const staying = status.members.filter((member) => member !== here && !lost.includes(member));
+    const error = checkExtraVoters({ ...status, members: staying }, cluster);
+    if (error !== null) throw error;
+    return { ...NO_REPLACEMENT, isExtraVoter: true };
   }
 }
 
@@ -76,21 +79,45 @@ function isFullMember({ learner, predecessor }: MemberDescription, { groups }: S
 }
 
 /**
- * Before format 10, a newcomer beside a running member is one more voter. A deploy that does this for each host, and
- * removes none of the old members, ends with half of the voters gone.
+ * Repeats the check for a second extra voter after `member` was added, because several newcomers may have passed it at
+ * the same time. All but the first remove their members again.
+ * @throws ExtraVoterError
  */
-function refuseSecondExtraVoter({ name, members }: StoreStatus, cluster: Newcomer['cluster']): void {
-  const voters = members.filter(({ learner }) => !learner);
+export async function confirmExtraVoter(
+  { cluster, access }: Newcomer,
+  member: string,
+  through: readonly string[],
+): Promise<void> {
+  await using client = new Members(through, access);
+  const status = await leaderStatus(await client.status(), access);
+  const index = status.members.findIndex(({ name }) => name === member);
+  const added = status.members[index];
+  if (added === undefined) throw new Error(`member "${member}" was removed before it started`);
+  const error = checkExtraVoters({ ...status, members: status.members.slice(0, index) }, cluster);
+  if (error === null) return;
+  await client.change('memberRemove', added.id);
+  throw error;
+}
+
+/**
+ * Before format 10, a newcomer beside a running member is one more voter. A deploy that does this for each host, and
+ * removes none of the old members, ends with half of the voters gone. So only one instance may have two votes.
+ */
+function checkExtraVoters(
+  { name, members, groups }: StoreStatus,
+  cluster: Newcomer['cluster'],
+): ExtraVoterError | null {
+  const voters = members.filter(({ learner }) => !learner || groups === undefined); // a learner is about to vote
   const instances = voters.map((voter) => instanceOf(voter, members, cluster));
   const doubled = instances.find((instance, index) => instance !== null && instances.indexOf(instance) < index);
   const [older, newer] = voters.filter((_, index) => instances[index] === doubled);
-  if (older === undefined || newer === undefined || voters.length <= cluster.size) return;
-  const retired = newer.reachability === 'unreachable' ? newer : older;
+  if (older === undefined || newer === undefined || voters.length <= cluster.size) return null;
   const endpoint = members.find((member) => member.name === name)?.clientAddress;
-  throw new ExtraVoterError(
+  return new ExtraVoterError(
     `this instance's previous member is still running, so it would join as voter number ${voters.length + 1}, while ` +
-      `instance "${doubled}" already has two votes. An instance shares the vote of its previous member only once every ` +
-      `member runs version 0.6 or later. If "${retired.name}" is being retired, run: coterie member remove ${retired.name} --endpoints ${endpoint}`,
+      `instance "${doubled}" already has two votes, as "${older.name}" and "${newer.name}". An instance shares the vote of its ` +
+      'previous member only once every member runs version 0.6 or later. Remove one of the two. ' +
+      `If "${older.name}" is the one to retire, run: coterie member remove ${older.name} --endpoints ${endpoint}`,
   );
 }
 

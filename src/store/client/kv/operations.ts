@@ -136,7 +136,7 @@ export const op: {
     const request: TxnRequest = { type: 'txn', compares, success, failure };
     checkBranch('success', success);
     checkBranch('failure', failure);
-    refuseIgnoredWrites(txn, request, TXN_FIELDS);
+    refuseIgnoredWrites(txn, TXN_FIELDS);
     // Callers may also pass an already built `TxnRequest`, recognized by its `type` field. Check only plain objects for
     // unknown fields.
     if (!('type' in txn)) checkCommitOptions(request, txn, TXN_FIELDS);

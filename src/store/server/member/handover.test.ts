@@ -16,7 +16,10 @@ async function close({ predecessor = 'c', down = [] as string[], replicas = ['a'
     lifecycle: { failure: null },
     core: { learner: { membership }, machine: { state: { map } } },
     environment: { now: () => nowMs, sleep: async (ms: number) => (nowMs += ms) },
-    reachabilityOf: (node: string) => (down.includes(node) ? 'unreachable' : 'reachable'),
+    changeMembers: async () => (down.includes(predecessor) ? 'not responding' : null),
+    // A silent host is noticed only after three seconds.
+    reachabilityOf: (node: string) =>
+      down.includes(node) && (node === 'next' || nowMs > 3_000) ? 'unreachable' : 'reachable',
   };
   const isSafe = await handOver(member as never);
   return { isSafe, seconds: Math.floor(nowMs / 1_000) };

@@ -1,5 +1,5 @@
 /** Gives a closing instance's vote to its successor. `replication/succession.ts` describes the steps. */
-import { everyone, isMember } from '../../../replication/membership.ts';
+import { everyone, isMember, type MembershipChange } from '../../../replication/membership.ts';
 import { type Pair, pairsIn } from '../../../replication/succession.ts';
 import type { RunningMember } from './member.ts';
 
@@ -18,18 +18,20 @@ const POLL_INTERVAL_MS = 50;
  * other members no longer need its vote. Returns false if it gives up although a quorum may need this member.
  */
 export async function handOver(member: RunningMember): Promise<boolean> {
-  const { name, environment, lifecycle } = member;
+  const { environment, lifecycle } = member;
   const startedAtMs = environment.now();
+  const hasStopped = (): boolean => lifecycle.failure !== null || lifecycle.isQuarantined || lifecycle.isClosing;
   let isAsking = false;
-  while (lifecycle.failure === null && !lifecycle.isQuarantined && !lifecycle.isClosing && !mayLeave(member)) {
+  let hasPassedBarrier = false;
+  while (!hasStopped() && !hasPassedBarrier && !mayLeave(member)) {
     if (isOverdue(member, startedAtMs)) return !isNeededForQuorum(member);
-    const own = runningPairs(member).filter(({ predecessor }) => predecessor === name);
-    const newest = own.at(-1);
-    if (!isAsking && newest !== undefined && !own.some(({ isTakingOver }) => isTakingOver)) {
+    const request = isAsking ? null : nextRequest(member);
+    if (request !== null) {
       isAsking = true;
-      // Not awaited, because the membership shows the result, and the reply may never come.
-      void member.changeMembers({ type: 'handOver', node: newest.successor }).finally(() => {
+      // Not awaited, because the reply may never come.
+      void member.changeMembers(request).then((refused) => {
         isAsking = false;
+        hasPassedBarrier = request.type === 'barrier' && refused === null;
       });
     }
     await environment.sleep(POLL_INTERVAL_MS);
@@ -42,8 +44,15 @@ function mayLeave(member: RunningMember): boolean {
   const { membership } = core.learner;
   // A leader that has removed itself must lead until the others know of that.
   if (!isMember(membership, name)) return !core.isLeader;
-  if (membership.successors?.get(name)?.isTakingOver === false) return true;
-  return !runningPairs(member).some(({ predecessor }) => predecessor === name || isDown(predecessor, member));
+  return membership.successors?.get(name)?.isTakingOver === false || runningPairs(member).length === 0;
+}
+
+/** A member without a successor only checks that no other pair's predecessor has just died. */
+function nextRequest(member: RunningMember): MembershipChange | null {
+  const own = runningPairs(member).filter(({ predecessor }) => predecessor === member.name);
+  const newest = own.at(-1);
+  if (newest === undefined) return { type: 'barrier', node: member.name };
+  return own.some(({ isTakingOver }) => isTakingOver) ? null : { type: 'handOver', node: newest.successor };
 }
 
 function isOverdue(member: RunningMember, startedAtMs: number): boolean {

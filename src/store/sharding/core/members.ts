@@ -103,7 +103,8 @@ export class CoreMembers extends Reconfiguration {
     const { membership } = replica.learner;
     const isAlive = (node: NodeId): boolean => replica.leader.isAlive(node, replica);
     // A barrier that waited for a member known to be down would hold up that member's replacement.
-    if (change.type === 'barrier') return checkDrainsRun(replica) ?? checkPairs(membership, isAlive) ?? change;
+    if (change.type === 'barrier')
+      return checkDrainsRun(change.node, replica) ?? checkPairs(membership, isAlive) ?? change;
     if (isSharded(replica)) return this.reviewShardedChange(change, replica);
     if (change.type !== 'remove') return change;
     const pair = pairsOf(change.node, membership).findLast(({ successor }) => isAlive(successor));
@@ -154,7 +155,8 @@ export class CoreMembers extends Reconfiguration {
 }
 
 /** In a sharded store a handover is a drain, so a deploy must not stop any predecessor while drains cannot run. */
-function checkDrainsRun({ machine }: CoreReplica): string | null {
+function checkDrainsRun(node: NodeId, { machine, learner }: CoreReplica): string | null {
+  if (!learner.membership.successors?.has(node)) return null;
   return machine.state.map.settings?.movesMax === 0 ? `it could not take over, because ${AUTOMATIC_MOVES_OFF}` : null;
 }
 

@@ -222,5 +222,6 @@ test('a passive learner is not taken for silent when it gets a successor, which 
 test('a barrier is refused while a sharded store could not drain the predecessor', () => {
   const deploy = new Deploy(true).addSuccessor('c.2', 'c');
   deploy.growBy({ movesMax: 0 });
-  assert.match(deploy.barrier() ?? '', /automatic moves are turned off/);
+  assert.equal(deploy.barrier(), null, 'a closing member need not wait');
+  assert.match(deploy.changeMembers({ type: 'barrier', node: 'c.2' }) ?? '', /automatic moves are turned off/);
 });

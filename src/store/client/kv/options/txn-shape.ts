@@ -1,5 +1,5 @@
 /** Refuses malformed transactions, which JavaScript callers have no compiler to catch. */
-import type { Operation, TxnRequest } from '../../../api/kv_pb.ts';
+import type { Operation } from '../../../api/kv_pb.ts';
 import { isOperation, isReadOnly } from '../../../machine/validate.ts';
 import { describe } from '../bytes.ts';
 import { InvalidArgumentError } from '../errors.ts';
@@ -17,16 +17,16 @@ export function checkBranch(name: 'success' | 'failure', branch: readonly Operat
   throw new InvalidArgumentError(`${rule}: one item is ${describe(item)}${hint}`);
 }
 
-/** Refuses a transaction that would succeed without its writes, because they are in neither branch of `request`. */
-export function refuseIgnoredWrites(txn: object, request: TxnRequest, known: Readonly<Record<string, true>>): void {
-  const isEmpty = request.success.length === 0 && request.failure.length === 0;
-  const mistake = isEmpty ? describeMistake(txn) : null;
+/** Refuses a transaction that would succeed without its writes, because they are in neither branch. */
+export function refuseIgnoredWrites(txn: object, known: Readonly<Record<string, true>>): void {
+  const hasNoBranch = !('success' in txn || 'failure' in txn);
+  const mistake = hasNoBranch ? describeMistake(txn) : null;
   if (mistake !== null)
     throw new InvalidArgumentError(`a transaction must be an object such as ${EXAMPLE}: got ${mistake}`);
   for (const name of unknownNames(txn, known)) {
     if (!hasWrites(Reflect.get(txn, name))) continue;
     // Beside a branch, a field with an unrelated name may be the caller's own data.
-    if (!isEmpty && intendedOption(name, known) === null) continue;
+    if (!hasNoBranch && intendedOption(name, known) === null) continue;
     throw new InvalidArgumentError(`commit() would ignore the writes in "${name}": put them in "success" or "failure"`);
   }
 }

@@ -140,7 +140,8 @@ test('a transaction whose writes would be ignored is refused, and an empty one i
   ])
     await assert.rejects(store.commit(txn), { code: 'invalidArgument', message });
   assert.equal(await store.get('k'), null);
-  for (const txn of [[], {}, { success: [put], undo: [op.delete('k')] }]) assert((await store.commit(txn)).succeeded);
+  for (const txn of [[], {}, { success: [], undo: [put] }, { success: [put], undo: [op.delete('k')] }])
+    assert((await store.commit(txn)).succeeded);
 });
 
 test('a branch with anything but operations is refused, and does not stop the member', async () => {

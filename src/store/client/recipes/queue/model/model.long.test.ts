@@ -12,7 +12,12 @@ const SCENARIOS: Record<string, Scenario> = {
   'a group with a cancellation': { ...FAULTS, clients: [['add a', 'add b', 'cancel a']], groupLimit: 1, expiries: 0 },
   'a group with two slots': { ...FAULTS, clients: [['add a', 'add b', 'add c']], groupLimit: 2, expiries: 0 },
 };
-const USUAL = ['two timeouts and a crash', 'a hint and a priority', 'a group with a cancellation'];
+const USUAL = [
+  'two timeouts and a crash',
+  'a hint and a priority',
+  'a group with a cancellation',
+  'an id that is added again',
+];
 
 for (const [name, scenario] of sample(Object.entries(SCENARIOS), ([each]) => USUAL.includes(each))) {
   test(`the queue's protocol holds with two workers, for ${name}`, (t) =>
