@@ -37,6 +37,15 @@ test('each new host starts before the old one closes, and each step is first rol
     );
     assert.deepEqual(await service.voters(name), voters);
     await service.stop(`${name}-failed`);
+    if (index === 0) {
+      await until(
+        async () =>
+          /a\.2, the successor of a\s+After a rollback/.exec(
+            (await runRecorded(['status', '--endpoints', cluster.a])).stdout,
+          ) ?? undefined,
+        () => 'the status does not explain the stopped successor',
+      );
+    }
 
     cluster[name] = next[name];
     await service.start(cluster, `${name}-new`);

@@ -74,6 +74,7 @@ export function checkCluster(members: readonly MemberReport[], suggest: Suggesti
     ...checkCorruption(members, suggest),
     ...checkDamage(statuses, suggest),
     ...checkReachability(members, suggest),
+    ...checkHalfStoppedPairs(members),
     ...(failuresTolerated(members) < 0 ? [] : checkReplication(members, statuses, suggest)),
     ...checkGroups(statuses, suggest),
     ...checkReplicaCounts(members, statuses, suggest),
@@ -106,7 +107,9 @@ function* checkDamage(statuses: readonly StoreStatus[], suggest: Suggestions): G
 }
 
 function* checkReachability(members: readonly MemberReport[], suggest: Suggestions): Generator<Finding> {
-  const unreachable = members.filter(({ status }) => status === null);
+  const unreachable = members.filter(
+    (member) => member.status === null && runningPartner(member, members) === undefined,
+  );
   const [first] = unreachable;
   if (first === undefined) return;
   const tolerated = failuresTolerated(members);
@@ -123,6 +126,35 @@ function* checkReachability(members: readonly MemberReport[], suggest: Suggestio
   const replace = suggest.join(reachableAddress(members), first.name);
   const remedy = `Restart ${names(unreachable)}, or check the log. To replace a lost member, run on the new machine:\n${replace}`;
   yield problem('noAnswer', `${what}; ${risk}`, remedy);
+}
+
+/** Returns the running predecessor or successor of a member, provided that the cluster has the quorum to keep that one. */
+function runningPartner(member: MemberReport, members: readonly MemberReport[]): MemberReport | undefined {
+  if (failuresTolerated(members) < 0) return undefined;
+  return members.find(
+    ({ name, predecessor, status }) => status !== null && (name === member.predecessor || predecessor === member.name),
+  );
+}
+
+/** A deploy or its rollback stops one member of a pair on purpose, so restarting or replacing it would be wrong. */
+function* checkHalfStoppedPairs(members: readonly MemberReport[]): Generator<Finding> {
+  for (const member of members.filter(({ status }) => status === null)) {
+    const partner = runningPartner(member, members);
+    if (partner === undefined) continue;
+    const what = `no response from ${member.name}`;
+    if (member.predecessor === undefined)
+      yield problem(
+        'noAnswer',
+        `${what}; its successor ${partner.name} is about to take over`,
+        'Do not stop another member until then.',
+      );
+    else
+      yield note(
+        'successorGone',
+        `${what}, the successor of ${partner.name}`,
+        'After a rollback, do nothing: it is removed after a minute.',
+      );
+  }
 }
 
 function* checkReplication(

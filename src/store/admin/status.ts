@@ -13,6 +13,8 @@ export interface MemberReport {
   readonly address: string;
   readonly peerAddress: string;
   readonly learner: boolean;
+  /** For a successor: the member whose vote it shares. */
+  readonly predecessor?: string;
   /** Null if the member is unreachable. */
   readonly status: StoreStatus | null;
   /** Number of revisions by which this member lags behind the most advanced member. */
@@ -64,11 +66,11 @@ export async function clusterStatus(endpoints: readonly string[], options: Conne
   const behind = [...all].filter(([, status]) => status.revision < revision).map(([at]) => at);
   const responses = [...new Map([...all, ...(await probe(behind, options, true))])];
   const isForeign = ({ clusterId }: StoreStatus): boolean => clusterId !== newest.clusterId && clusterId !== 0n;
-  const members = newest.members.map(({ name, clientAddress, peerAddress, learner }) => {
+  const members = newest.members.map(({ name, clientAddress, peerAddress, learner, predecessor }) => {
     const response = responses.find(([, status]) => status.name === name && !isForeign(status));
     const [address, status] = response ?? [clientAddress, null];
     const lag = status === null ? 0 : Math.max(0, revision - status.revision);
-    return { name, address, peerAddress, learner, status, lag };
+    return { name, address, peerAddress, learner, ...(predecessor && { predecessor }), status, lag };
   });
   const foreign = responses
     .filter(([, status]) => isForeign(status))

@@ -328,6 +328,8 @@ test('the member list has URLs, and none for a client address not announced yet'
       reserved: '',
       hasNoPeerPort: false,
       isHiddenLearner: false,
+      instance: '',
+      predecessor: '',
     },
     {
       id: 2n,
@@ -338,6 +340,8 @@ test('the member list has URLs, and none for a client address not announced yet'
       reserved: 'b',
       hasNoPeerPort: false,
       isHiddenLearner: false,
+      instance: '',
+      predecessor: '',
     },
   ]);
 });

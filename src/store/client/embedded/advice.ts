@@ -3,7 +3,7 @@ import { LostDataError, RemovedAsCorruptError, RemovedAsLostError, salvageAdvice
 import { MemberError } from '../kv/errors.ts';
 
 function rejoinAdvice(directory: string): string {
-  return `move "${directory}" aside and start again; this instance will then rejoin the cluster and copy its data`;
+  return `move "${directory}" aside and start again, with a "cluster" that lists a running member: this instance then rejoins and copies its data`;
 }
 
 export function describeDifferingData(directory: string): string {

@@ -253,7 +253,7 @@ class OtherInstances implements AsyncDisposable {
           if (!(mustJoin && error instanceof RefusedError)) return null;
           throw new RefusedError(
             error.code,
-            `${error.message}: to join "${name}", set "user" and "password" to those of a user with the role root`,
+            `${error.message}: to join the cluster of instance "${name}", set "user" and "password" to those of a user with the role root`,
           );
         });
         const id = list?.clusterId ?? 0n;
