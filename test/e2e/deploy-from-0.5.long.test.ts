@@ -32,7 +32,7 @@ test('beside 0.5, a deploy adds at most one voter, and after the upgrade a newco
     (error) => error,
   );
   assert.equal(refusal.code, 'unavailable');
-  assert.match(refusal.message, /voter number 5, while instance "c" already has two votes/);
+  assert.match(refusal.message, /voter number 5, while instance "c" already has two members/);
   assert.deepEqual(Object.keys(await service.members('c-new')).sort(), ['a', 'b', 'c', 'c.2']);
 
   const [, command] = /run: coterie (.*)$/.exec(refusal.message) ?? assert.fail(refusal.message);

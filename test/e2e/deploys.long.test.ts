@@ -144,3 +144,15 @@ test('member remove moves the vote, even if the quorum needs it', async (t) => {
   await service.write('b-new', 'key');
   assert.deepEqual(await service.voters('b-new'), ['a', 'b.2', 'c.2']);
 });
+
+test('a single instance gets a new host, which knows the old one under a spare name', async (t) => {
+  const service = await hosts(t);
+  const { a: old, b: next } = await newAddresses();
+  await service.start({ a: old }, 'a');
+  await service.write('a', 'before');
+  await service.start({ a: next, old }, 'a-new');
+  await service.stop('a');
+  await service.write('a-new', 'after');
+  assert.deepEqual(await service.voters('a-new'), ['a.2']);
+  assert.deepEqual(await service.keys('a-new'), ['after', 'before']);
+});

@@ -130,10 +130,10 @@ function* checkReachability(members: readonly MemberReport[], suggest: Suggestio
 
 /** Returns the running predecessor or successor of a member, provided that the cluster has the quorum to keep that one. */
 function runningPartner(member: MemberReport, members: readonly MemberReport[]): MemberReport | undefined {
-  if (failuresTolerated(members) < 0) return undefined;
-  return members.find(
-    ({ name, predecessor, status }) => status !== null && (name === member.predecessor || predecessor === member.name),
-  );
+  if (failuresTolerated(members) < 0 || (member.predecessor !== undefined && !member.learner)) return undefined;
+  return members
+    .filter(isServing)
+    .find(({ name, predecessor }) => name === member.predecessor || predecessor === member.name);
 }
 
 /** A deploy or its rollback stops one member of a pair on purpose, so restarting or replacing it would be wrong. */
@@ -149,8 +149,8 @@ function* checkHalfStoppedPairs(members: readonly MemberReport[]): Generator<Fin
         'Do not stop another member until then.',
       );
     else
-      yield note(
-        'successorGone',
+      yield problem(
+        'noAnswer',
         `${what}, the successor of ${partner.name}`,
         'After a rollback, do nothing: it is removed after a minute.',
       );

@@ -131,7 +131,7 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     // These are reported first, because a wrong address can keep the member from becoming ready.
     const moves = owner === null ? [] : describeMoves(member.status().members, cluster);
     for (const move of moves) warn(move);
-    const instanceCount = owner === null ? cluster.size : 1;
+    const instanceCount = owner === null && !isSuccessor ? cluster.size : 1;
     const starting = { ...options, address: formatEndpoint(advertised), instanceCount, replaces, isSuccessor };
     await Promise.race([failed.promise, waitUntilReady(member, starting)]);
     const reports = await peers.fetchClusterIds();

@@ -66,6 +66,7 @@ export async function prepareReplacement(
     if (predecessor !== undefined) return { replaces: predecessor.name, isSuccessor: true };
     const replaces = lost.find(isFull)?.name ?? null;
     if (replaces !== null || running.length === 0) return { replaces, isSuccessor: false };
+    if (here !== undefined) await client.change('memberRemove', here.id); // a learner from an earlier attempt
     const staying = status.members.filter((member) => member !== here && !lost.includes(member));
     const error = checkExtraVoters({ ...status, members: staying }, cluster);
     if (error !== null) throw error;
@@ -112,12 +113,15 @@ function checkExtraVoters(
   const doubled = instances.find((instance, index) => instance !== null && instances.indexOf(instance) < index);
   const [older, newer] = voters.filter((_, index) => instances[index] === doubled);
   if (older === undefined || newer === undefined || voters.length <= cluster.size) return null;
+  const retired = newer.reachability === 'unreachable' ? newer : older;
   const endpoint = members.find((member) => member.name === name)?.clientAddress;
+  const remedy = newer.learner
+    ? `"${newer.name}" is still joining: wait for it, or remove it if it has stopped`
+    : `If "${retired.name}" is the one to retire, run: coterie member remove ${retired.name} --endpoints ${endpoint}`;
   return new ExtraVoterError(
     `this instance's previous member is still running, so it would join as voter number ${voters.length + 1}, while ` +
-      `instance "${doubled}" already has two votes, as "${older.name}" and "${newer.name}". An instance shares the vote of its ` +
-      'previous member only once every member runs version 0.6 or later. Remove one of the two. ' +
-      `If "${older.name}" is the one to retire, run: coterie member remove ${older.name} --endpoints ${endpoint}`,
+      `instance "${doubled}" already has two members, "${older.name}" and "${newer.name}". An instance shares the vote of its ` +
+      `previous member only once every member runs version 0.6 or later. ${remedy}`,
   );
 }
 

@@ -1,5 +1,5 @@
 /** Refuses malformed transactions, which JavaScript callers have no compiler to catch. */
-import type { Operation } from '../../../api/kv_pb.ts';
+import type { Operation, TxnRequest } from '../../../api/kv_pb.ts';
 import { isOperation, isReadOnly } from '../../../machine/validate.ts';
 import { describe } from '../bytes.ts';
 import { InvalidArgumentError } from '../errors.ts';
@@ -18,8 +18,11 @@ export function checkBranch(name: 'success' | 'failure', branch: readonly Operat
 }
 
 /** Refuses a transaction that would succeed without its writes, because they are in neither branch. */
-export function refuseIgnoredWrites(txn: object, known: Readonly<Record<string, true>>): void {
-  const hasNoBranch = !('success' in txn || 'failure' in txn);
+export function refuseIgnoredWrites(
+  txn: Partial<Pick<TxnRequest, 'success' | 'failure'>>,
+  known: Readonly<Record<string, true>>,
+): void {
+  const hasNoBranch = txn.success === undefined && !txn.failure?.length;
   const mistake = hasNoBranch ? describeMistake(txn) : null;
   if (mistake !== null)
     throw new InvalidArgumentError(`a transaction must be an object such as ${EXAMPLE}: got ${mistake}`);

@@ -133,6 +133,7 @@ test('a transaction whose writes would be ignored is refused, and an empty one i
     [[put], /\{ success: \[.*got an array/],
     [put, /\{ success: \[.*got a single operation/],
     [{ ops: [put] }, /writes in "ops"/],
+    [{ ops: [put], failure: [] }, /writes in "ops"/],
     [{ success: [put], else: [put] }, /writes in "else".*"failure"/],
     [(tx) => tx.put('k', 'v'), /store\.transact/],
     [store.txn().then(put), /its own commit\(\)/],
