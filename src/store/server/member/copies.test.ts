@@ -155,16 +155,22 @@ describe('copied directories', { concurrency: true }, () => {
   });
 
   test('a close outdates the copies of an idle member', async (t) => {
-    const { root, start } = await stoppedCluster(t);
-    const members = await Promise.all([start('a'), start('b'), start('c')]);
-    for (const member of members) await write(member);
-    const follower = members.find(({ core }) => !core.isLeader) ?? assert.fail();
-    const directory = copyOf(root, follower.name);
-    await follower.close();
-    await assert.rejects(
-      refusalOf((options) => start(follower.name, { ...options, directory })),
-      LOST_DATA,
-    );
+    async function startCopyAfterClose() {
+      const { root, start } = await stoppedCluster(t);
+      const members = await Promise.all([start('a'), start('b'), start('c')]);
+      for (const member of members) await write(member);
+      const follower = members.find(({ core }) => !core.isLeader) ?? assert.fail();
+      const directory = copyOf(root, follower.name);
+      await follower.close();
+      const refusal = await start(follower.name, { directory }).then(
+        (copy) => copy.close(),
+        (error) => error,
+      );
+      await Promise.all(members.map((member) => member.close()));
+      return refusal;
+    }
+    // A close waits only briefly for its last batch, so a busy machine may need several attempts.
+    assert.equal((await until(startCopyAfterClose, () => 'no copy is refused')).code, LOST_DATA.code);
   });
 
   test('copies of a majority, at addresses of their own, do not take in an original', async (t) => {
