@@ -82,6 +82,12 @@ export type MembershipChange =
   /** Changes nothing. It succeeds once all earlier changes are complete. */
   | { readonly type: 'barrier'; readonly node: NodeId };
 
+type Addition = Extract<MembershipChange, { readonly type: 'addLearner' | 'join' | 'addSuccessor' }>;
+
+export function isAddition(change: MembershipChange): change is Addition {
+  return change.type === 'addLearner' || change.type === 'join' || change.type === 'addSuccessor';
+}
+
 /** Returns the initial membership of a new cluster. Quorums are majorities by default. */
 export function membershipOf(
   voters: readonly NodeId[],
@@ -192,10 +198,7 @@ export function changed(membership: Membership, change: MembershipChange): Membe
   }
 }
 
-function afterAddition(
-  membership: Membership,
-  change: Extract<MembershipChange, { readonly type: 'addLearner' | 'join' | 'addSuccessor' }>,
-): Membership | string {
+function afterAddition(membership: Membership, change: Addition): Membership | string {
   const { node, to } = change;
   if (isMember(membership, node)) return `${node} is already a member`;
   const added = {
@@ -275,7 +278,7 @@ function replacementOf(node: NodeId, membership: Membership): NodeId | null {
   return joining ?? pairsOf(node, membership).find(({ isTakingOver }) => isTakingOver)?.successor ?? null;
 }
 
-function without(nodes: readonly NodeId[], node: NodeId): NodeId[] {
+export function without(nodes: readonly NodeId[], node: NodeId): NodeId[] {
   return nodes.filter((one) => one !== node);
 }
 

@@ -43,6 +43,11 @@ export function pairedMembers(membership: HasSuccessors): NodeId[] {
   return pairsIn(membership).flatMap(({ predecessor, successor }) => [predecessor, successor]);
 }
 
+/** Returns the predecessors whose successor is taking over. */
+export function leavingPredecessors(membership: HasSuccessors): NodeId[] {
+  return pairsIn(membership).flatMap(({ predecessor, isTakingOver }) => (isTakingOver ? [predecessor] : []));
+}
+
 /** Replaces the pairs. Without any, the field is absent, as it must be in formats before 10. */
 export function withPairs<Members extends HasSuccessors>(
   { successors: _replaced, ...others }: Members,

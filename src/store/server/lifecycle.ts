@@ -20,6 +20,11 @@ export class Lifecycle {
     this.#onFailure = onFailure;
   }
 
+  /** Whether `throwIfStopped` would throw. */
+  get isStopped(): boolean {
+    return this.failure !== null || this.isClosing || this.isQuarantined;
+  }
+
   fail(error: Error): void {
     if (this.failure !== null) return;
     this.failure = error;

@@ -1,4 +1,4 @@
-/** Decides when the `open` of an instance resolves, which tells a rolling deploy that it may stop the next host. */
+/** Decides when the `open` of an instance resolves, after which a rolling deploy may stop the next host. */
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
 import { isQuarantinedMember } from '../../api/calls/member-warnings.ts';
@@ -26,17 +26,21 @@ interface StartingInstance extends Replacement {
 export async function waitUntilReady(member: RunningMember, instance: StartingInstance): Promise<void> {
   const reporter = new WaitReporter(instance.onWaiting);
   for (;;) {
-    if (isQuarantinedMember(member.status())) throw new UnavailableError(describeDifferingData(instance.directory));
+    const status = member.status();
+    if (isQuarantinedMember(status)) throw new UnavailableError(describeDifferingData(instance.directory));
     member.lifecycle.throwIfStopped();
-    const reason = await findReasonToWait(member, instance);
+    const reason = await findReasonToWait(member, status, instance);
     if (reason === null) return;
     reporter.report(reason);
     await localClock.wait(POLL_INTERVAL_MS);
   }
 }
 
-async function findReasonToWait(member: RunningMember, instance: StartingInstance): Promise<string | null> {
-  const status = member.status();
+async function findReasonToWait(
+  member: RunningMember,
+  status: MemberStatus,
+  instance: StartingInstance,
+): Promise<string | null> {
   if (status.leader === null) return status.members.length === 0 ? CATCHING_UP : describeNoLeader(status, instance);
   if (!isRecorded(member, status, instance) || !(await hasJoined(member, status, instance))) return CATCHING_UP;
   if (!instance.isSuccessor && !member.core.learner.membership.successors?.has(member.name)) return null;

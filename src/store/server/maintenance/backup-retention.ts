@@ -10,8 +10,8 @@
 import { readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { DAY_MS } from '../../../kernel/duration.ts';
-import { errorMessage, isError } from '../../../kernel/realms.ts';
-import { syncDirectory } from '../../../runtimes/host/disk.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
+import { isMissing, syncDirectory } from '../../../runtimes/host/disk.ts';
 import { type Backup, BackupError, readRevision } from './backup-file.ts';
 
 /** Matches the timestamped names of backups, which sort by age. */
@@ -97,9 +97,9 @@ async function readRevisions(files: readonly string[]): Promise<{ earlier: Earli
     try {
       earlier.push({ file, revision: await readRevision(file) });
     } catch (error) {
-      const isGone = isError(error) && 'code' in error && error.code === 'ENOENT';
       if (error instanceof BackupError) earlier.push({ file, revision: 0 });
-      else if (!isGone) problems.push(`"${file}" is not pruned, because it cannot be read: ${errorMessage(error)}`);
+      else if (!isMissing(error))
+        problems.push(`"${file}" is not pruned, because it cannot be read: ${errorMessage(error)}`);
     }
   }
   return { earlier, problems };

@@ -52,7 +52,7 @@ export class FirstCatchUp {
 
   async #lags(group: GroupId): Promise<boolean> {
     const { node, core, member, lifecycle } = this.#parts;
-    if (lifecycle.isClosing || lifecycle.isQuarantined || lifecycle.failure !== null) return true;
+    if (lifecycle.isStopped) return true;
     const placement = core.machine.state.map.groups.get(group);
     // The group does not depend on a replica that is only being moved here.
     if (this.#caughtUp.has(group) || !(placement?.move?.from ?? placement?.replicas)?.includes(node.node)) return false;

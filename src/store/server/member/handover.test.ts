@@ -13,7 +13,7 @@ async function close({ predecessor = 'c', down = [] as string[], replicas = ['a'
     name: 'c',
     hasLeader,
     leaderLostAtMs: 0,
-    lifecycle: { failure: null },
+    lifecycle: { isStopped: false },
     core: { learner: { membership }, machine: { state: { map } } },
     environment: { now: () => nowMs, sleep: async (ms: number) => (nowMs += ms) },
     changeMembers: async () => (down.includes(predecessor) ? 'not responding' : null),

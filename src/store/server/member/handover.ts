@@ -1,6 +1,6 @@
 /** Gives a closing instance's vote to its successor. `replication/succession.ts` describes the steps. */
 import { everyone, isMember, type MembershipChange } from '../../../replication/membership.ts';
-import { type Pair, pairsIn } from '../../../replication/succession.ts';
+import { leavingPredecessors, type Pair, pairsIn } from '../../../replication/succession.ts';
 import type { RunningMember } from './member.ts';
 
 /** The leader completes the handover without this member if it must, so a close waits only this long. */
@@ -20,10 +20,9 @@ const POLL_INTERVAL_MS = 50;
 export async function handOver(member: RunningMember): Promise<boolean> {
   const { environment, lifecycle } = member;
   const startedAtMs = environment.now();
-  const hasStopped = (): boolean => lifecycle.failure !== null || lifecycle.isQuarantined || lifecycle.isClosing;
   let isAsking = false;
   let hasPassedBarrier = false;
-  while (!hasStopped() && !hasPassedBarrier && !mayLeave(member)) {
+  while (!lifecycle.isStopped && !hasPassedBarrier && !mayLeave(member)) {
     if (isOverdue(member, startedAtMs)) return !isNeededForQuorum(member);
     const request = isAsking ? null : nextRequest(member);
     if (request !== null) {
@@ -69,7 +68,7 @@ function isNeededForQuorum(member: RunningMember): boolean {
   const groups = Array.from(core.machine.state.map.groups.values(), ({ replicas, move }) => move?.from ?? replicas);
   if ([established, ...groups].some((nodes) => nodes.includes(name) && nodes.length < TOLERANT_REPLICAS_MIN))
     return true;
-  const leaving = pairsIn(membership).flatMap(({ predecessor, isTakingOver }) => (isTakingOver ? [predecessor] : []));
+  const leaving = leavingPredecessors(membership);
   return established.some((node) => node !== name && (leaving.includes(node) || isDown(node, member)));
 }
 

@@ -1,4 +1,4 @@
-import type { Membership, MembershipChange } from '../../../replication/membership.ts';
+import { isAddition, type Membership, type MembershipChange } from '../../../replication/membership.ts';
 import { storesUrls } from '../keyspace/cluster-format.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
 import { type ChangeResult, MEMBERSHIP_CLIENT, UNCONFIRMED_REMOVAL } from './membership-client.ts';
@@ -38,8 +38,9 @@ export class MembershipChanges {
   }
 }
 
-function isInEffect({ type, node }: MembershipChange, { voters, learners }: Membership): boolean {
+function isInEffect(change: MembershipChange, { voters, learners }: Membership): boolean {
+  const { type, node } = change;
   if (type === 'remove') return !voters.includes(node) && !learners.includes(node);
   if (type === 'promote') return voters.includes(node);
-  return (type === 'addLearner' || type === 'join' || type === 'addSuccessor') && learners.includes(node);
+  return isAddition(change) && learners.includes(node);
 }

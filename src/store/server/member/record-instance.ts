@@ -13,12 +13,12 @@ export function needsInstanceRecord({ name, core }: RunningMember, instance: str
 
 /**
  * Stores in the membership which instance runs this member, as soon as the cluster's format allows. The instance's next
- * host finds its predecessor by that. Names cannot tell: in a store that began in one process, instance `b` may run
+ * host finds its predecessor by that. Names are not enough: in a store that began in one process, instance `b` may run
  * member `a`.
  */
 export async function recordInstance(member: RunningMember, instance: string): Promise<void> {
   const { name, core, lifecycle, environment } = member;
-  while (!lifecycle.isClosing && !lifecycle.isQuarantined && lifecycle.failure === null) {
+  while (!lifecycle.isStopped) {
     if (core.learner.membership.addresses.get(name)?.instance === instance) return;
     if (needsInstanceRecord(member, instance))
       await member.changeMembers({ type: 'move', node: name, to: { peer: null, client: '', instance } });

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../kernel/address.ts';
-import { changed, isMember, type MembershipChange } from '../../../replication/membership.ts';
+import { changed, isAddition, isMember, type MembershipChange } from '../../../replication/membership.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { Reconfiguration } from '../../../replication/reconfiguration.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
@@ -127,8 +127,7 @@ export class CoreMembers extends Reconfiguration {
       return `cannot promote ${change.node}: a sharded store chooses the core's voters itself; to change their number, run 'shards set --core-voters 3' or 'shards set --core-voters 5'`;
     // A removed member's name cannot be reused. Groups identify voters, and the request ids of routers, by node name,
     // so they would confuse the new node with the removed one.
-    const isAddition = change.type === 'join' || change.type === 'addLearner' || change.type === 'addSuccessor';
-    if (isAddition && membership.removed.includes(change.node))
+    if (isAddition(change) && membership.removed.includes(change.node))
       return `the name ${change.node} belonged to a removed member, and a sharded store cannot reuse it: give the new member another name`;
     if (change.type === 'join') {
       const { node, to, replaces } = change;

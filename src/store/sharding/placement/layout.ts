@@ -184,7 +184,3 @@ function levelsShared(one: string, other: string): number {
 export function targetReplicas({ move, replicas }: Pick<GroupView, 'move' | 'replicas'>): readonly NodeId[] {
   return move?.to ?? replicas;
 }
-
-export function without(nodes: readonly NodeId[], node: NodeId): NodeId[] {
-  return nodes.filter((other) => other !== node);
-}

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { without } from '../../../replication/membership.ts';
 import { LEASES } from '../../api/shard.ts';
-import { without } from './layout.ts';
 import { PlacedCluster } from './placed.fixture.ts';
 import { planLeaderTransfers } from './policy.ts';
 

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { everyone, type Membership, type MembershipChange, membershipOf } from '../../../replication/membership.ts';
-import { pairsIn } from '../../../replication/succession.ts';
+import { leavingPredecessors, pairsIn } from '../../../replication/succession.ts';
 import type { GroupId } from '../../api/shard.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import { type CorruptAlarm, quarantinedGroups } from '../core/corrupt-alarms.ts';
@@ -221,11 +221,13 @@ export class Placer {
         isFilled,
       };
     });
-    const pairs = pairsIn(this.membership);
-    const handingOver = pairs.filter(({ isTakingOver }) => isTakingOver).map(({ predecessor }) => predecessor);
-    const draining = new Set([...map.draining, ...replacedMembers(this.membership), ...handingOver]);
+    const draining = new Set([
+      ...map.draining,
+      ...replacedMembers(this.membership),
+      ...leavingPredecessors(this.membership),
+    ]);
     // A successor gets replicas only as its predecessor gives them up, so that a rollback can stop it at no cost.
-    const waiting = pairs
+    const waiting = pairsIn(this.membership)
       .filter(({ predecessor, isTakingOver }) => !isTakingOver && !map.draining.includes(predecessor))
       .map(({ successor }) => successor);
     const nodes = everyone(this.membership).map((node): NodeView => {

@@ -7,11 +7,11 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { formatBytes } from '../../../kernel/size.ts';
-import type { MembershipChange } from '../../../replication/membership.ts';
+import { type MembershipChange, without } from '../../../replication/membership.ts';
 import { type GroupId, LEASES } from '../../api/shard.ts';
 import { CORE, groupsInMerge, type Move } from '../map.ts';
 import { diskBytesFor, findFullGroups, findFullVoters } from './disk-budget.ts';
-import { type ClusterView, Layout, targetReplicas, without } from './layout.ts';
+import { type ClusterView, Layout, targetReplicas } from './layout.ts';
 import type { GroupView } from './messages.ts';
 import { describeQuarantined } from './quarantined.ts';
 import { AUTOMATIC_MOVES_OFF, describeSkippedRepairs } from './under-replication.ts';

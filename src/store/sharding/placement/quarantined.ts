@@ -1,10 +1,11 @@
 /** What an operator is told about quarantined replicas, and how one is discarded. See `../quarantine.ts`. */
 
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
+import { without } from '../../../replication/membership.ts';
 import type { ReplicaId } from '../core/corrupt-alarms.ts';
 import { CORE, type StoreMap } from '../map.ts';
 import type { MapChange } from '../messages.ts';
-import { type ClusterView, Layout, without } from './layout.ts';
+import { type ClusterView, Layout } from './layout.ts';
 import { AUTOMATIC_MOVES_OFF } from './under-replication.ts';
 
 export function describeQuarantined({ nodes, groups, settings }: ClusterView, layout: Layout): string[] {
