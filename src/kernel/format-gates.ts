@@ -73,7 +73,7 @@ export const FIRST_FORMAT = {
   orderedDeletes: 10,
   /** A peer's handshake says what it saw before this incarnation, however many starts ago that was. */
   confirmedHandshakes: 10,
-  /** A closing member logs a last batch, and tells its peers. */
+  /** A closing member logs a last batch, and reports it to its peers. */
   closingBatch: 10,
   /** The membership records each member's instance, and successors; see `replication/succession.ts`. */
   successors: 10,

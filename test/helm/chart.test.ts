@@ -95,7 +95,7 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
     });
   });
 
-  it('listens on IPv6 and IPv4 unless told otherwise, also with the values of an older release', async () => {
+  it('listens on IPv6 and IPv4 by default, also with the values of an older release', async () => {
     for (const [values, host] of [
       ['listenHost=null,jobs=null,serviceAccountName=null,backup.schedule=@daily,restore=file', '[::]'],
       ['listenHost=0.0.0.0', '0.0.0.0'],

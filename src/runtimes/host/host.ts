@@ -455,7 +455,7 @@ export class Host {
   }
 
   /**
-   * Logs one more batch and tells the peers, which then refuse every copy that was taken while this node ran, even if it
+   * Logs one more batch and reports it to the peers, which then refuse every copy taken while this node ran, even if it
    * has been idle since. The record is that of a retired process, which a node that can spawn processes ignores.
    */
   async #logClosingBatch(): Promise<void> {

@@ -72,7 +72,7 @@ export interface ConnectionOptions {
   readonly onForeign: (peer: NodeId, names: ClusterNames) => void;
   /** This node's client address, or empty if it serves no clients. */
   readonly clientAddress: string;
-  /** Called when the dialed peer permanently refuses this node, in the name of this node's own cluster. */
+  /** Called when a dialed peer of this node's cluster permanently refuses it, or shows that it has lost data. */
   readonly onRefused: (refusal: Refusal) => void;
   /**
    * Called when an incoming connection turns out to come from a client instead of a peer. The callback takes over the

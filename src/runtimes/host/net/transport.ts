@@ -378,7 +378,7 @@ export class Transport {
     return isConnected && this.#held === null && this.#formatMin >= FIRST_FORMAT.closingBatch;
   }
 
-  /** Tells the connected peers the final length of this node's log, and disconnects from them. */
+  /** Sends the final length of this node's log to the connected peers, and disconnects from them. */
   async announceClose(walBatches: number, timeoutMs: number): Promise<void> {
     this.#isClosed = true;
     const closing = Array.from(this.#peers.values(), ({ node, connection }) => {

@@ -2,13 +2,13 @@
  * Keeps a copy of a member's directory, started in another environment, out of the original cluster.
  *
  * A copy that lacks no data looks like the member at a new address, and it dials the addresses stored in its data. What
- * sets it apart is that neither side was told of the other. So a node that dials an address which is not in its own
+ * sets it apart is that neither configuration lists the other. So a node that dials an address which is not in its own
  * configuration says so, and gives its own address (`Hello.unlistedCaller`). The receiver accepts such a caller only if
  *   - it knows the member at that address, from its configuration or from the membership, or
  *   - it has seen the member leave: they were connected since the receiver started, and are not any more. That is a
  *     deploy which changes all addresses, one member at a time.
  *
- * An up-to-date copy that first starts while its original is down passes the second test. It cannot be told from a move.
+ * An up-to-date copy that first starts while its original is down passes the second test. It looks just like a move.
  */
 
 /** The addresses that the operator has given a node, as opposed to those stored in its data. */

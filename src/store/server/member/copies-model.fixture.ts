@@ -220,10 +220,10 @@ class Transition {
     for (const { directory } of [node, ...peersOf(node, this.#state)]) directory.addresses[node.name] = node.site;
   }
 
-  #log(node: Node, batches: number, told: readonly Node[]): void {
+  #log(node: Node, batches: number, recipients: readonly Node[]): void {
     node.directory.walBatches += batches;
     this.#outdateCopy(node);
-    for (const peer of told) this.#hear(peer, node);
+    for (const peer of recipients) this.#hear(peer, node);
   }
 
   #close(node: Node): void {

@@ -74,7 +74,7 @@ const SCENARIOS = {
 } satisfies Record<string, { events: Event[]; wide: Event[] }>;
 
 for (const [name, { events, wide }] of Object.entries(SCENARIOS)) {
-  test(`only a copy that cannot be told from a move joins, for ${name}`, (t) => {
+  test(`only a copy that cannot be distinguished from a move joins, for ${name}`, (t) => {
     const goals = { aCopyJoins: joins(() => true) };
     t.diagnostic(`${assertHolds({ events: IS_WIDE ? [...events, ...wide] : events }, { goals })} states`);
   });

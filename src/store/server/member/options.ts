@@ -19,8 +19,8 @@ export interface MemberOptions extends Security, MaintenanceOptions {
    */
   readonly cluster: ReadonlyMap<NodeId, Endpoint> | null;
   /**
-   * For a member inside a service: the address of each instance. They are further addresses to dial. Such a member
-   * refuses to start while it is already running at its stored address.
+   * For a member inside a service: the address of each instance. They are further addresses to dial, and take the place
+   * of `cluster` in the checks for copies (refuse-copy.ts).
    */
   readonly instances?: ReadonlyMap<string, Endpoint>;
   /** Set when joining: the id of the existing cluster, which must already have added this member. */

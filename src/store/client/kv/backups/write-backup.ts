@@ -7,7 +7,7 @@ import type { Sink } from './sinks.ts';
 
 /** A member releases a snapshot that is not read for as long, so a longer wait would be in vain. */
 const STALL_MS = 60_000;
-/** Small writes tell a slow reader from a stalled one. */
+/** Small writes distinguish a slow reader from a stalled one. */
 const WRITE_BYTES_MAX = 64 * 2 ** 10;
 
 /** Writes a backup with backpressure, and ends the sink. A failure closes `parts`, which releases the snapshot. */
