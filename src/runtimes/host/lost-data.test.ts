@@ -4,9 +4,8 @@ import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Address, address, nodeOf } from '../../kernel/address.ts';
 import { Process } from '../../kernel/process.ts';
-import { DataDirectory } from './directory/directory.ts';
 import type { Host } from './host.ts';
-import { type Count, Counter, openHost, temporaryDirectory } from './test-host.fixture.ts';
+import { addIncarnations, type Count, Counter, openHost, temporaryDirectory } from './test-host.fixture.ts';
 
 const definition = () => new Map([['counter', new Counter()]]);
 
@@ -74,25 +73,18 @@ test('a peer that was put back from a copy is refused', async (t) => {
   assertRefused(said);
 });
 
-/** Leaves what starts leave that end before they reach a peer. */
-async function crashRepeatedly(path: string, starts: number): Promise<void> {
-  const directory = await DataDirectory.open(path, { node: 'b', cluster: 'test' });
-  for (let start = 0; start < starts; start += 1) await directory.beginIncarnation(0);
-  await directory.close();
-}
-
 test('a peer that was put back from a copy is still refused after hundreds of starts', async (t) => {
   const said = await meetAgain(t, async (directory, copy) => {
     await rm(directory, { recursive: true });
     await cp(copy, directory, { recursive: true });
-    await crashRepeatedly(directory, 200);
+    await addIncarnations(directory, 200);
   });
   assertRefused(said);
 });
 
 test('a peer with all of its data is accepted after a thousand crashes, and its history stays short', async (t) => {
   const { byA } = await meetAgain(t, async (directory) => {
-    await crashRepeatedly(directory, 1_000);
+    await addIncarnations(directory, 1_000);
     const { lineage } = JSON.parse(await readFile(join(directory, 'identity.json'), 'utf8'));
     assert.equal(lineage.lives.length, 64);
   });
@@ -101,9 +93,9 @@ test('a peer with all of its data is accepted after a thousand crashes, and its 
 
 test('a peer whose history was truncated by an earlier release is accepted', async (t) => {
   const { byA } = await meetAgain(t, async (directory) => {
-    await crashRepeatedly(directory, 70);
+    await addIncarnations(directory, 70);
     await rm(join(directory, 'incarnations'));
-    await crashRepeatedly(directory, 3);
+    await addIncarnations(directory, 3);
   });
   assert.equal(byA, 'connected to node "b"');
 });

@@ -1,8 +1,9 @@
+import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Process } from '../../kernel/process.ts';
-import { DataDirectory } from './directory/directory.ts';
+import { DataDirectory, ownerOf } from './directory/directory.ts';
 import { Host } from './host.ts';
 import type { HostOptions } from './host-options.ts';
 
@@ -49,6 +50,13 @@ export async function temporaryDirectory(t: { after: (clean: () => Promise<void>
   const directory = await mkdtemp(join(tmpdir(), 'coterie-host-'));
   t.after(() => rm(directory, { recursive: true, force: true }));
   return directory;
+}
+
+/** Adds incarnations to a directory, as if its node had crashed at each start before it reached a peer. */
+export async function addIncarnations(path: string, starts: number, walBatches = 0): Promise<void> {
+  const directory = await DataDirectory.open(path, (await ownerOf(path)) ?? assert.fail(`${path} has no owner`));
+  for (let start = 0; start < starts; start += 1) await directory.beginIncarnation(walBatches);
+  await directory.close();
 }
 
 async function countUntilKilled(directory: string): Promise<void> {

@@ -3,15 +3,14 @@ import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, test } from 'node:test';
-import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/e2e/until.ts';
 import { IS_WIDE } from '../../../../test/seeds.ts';
 import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
-import { DataDirectory } from '../../../runtimes/host/directory/directory.ts';
+import { addIncarnations } from '../../../runtimes/host/test-host.fixture.ts';
 import { Credentials } from '../../../runtimes/host/tls/credentials.ts';
 import type { MemberOptions } from './options.ts';
 import type { HostedMember } from './start-member.ts';
-import { stoppedCluster, write } from './stopped-cluster.fixture.ts';
+import { newAddresses, stoppedCluster, write } from './stopped-cluster.fixture.ts';
 
 /** More than a handshake's history holds. */
 const RESTARTS = IS_WIDE ? 300 : 70;
@@ -27,16 +26,7 @@ function copyOf(root: string, name: string): string {
   return copy;
 }
 
-async function newAddresses() {
-  const ports = await freePorts(3);
-  return new Map([...'abc'].map((name, index) => [name, { host: '127.0.0.1', port: ports[index] }]));
-}
-
-async function crashRepeatedly(path: string, node: string): Promise<void> {
-  const directory = await DataDirectory.open(path, { node, cluster: 'a,b,c' });
-  for (let start = 0; start < RESTARTS; start += 1) await directory.beginIncarnation(1_000_000);
-  await directory.close();
-}
+const crashRepeatedly = (path: string) => addIncarnations(path, RESTARTS, 1_000_000);
 
 /** Returns TLS settings that suit every member, because all have the same host. */
 async function createTls(root: string) {
@@ -82,7 +72,7 @@ describe('copied directories', { concurrency: true }, () => {
       const [, original] = await Promise.all([start(witness), start(copied)]);
       await write(original);
       await original.close();
-      for (const path of [directory, join(root, copied)]) await crashRepeatedly(path, copied);
+      for (const path of [directory, join(root, copied)]) await crashRepeatedly(path);
       await assert.rejects(
         refusalOf((options) => start(copied, { ...options, directory })),
         LOST_DATA,
@@ -98,7 +88,7 @@ describe('copied directories', { concurrency: true }, () => {
     const [, original] = await Promise.all([start('a', { tls }), start('c', { tls })]);
     await write(original);
     await original.close();
-    for (const path of [directory, join(root, 'c')]) await crashRepeatedly(path, 'c');
+    for (const path of [directory, join(root, 'c')]) await crashRepeatedly(path);
     await assert.rejects(
       refusalOf((options) => start('c', { ...options, tls, directory })),
       OWN_LOSS,
@@ -113,8 +103,8 @@ describe('copied directories', { concurrency: true }, () => {
     for (const member of members) await write(member);
     await Promise.all(members.map((member) => member.close()));
     // Neither history has an incarnation that the other node knows, so without TLS a does not reply to c, but dials it.
-    await crashRepeatedly(directory, 'c');
-    for (const name of 'ac') await crashRepeatedly(join(root, name), name);
+    await crashRepeatedly(directory);
+    for (const name of 'ac') await crashRepeatedly(join(root, name));
     await start('a');
     await assert.rejects(
       refusalOf((options) => start('c', { ...options, directory })),

@@ -17,11 +17,15 @@ export async function write(member: HostedMember): Promise<void> {
   assert.equal((await member.call(put(Uint8Array.of(1), Uint8Array.of(1)), PATIENT)).type, 'put');
 }
 
+export async function newAddresses() {
+  const ports = await freePorts(3);
+  return new Map([...'abc'].map((name, index) => [name, { host: '127.0.0.1', port: ports[index] ?? 0 }]));
+}
+
 /** Founds a cluster of a, b and c in which all members have met, and stops it. */
 export async function stoppedCluster(t: TestContext) {
   const root = await mkdtemp(join(tmpdir(), 'coterie-start-'));
-  const ports = await freePorts(3);
-  const cluster = new Map([...'abc'].map((name, index) => [name, { host: '127.0.0.1', port: ports[index] ?? 0 }]));
+  const cluster = await newAddresses();
   const started: HostedMember[] = [];
   t.after(async () => {
     await Promise.all(started.map((member) => member.close()));
