@@ -14,6 +14,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
     etcd: { question: "How do speed and memory compare with etcd's?", peer: 'etcd' },
     client: { question: 'How fast are puts and gets from Node, embedded and connected?', peer: 'etcd' },
     failover: { question: 'How long do writes pause when the leader fails?', peer: 'etcd' },
+    regions: { question: 'What fails, and how much is sent, over slow links between regions?', peer: 'etcd' },
     jobs: { question: 'How fast is a queue, compared with BullMQ?', peer: 'redis-server' },
     indexes: {
       question: 'Do lookups, pages and index builds slow down as a collection grows?',

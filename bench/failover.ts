@@ -23,24 +23,32 @@ const VALUE = new Uint8Array(256);
 
 /** Injects a fault, and returns a function that heals it. */
 type Fault = (leader: Member, network: Network) => () => unknown;
-const FAULTS: Readonly<Record<string, Fault>> = {
-  killed: (leader) => {
-    const ended = leader.kill();
-    return () => ended.then(() => leader.restart());
-  },
-  frozen: (leader) => {
-    leader.signal('SIGSTOP');
-    return () => leader.signal('SIGCONT');
-  },
-  partitioned: (leader, network) => network.isolate(leader),
+
+const kill: Fault = (leader) => {
+  const ended = leader.kill();
+  return () => ended.then(() => leader.restart());
 };
+const freeze: Fault = (leader) => {
+  leader.signal('SIGSTOP');
+  return () => leader.signal('SIGCONT');
+};
+const partition: Fault = (leader, network) => network.isolate(leader);
+
+/** `serveFlags` are Coterie's. etcd always has its defaults, which include quorum reads. */
+const CASES: readonly { name: string; fault: Fault; serveFlags?: readonly string[] }[] = [
+  { name: 'killed, with quorum reads', fault: kill, serveFlags: ['--reads', 'quorum'] },
+  { name: 'killed, with lease reads', fault: kill },
+  { name: 'frozen', fault: freeze },
+  { name: 'partitioned', fault: partition },
+];
 
 const flags = parseFlags({
-  usage: "failover [--rounds 30] [--only 'coterie killed']",
+  usage: "failover [--rounds 30] [--only 'coterie killed, with quorum'] [--package DIR]",
   quick: '--rounds 1 --only partitioned',
   options: {
     rounds: { type: 'string', default: '30' },
     only: { type: 'string', default: '' },
+    package: { type: 'string' },
   },
 });
 const roundCount = positiveInteger('--rounds', flags.rounds);
@@ -50,19 +58,19 @@ async function main(): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-bench-'));
   const interrupted = new AbortController();
   process.once('SIGINT', () => interrupted.abort());
-  const coterie = coterieIn(builtPackage());
-  const systems = etcdVersion() === null ? [coterie] : [coterie, ETCD];
+  const packageDirectory = flags.package ?? builtPackage();
+  const peers = etcdVersion() === null ? [] : [ETCD];
   const rows: string[][] = [];
   try {
-    for (const [name, fault] of Object.entries(FAULTS)) {
+    for (const { name, fault, serveFlags } of CASES) {
       const row = [name];
-      for (const system of systems) {
+      for (const system of [coterieIn(packageDirectory, [], serveFlags), ...peers]) {
         if (!`${system.name} ${name}`.includes(flags.only) || interrupted.signal.aborted) {
           row.push('-', '-');
           continue;
         }
         using network = new Network();
-        const cluster = await Cluster.start(system, join(directory, name), 3, name === 'partitioned' ? network : null);
+        const cluster = await Cluster.start(system, join(directory, name), 3, fault === partition ? network : null);
         const fail = (leader: Member): (() => unknown) => fault(leader, network);
         const times = await rounds(cluster, fail, interrupted.signal).finally(() => cluster.kill());
         const slowerMs = times.map((round) => Math.max(...round));
@@ -70,7 +78,7 @@ async function main(): Promise<void> {
       }
       if (row.slice(1).some((cell) => cell !== '-')) rows.push(row);
     }
-    printTable(['The leader is', 'Coterie', 'Worst', ...(systems.includes(ETCD) ? ['etcd', 'Worst'] : [])], rows);
+    printTable(['The leader is', 'Coterie', 'Worst', ...peers.flatMap(({ name }) => [name, 'Worst'])], rows);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }

@@ -6,16 +6,16 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Client, credentials } from '@grpc/grpc-js';
+import type { Method } from '../../src/store/api/codec.ts';
 import { maintenanceService, type StatusResponse } from '../../src/store/api/maintenance_pb.ts';
 import { freePorts } from '../../test/e2e/ports.ts';
 import { usageError } from '../flags.ts';
-import type { Network } from './network.ts';
 
 export const MAIN: string = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
 /** The environment variable `ETCD` names another binary than the one on the path. */
 const ETCD_PROGRAM = process.env['ETCD'] || 'etcd';
 const NAMES = ['a', 'b', 'c', 'd', 'e'];
-const NOTHING = Buffer.alloc(0);
+const MOVE_ATTEMPTS_MAX = 5;
 const READY_MS_MAX = 180_000; // etcd reads all its keys when it starts
 const STOP_MS_MAX = 10_000;
 const ETCD_BYTES_MAX = 8 * 2 ** 30; // it takes 2 GiB by default, which is too little for ten million keys
@@ -25,6 +25,14 @@ const CLOCK_TICKS_PER_SECOND = 100; // of /proc/<pid>/stat, the same on every Li
 export interface System {
   readonly name: string;
   readonly command: (member: MemberPlan, members: readonly MemberPlan[]) => readonly string[];
+}
+
+/** Proxies that carry the traffic between members. */
+export interface PeerNetwork {
+  /** Starts a proxy to a peer address, and returns the proxy's address. */
+  relay(to: string): Promise<string>;
+  /** Called before any member connects. */
+  onSpawned?(members: readonly Member[]): void;
 }
 
 interface MemberPlan {
@@ -72,11 +80,11 @@ export function etcdVersion(): string | null {
 /** Runs members as real processes on this machine, and measures them from outside. */
 export class Cluster {
   readonly name: string;
-  readonly #members: readonly Member[];
+  readonly members: readonly Member[];
 
   private constructor(name: string, members: readonly Member[]) {
     this.name = name;
-    this.#members = members;
+    this.members = members;
   }
 
   /** Starts the members, reusing any data in the directory, and waits until they agree on a leader. */
@@ -84,7 +92,7 @@ export class Cluster {
     { name, command }: System,
     directory: string,
     size = 3,
-    network: Network | null = null,
+    network: PeerNetwork | null = null,
   ): Promise<Cluster> {
     const ports = await freePorts(2 * size);
     const plans = NAMES.slice(0, size).map((member, index) => ({
@@ -100,6 +108,7 @@ export class Cluster {
       name,
       plans.map((plan) => new Member(plan, command(plan, plans))),
     );
+    network?.onSpawned?.(cluster.members);
     try {
       await cluster.leader();
     } catch (error) {
@@ -117,26 +126,37 @@ export class Cluster {
 
   async roles(): Promise<{ readonly leader: Member; readonly others: readonly Member[] }> {
     const leader = await this.#leader();
-    return { leader, others: this.#members.filter((member) => member !== leader) };
+    return { leader, others: this.members.filter((member) => member !== leader) };
+  }
+
+  async moveLeader(target: Member): Promise<void> {
+    for (let attempts = 0; ; attempts++) {
+      const leader = await this.#leader();
+      if (leader === target) return;
+      if (attempts === MOVE_ATTEMPTS_MAX)
+        throw new Error(`${this.name} did not move its leader in ${attempts} attempts`);
+      const status = await target.status();
+      if (status !== null) await leader.call(maintenanceService.moveLeader, { target: status.memberId });
+    }
   }
 
   /** Returns the own memory (`RssAnon`) of the largest member. */
   ownMebibytes(): number {
-    return Math.max(...this.#members.map((member) => member.ownMebibytes()));
+    return Math.max(...this.members.map((member) => member.ownMebibytes()));
   }
 
   /** Returns the seconds of processor time that all members used so far. */
   cpuSeconds(): number {
-    return this.#members.reduce((sum, member) => sum + member.cpuSeconds(), 0);
+    return this.members.reduce((sum, member) => sum + member.cpuSeconds(), 0);
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.#members.map((member) => member.stop()));
+    await Promise.all(this.members.map((member) => member.stop()));
   }
 
   /** Faster than `stop()`: an etcd leader whose followers are stopping too waits for seconds to hand over. */
   async kill(): Promise<void> {
-    await Promise.all(this.#members.map((member) => member.kill()));
+    await Promise.all(this.members.map((member) => member.kill()));
     await this.stop();
   }
 
@@ -144,12 +164,12 @@ export class Cluster {
   async #leader(): Promise<Member> {
     const deadline = Date.now() + READY_MS_MAX;
     for (;;) {
-      const statuses = await Promise.all(this.#members.map((member) => member.status()));
+      const statuses = await Promise.all(this.members.map((member) => member.status()));
       const leaders = new Set(statuses.map((status) => status?.leaderId ?? 0n));
       const index = statuses.findIndex((status) => status !== null && status.memberId === status.leaderId);
-      const member = this.#members[index];
+      const member = this.members[index];
       if (leaders.size === 1 && member) return member;
-      const ended = this.#members.find((each) => each.hasEnded);
+      const ended = this.members.find((each) => each.hasEnded);
       if (ended !== undefined) throw new Error(`a member of ${this.name} ended:\n${ended.complaints}`);
       if (Date.now() > deadline) throw new Error(`${this.name} has no leader after ${READY_MS_MAX} ms`);
       await delay(100);
@@ -209,11 +229,20 @@ export class Member {
 
   /** Returns null while the member does not answer. */
   status(): Promise<StatusResponse | null> {
-    const { path, response } = maintenanceService.status;
+    return this.call(maintenanceService.status, {});
+  }
+
+  /** Returns null if the call fails. */
+  call<Q, S>({ path, request, response }: Method<Q, S>, message: Q): Promise<S | null> {
     const options = { deadline: Date.now() + 2_000, waitForReady: true };
     return new Promise((resolve) => {
-      this.#client.makeUnaryRequest(path, Buffer.from, response.decode, NOTHING, options, (_error, status) =>
-        resolve(status ?? null),
+      this.#client.makeUnaryRequest(
+        path,
+        Buffer.from,
+        response.decode,
+        request.encode(message),
+        options,
+        (_error, reply) => resolve(reply ?? null),
       );
     });
   }

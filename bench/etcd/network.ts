@@ -1,6 +1,6 @@
-import { once } from 'node:events';
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
+import type { PeerNetwork } from './cluster.ts';
+import { dial, Proxies, portsOf } from './proxies.ts';
 
 /** A member's process id and peer address. */
 interface Peer {
@@ -9,17 +9,13 @@ interface Peer {
 }
 
 /** A TCP proxy between members, which can partition one member without closing its connections. */
-export class Network {
-  readonly #servers: Server[] = [];
+export class Network implements PeerNetwork {
+  readonly #proxies = new Proxies();
   readonly #connections = new Set<{ readonly to: string; readonly near: Socket; readonly far: Socket }>();
   #isolated: Peer | null = null;
 
-  /** Starts a proxy to `to` and returns its address. */
-  async relay(to: string): Promise<string> {
-    const server = createServer({ noDelay: true }, (near) => this.#join(near, to)).listen(0, '127.0.0.1');
-    this.#servers.push(server);
-    await once(server, 'listening');
-    return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  relay(to: string): Promise<string> {
+    return this.#proxies.listen((near) => this.#join(near, to));
   }
 
   /** Holds back all that goes to a member or comes from it, until the returned function is called. */
@@ -33,11 +29,11 @@ export class Network {
   }
 
   [Symbol.dispose](): void {
-    for (const server of this.#servers) server.close();
+    this.#proxies.close();
   }
 
   #join(near: Socket, to: string): void {
-    const far = connect({ host: '127.0.0.1', port: Number(to.split(':')[1]), noDelay: true });
+    const far = dial(to);
     const connection = { to, near, far };
     const close = (): void => {
       this.#connections.delete(connection);
@@ -56,20 +52,4 @@ export class Network {
     for (const { to, near, far } of this.#connections)
       if (to === peer || ports.has(near.remotePort ?? 0)) for (const socket of [near, far]) socket.pause();
   }
-}
-
-/** Returns a process's local TCP ports. All peers dial the same address, so only the source port identifies them. */
-function portsOf(pid: number): Set<number> {
-  const files = readdirSync(`/proc/${pid}/fd`).flatMap((fd) => {
-    try {
-      return readlinkSync(`/proc/${pid}/fd/${fd}`);
-    } catch {
-      return []; // it was closed meanwhile
-    }
-  });
-  const rows = readFileSync('/proc/net/tcp', 'utf8')
-    .split('\n')
-    .map((line) => line.trim().split(/\s+/));
-  const own = rows.filter((row) => files.includes(`socket:[${row[9]}]`));
-  return new Set(own.map(([, local = '']) => Number.parseInt(local.slice(-4), 16)));
 }
