@@ -215,11 +215,11 @@ let depth = 0;
 let low = 0;
 let high = 0;
 
-export function beginReading(from: Uint8Array): void {
+export function beginReading(from: Uint8Array, offset = 0): void {
   bytes = from;
   buffer = from.buffer;
   bufferOffset = from.byteOffset;
-  at = 0;
+  at = offset;
   end = from.length;
   depth = 0;
 }
@@ -266,6 +266,7 @@ export function readInteger(): number {
 
 export function readBigInt(isSigned: boolean): bigint {
   readVarint();
+  if (low === 0 && high === 0) return 0n; // the usual lease, which then needs no allocation
   halves.setUint32(0, high);
   halves.setUint32(4, low);
   return isSigned ? halves.getBigInt64(0) : halves.getBigUint64(0);

@@ -10,6 +10,8 @@ export interface StoreLimits {
   readonly keysPerStep: number;
   /** Steps after which a command deletes the leases' checkpoints, so that keep-alives need not wait for it. */
   readonly longCommandSteps: number;
+  /** Rows that the commands of one step write, where an index node counts as several. Further commands wait. */
+  readonly writeRowsPerStep: number;
   /** Rows and bytes that one step of a long read, or of a watch that reads history, visits. */
   readonly readRowsPerStep: number;
   readonly readBytesPerStep: number;
@@ -34,7 +36,8 @@ export interface StoreLimits {
   readonly indexNodeEntriesMax: number;
   /**
    * Cache size of the key index, in nodes. Each time this many nodes have been used, the others are evicted, so up to
-   * twice as many stay in memory. The index also remembers, for as many subtrees, when their last key was deleted.
+   * twice as many stay in memory. At most this many may have unsaved changes. The index also remembers, for as many
+   * subtrees, when their last key was deleted.
    */
   readonly indexCacheNodes: number;
   /** Changed index nodes that one step writes before a flush. */
@@ -44,11 +47,6 @@ export interface StoreLimits {
    */
   readonly indexClearNodesPerStep: number;
   readonly indexBuildRowsPerStep: number;
-  /**
-   * An index rebuild that covers more rows than this periodically writes the index to the storage, so that its nodes
-   * can be evicted from memory.
-   */
-  readonly indexUnsavedRowsMax: number;
 
   /**
    * Maximum number of leases that the leader checks for expiry in one step, and maximum number that it proposes to
@@ -80,6 +78,7 @@ export interface StoreLimits {
 export const DEFAULT_STORE_LIMITS: StoreLimits = {
   keysPerStep: 500,
   longCommandSteps: 20,
+  writeRowsPerStep: 2_000,
   readRowsPerStep: 250,
   readBytesPerStep: 64 * 1024,
   sweepRowsPerCommand: 4,
@@ -91,7 +90,6 @@ export const DEFAULT_STORE_LIMITS: StoreLimits = {
   indexSaveNodesPerStep: 256,
   indexClearNodesPerStep: 1_000,
   indexBuildRowsPerStep: 500,
-  indexUnsavedRowsMax: 600_000,
   leaseChecksPerStep: 2_000,
   leaseExpiriesPerStep: 100,
   leaseFirstCheckpointMs: 500,

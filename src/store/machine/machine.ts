@@ -406,6 +406,16 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
     return sweptBelow(storage);
   }
 
+  /** @internal */
+  shouldYield(): boolean {
+    return this.versions.index.meter.shouldYield(this.limits);
+  }
+
+  /** @internal */
+  takeWrittenBytes(): number {
+    return this.versions.index.meter.takeBytes();
+  }
+
   save(): boolean {
     return this.versions.save();
   }

@@ -1,8 +1,8 @@
 import { afterPrefix, DamagedRowError, lostRowError, type Storage } from '../../../kernel/storage/storage.ts';
-import { toByteString } from '../../api/byte-string.ts';
-import * as wire from '../../api/wire.ts';
 import type { StoreLimits } from '../limits.ts';
-import { commonBytes, NodeKeys } from './node-keys.ts';
+import type { NodeKeys } from './node-keys.ts';
+import { BEGINNING, decodeNode, decodePartialLeaf, encodeNode, leafOf } from './node-rows.ts';
+import { WriteMeter } from './write-meter.ts';
 
 /** Pseudo-revision for reading the newest state, including the writes of a partly executed transaction. */
 export const LATEST: number = Number.POSITIVE_INFINITY;
@@ -51,19 +51,24 @@ interface Items<Item extends Position> {
 
 export interface Leaf extends Items<Version> {
   readonly type: 'leaf';
+  /** Null unless the leaf is partial. A partial leaf is never attached to the tree. */
+  rest: UndecodedVersions | null;
 }
+
+/** The versions that a partial leaf omits: those in `row` before the offset `start`, and from the offset `end` on. */
+interface UndecodedVersions {
+  readonly row: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+  /** As much of the key before `start` as the decoded keys can share. */
+  readonly keyBefore: string;
+  readonly versions: number;
+}
+
 export interface Inner extends Items<Child> {
   readonly type: 'inner';
 }
 export type Node = Leaf | Inner;
-
-export function leafOf(items: Version[], keys: NodeKeys = new NodeKeys(items)): Leaf {
-  return { type: 'leaf', items, keys, isChanged: true, usedIn: 0 };
-}
-
-export function innerOf(items: Child[], keys: NodeKeys = new NodeKeys(items)): Inner {
-  return { type: 'inner', items, keys, isChanged: true, usedIn: 0 };
-}
 
 /** What is needed to open a saved index, apart from its nodes. */
 export interface SavedIndex {
@@ -72,14 +77,32 @@ export interface SavedIndex {
   readonly size: number;
 }
 
+/** Share of `indexCacheNodes` that must be dirty before leaves are written through. */
+const WRITE_THROUGH_SHARE = 1 / 2;
+/** Nodes that are written back together. */
+const WRITE_BACK_NODES = 16;
+
 /**
  * Stores and caches the nodes of the key index. Each node is one storage row. Recently used nodes and nodes with
  * unsaved changes stay in memory.
+ *
+ * Scattered writes change another leaf each, and a decoded leaf is about ten times the size of its row. So the dirty
+ * nodes are bounded:
+ *   1. Once there are many, a change to a clean leaf is written through to its row, which is only partly decoded.
+ *   2. Splits, merges and runs of changes to one leaf still dirty nodes. Beyond `indexCacheNodes`, some are written back.
+ * What is written, and when, never depends on which clean nodes are cached (see `WriteMeter`).
  */
 export class IndexNodes {
   readonly storage: Storage;
   readonly limits: StoreLimits;
+  readonly meter: WriteMeter = new WriteMeter();
   root: Child;
+  /** Number of nodes in the tree with `isChanged` set. */
+  private dirtyNodes = 0;
+  /** Id of the leaf that was last written through, or 0. */
+  private writtenThrough = 0;
+  /** The partial leaf last decoded, for the write that follows a lookup. Null after any row is written. */
+  private partial: { readonly id: number; readonly key: string; readonly leaf: Leaf } | null = null;
   /** Id of the next new node. */
   private next: number;
   /**
@@ -98,32 +121,91 @@ export class IndexNodes {
   }
 
   get(child: Child): Node {
-    const node = child.node ?? this.read(child);
+    child.node ??= decodeNode(this.readRow(child));
+    const { node } = child;
     if (node.usedIn !== this.period) this.noteUse(node);
     return node;
+  }
+
+  /** Like `get`, but may return a partial leaf, which has only the versions of `key` and the version after them. */
+  getForKey(child: Child, key: string): Node {
+    if (child.node !== null || !this.writesThrough) return this.get(child);
+    if (this.partial?.id === child.id && this.partial.key === key) return this.partial.leaf;
+    const leaf = decodePartialLeaf(this.readRow(child), key);
+    if (leaf === null) return this.get(child);
+    this.partial = { id: child.id, key, leaf };
+    return leaf;
+  }
+
+  /** Returns a whole node, marked as dirty. Its parent must be dirty. */
+  getDirty(child: Child): Node {
+    const node = this.get(child);
+    this.markDirty(node);
+    return node;
+  }
+
+  /**
+   * Returns a node in which to add or remove one version of `key`. It is either dirty, or a leaf that will need no split or
+   * merge and must be passed to `writeThrough` after the change.
+   */
+  getForChange(child: Child, key: string): Node {
+    if (!this.writesThrough || child.id === this.writtenThrough) return this.getDirty(child);
+    const node = this.getForKey(child, key);
+    if (node.type === 'inner') return this.getDirty(child);
+    const size = node.items.length + (node.rest?.versions ?? 0);
+    const keepsShape = size >= entriesMin(this.limits) + 1 && size < this.limits.indexNodeEntriesMax;
+    return keepsShape ? node : this.getDirty(child);
+  }
+
+  writeThrough(child: Child, leaf: Node): void {
+    this.writtenThrough = child.id;
+    this.meter.onNodeWritten(this.writeRow(child, leaf));
+  }
+
+  private get writesThrough(): boolean {
+    return this.dirtyNodes >= WRITE_THROUGH_SHARE * this.limits.indexCacheNodes;
   }
 
   /** Assigns an id to a new node, and returns the entry for its parent. */
   add(node: Node, live: number): Child {
     const { key, modRevision } = node.items[0] ?? BEGINNING;
     this.next += 1;
+    this.markDirty(node);
     return { key, modRevision, id: this.next - 1, live, node };
   }
 
-  remove({ id }: Child): void {
+  remove({ id, node }: Child): void {
+    if (node?.isChanged) this.dirtyNodes -= 1;
     this.storage.delete(nodeKey(id));
+  }
+
+  markDirty(node: Node): void {
+    if (node.isChanged) return;
+    node.isChanged = true;
+    this.dirtyNodes += 1;
+    this.meter.onNodeDirtied();
+  }
+
+  /** Writes and evicts a few nodes if too many are dirty. Must not be called in the middle of a change to the tree. */
+  writeBack(): void {
+    if (this.dirtyNodes <= this.limits.indexCacheNodes) return;
+    this.saveBelow(this.root, WRITE_BACK_NODES, (child, node, rowBytes) => {
+      this.meter.onNodeWritten(rowBytes);
+      if (node.type === 'leaf') child.node = null;
+    });
   }
 
   /** Writes a bounded number of dirty nodes. Returns null if more may remain. */
   save(): SavedIndex | null {
     const { root } = this;
-    return this.saveBelow(root, this.limits.indexSaveNodesPerStep) === 0
+    return this.saveBelow(root, this.limits.indexSaveNodesPerStep, (_, node) => this.noteUse(node)) === 0
       ? null
       : { root: root.id, nextNode: this.next, size: root.live };
   }
 
   /** Evicts all clean nodes from memory. */
   trim(): void {
+    this.partial = null;
     this.beginPeriod();
     this.evictBelow(this.root);
   }
@@ -134,14 +216,16 @@ export class IndexNodes {
   }
 
   /** Writes at most `most` dirty nodes of a subtree, children first. Returns the unused part of that budget. */
-  private saveBelow({ id, node }: Child, most: number): number {
-    if (node === null || !node.isChanged) return most;
+  private saveBelow(child: Child, most: number, onSaved: (child: Child, node: Node, rowBytes: number) => void): number {
+    const { node } = child;
+    if (most === 0 || node === null || !node.isChanged) return most;
     let left = most;
-    if (node.type === 'inner') for (const child of node.items) left = this.saveBelow(child, left);
+    if (node.type === 'inner') for (const below of node.items) left = this.saveBelow(below, left, onSaved);
     if (left === 0) return 0;
-    this.storage.set(nodeKey(id), encodeNode(node));
+    const rowBytes = this.writeRow(child, node);
     node.isChanged = false;
-    this.noteUse(node);
+    this.dirtyNodes -= 1;
+    onSaved(child, node, rowBytes);
     return left - 1;
   }
 
@@ -159,18 +243,25 @@ export class IndexNodes {
     if (node?.isChanged === false && node.usedIn !== this.period) child.node = null;
   }
 
-  private read(child: Child): Node {
-    const row = this.storage.get(nodeKey(child.id));
-    if (row === undefined) {
-      throw lostRowError(`node ${child.id} of the key index`);
-    }
-    child.node = decodeNode(row);
-    return child.node;
+  private readRow({ id }: Child): Uint8Array {
+    const row = this.storage.get(nodeKey(id));
+    if (row === undefined) throw lostRowError(`node ${id} of the key index`);
+    return row;
+  }
+
+  /** Returns the size of the row. */
+  private writeRow({ id }: Child, node: Node): number {
+    const row = encodeNode(node);
+    this.storage.set(nodeKey(id), row);
+    this.partial = null;
+    return row.length;
   }
 }
 
-/** A position before all versions. */
-const BEGINNING: Position = { key: '', modRevision: -1 };
+/** Returns the number of entries below which a node is merged with a sibling, if both fit into one node. */
+export function entriesMin({ indexNodeEntriesMax }: StoreLimits): number {
+  return indexNodeEntriesMax / 4;
+}
 
 /**
  * Deletes at most `nodesMax` index rows from key `from` on, including damaged ones. Returns where to resume, or null if
@@ -200,67 +291,4 @@ export const INDEX = 'n';
 
 function nodeKey(id: number): string {
   return `${INDEX}${id.toString(16).padStart(12, '0')}`;
-}
-
-/**
- * Encodes a node as varints: a leaf flag, then the fields of each item. Keys are prefix-compressed against the previous
- * key. The code runs from the last field to the first, because the wire writer fills its buffer backwards.
- */
-function encodeNode({ type, items }: Node): Uint8Array {
-  wire.beginWriting();
-  for (let at = items.length - 1; at >= 0; at -= 1) {
-    const item = items[at] as Child | Version;
-    if ('id' in item) {
-      wire.writeInteger(item.live);
-      wire.writeInteger(item.id);
-    } else {
-      const { modRevision, replacedAt, lease, version, createRevision, sub } = item;
-      wire.writeInteger(replacedAt === 0 ? 0 : replacedAt - modRevision + 1);
-      wire.writeBigInt(lease, true);
-      wire.writeInteger(version);
-      wire.writeInteger(modRevision - createRevision);
-      wire.writeInteger(sub);
-    }
-    wire.writeInteger(item.modRevision - BEGINNING.modRevision);
-    const common = at === 0 ? 0 : commonBytes((items[at - 1] as Position).key, item.key);
-    wire.writeByteString(item.key, common);
-    wire.writeInteger(item.key.length - common);
-    wire.writeInteger(common);
-  }
-  wire.writeInteger(Number(type === 'leaf'));
-  return wire.written();
-}
-
-export function decodeNode(row: Uint8Array): Node {
-  wire.beginReading(row);
-  const node = wire.readBool() ? leafOf(readItems(readVersion)) : innerOf(readItems(readChild));
-  node.isChanged = false;
-  return node;
-}
-
-function readItems<Item>(readItem: (key: string, modRevision: number) => Item): Item[] {
-  const items: Item[] = [];
-  let key = '';
-  while (wire.hasMore()) {
-    const common = wire.readInteger();
-    const others = toByteString(wire.readBytes());
-    if (others !== '' || common < key.length) key = key.slice(0, common) + others;
-    items.push(readItem(key, wire.readInteger() + BEGINNING.modRevision));
-  }
-  return items;
-}
-
-function readVersion(key: string, modRevision: number): Version {
-  const sub = wire.readInteger();
-  const createRevision = modRevision - wire.readInteger();
-  const version = wire.readInteger();
-  const lease = wire.readBigInt(true);
-  const replacedAfter = wire.readInteger();
-  const replacedAt = replacedAfter === 0 ? 0 : modRevision + replacedAfter - 1;
-  return { key, modRevision, sub, createRevision, version, lease, replacedAt, rowBytes: 0 };
-}
-
-function readChild(key: string, modRevision: number): Child {
-  const id = wire.readInteger();
-  return { key, modRevision, id, live: wire.readInteger(), node: null };
 }

@@ -4,18 +4,19 @@ import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../limits.ts';
 import { EmptySubtrees } from './empty-subtrees.ts';
 import {
   type Child,
+  entriesMin,
   IndexNodes,
   type Inner,
-  innerOf,
   LATEST,
   type Leaf,
-  leafOf,
   type Node,
   type Position,
   type SavedIndex,
   type Version,
 } from './index-nodes.ts';
 import { NodeKeys } from './node-keys.ts';
+import { innerOf, leafOf } from './node-rows.ts';
+import type { WriteMeter } from './write-meter.ts';
 
 /**
  * A B+ tree of all versions, sorted by key and revision. Inner nodes count the live keys in each subtree, so ranges are
@@ -32,7 +33,7 @@ export class KeyIndex {
   private readonly nodes: IndexNodes;
   private readonly empty: EmptySubtrees;
   /**
-   * Cached path from the root to the newest version of `pathKey`, as the item index at each level. A write that follows
+   * Cached path from the root to the newest version of `pathKey`, as the index in each inner node. A write that follows
    * a lookup of the same key reuses it instead of searching again.
    */
   private path: number[] = [];
@@ -58,6 +59,10 @@ export class KeyIndex {
 
   get limits(): StoreLimits {
     return this.nodes.limits;
+  }
+
+  get meter(): WriteMeter {
+    return this.nodes.meter;
   }
 
   /** Number of keys that currently exist. */
@@ -86,20 +91,19 @@ export class KeyIndex {
       const at = isKnown ? (path[depth] as number) : childFor(node, key, revision);
       path[depth] = at;
       depth += 1;
-      node = nodes.get(node.items[at] as Child);
+      node = nodes.getForKey(node.items[at] as Child, key);
     }
-    const at = isKnown ? (path[depth] as number) : after(node, key, revision);
-    path[depth] = at;
+    const at = after(node, key, revision);
     this.pathKey = revision === LATEST ? key : null;
     const version = node.keys.before(at, key, node.items);
     return version?.version === 0 ? undefined : version;
   }
 
   oldest(key: string): Version | undefined {
-    let { leaf, end } = this.leafFor(key, -1);
+    let { leaf, end } = this.leafFor(key, -1, key);
     let at = after(leaf, key, -1);
     while (at === leaf.items.length && end !== null) {
-      ({ leaf, end } = this.leafFor(end.key, end.modRevision));
+      ({ leaf, end } = this.leafFor(end.key, end.modRevision, key));
       at = 0;
     }
     const version = leaf.items[at];
@@ -166,12 +170,13 @@ export class KeyIndex {
     if (this.pathKey !== version.key) this.find(version.key, LATEST);
     const { nodes } = this;
     const { root } = nodes;
-    const node = nodes.get(root);
+    const node = nodes.getDirty(root);
     this.empty.onAppend(version.modRevision);
     const size = root.live + this.insert(node, 0, version);
     this.setLive(root, size);
     if (isFull(node, version, this.limits))
       nodes.root = this.addNode(innerOf([root, this.split(root, node, version)]), size);
+    nodes.writeBack();
   }
 
   /** Removes the oldest version of a key. */
@@ -179,11 +184,13 @@ export class KeyIndex {
     this.pathKey = null;
     const { nodes } = this;
     const { root } = nodes;
-    const node = nodes.get(root);
+    const node = nodes.getDirty(root);
     if (this.remove(node, version) > 0) this.setLive(root, root.live - 1);
-    if (node.type === 'leaf' || node.items.length > 1) return;
-    nodes.remove(root);
-    nodes.root = node.items[0] as Child;
+    if (node.type === 'inner' && node.items.length === 1) {
+      nodes.remove(root);
+      nodes.root = node.items[0] as Child;
+    }
+    nodes.writeBack();
   }
 
   private findFirst(span: Span, revision: number, found: Version[]): Span | null {
@@ -246,14 +253,18 @@ export class KeyIndex {
     }
   }
 
-  /** Returns the leaf that would hold the newest version of `key` up to `revision`. */
-  private leafFor(key: string, revision: number): LeafWithEnd {
+  /**
+   * Returns the leaf that would hold the newest version of `key` up to `revision`.
+   * @param onlyKey  if given, the result may be a partial leaf for this key
+   */
+  private leafFor(key: string, revision: number, onlyKey?: string): LeafWithEnd {
     let end: Position | null = null;
     let node = this.nodes.get(this.nodes.root);
     while (node.type === 'inner') {
       const at = childFor(node, key, revision);
       end = node.items[at + 1] ?? end;
-      node = this.nodes.get(node.items[at] as Child);
+      const child = node.items[at] as Child;
+      node = onlyKey === undefined ? this.nodes.get(child) : this.nodes.getForKey(child, onlyKey);
     }
     return { leaf: node, end };
   }
@@ -297,22 +308,23 @@ export class KeyIndex {
    * overflows.
    */
   private insert(node: Node, depth: number, version: Version): number {
-    node.isChanged = true;
-    const at = this.path[depth] as number;
     if (node.type === 'inner') {
+      const at = this.path[depth] as number;
       const child = node.items[at] as Child;
-      const below = this.nodes.get(child);
+      // A long key can fill a leaf that has few entries.
+      const below = isLong(version.key) ? this.nodes.getDirty(child) : this.nodes.getForChange(child, version.key);
       const added = this.insert(below, depth + 1, version);
       this.setLive(child, child.live + added);
-      if (isFull(below, version, this.limits)) {
+      if (!below.isChanged) this.nodes.writeThrough(child, below);
+      else if (isFull(below, version, this.limits)) {
         const right = this.split(child, below, version);
         node.keys.insert(at + 1, right, node.items);
       }
       return added;
     }
+    const at = after(node, version.key, LATEST);
     const newest = node.keys.before(at, version.key, node.items);
     node.keys.insert(at, version, node.items);
-    this.path[depth] = at + 1;
     if (newest === undefined) return liveIn(version);
     const before = liveIn(newest);
     newest.replacedAt = version.modRevision;
@@ -338,17 +350,17 @@ export class KeyIndex {
 
   /** Removes a key's oldest version from a subtree. Returns 1 if that version was live, otherwise 0. */
   private remove(node: Node, version: Version): number {
-    node.isChanged = true;
     if (node.type === 'leaf') {
       const at = after(node, version.key, -1);
       return liveIn(node.keys.remove(at, node.items));
     }
     const at = childFor(node, version.key, version.modRevision);
     const child = node.items[at] as Child;
-    const below = this.nodes.get(child);
+    const below = this.nodes.getForChange(child, version.key);
     const fewer = this.remove(below, version);
     if (fewer > 0) this.setLive(child, child.live - fewer);
-    if (below.items.length < this.limits.indexNodeEntriesMax / 4 && !this.mergeAt(node, at)) this.mergeAt(node, at - 1);
+    if (!below.isChanged) this.nodes.writeThrough(child, below);
+    else if (below.items.length < entriesMin(this.limits) && !this.mergeAt(node, at)) this.mergeAt(node, at - 1);
     return fewer;
   }
 
@@ -361,7 +373,7 @@ export class KeyIndex {
     const mergedMax = (this.limits.indexNodeEntriesMax * 3) / 4;
     if (into.items.length + from.items.length > mergedMax) return false; // cheap check first, since `weigh` reads every key
     if (weigh(into.items) + weigh(from.items) > mergedMax) return false;
-    into.isChanged = true;
+    this.nodes.markDirty(into);
     (into.items as Position[]).push(...from.items);
     into.keys = new NodeKeys(into.items);
     this.setLive(left, left.live + right.live);
@@ -420,8 +432,12 @@ function childFor(node: Inner, key: string, revision: number): number {
  * every key, so that is done only if the inserted key is long. Otherwise only the number of items is checked.
  */
 function isFull({ items }: Node, { key }: Position, { indexNodeEntriesMax }: StoreLimits): boolean {
-  const weight = key.length >>> LONG_KEY_BITS === 0 ? items.length : weigh(items);
+  const weight = isLong(key) ? weigh(items) : items.length;
   return weight > indexNodeEntriesMax && items.length > ITEMS_MIN && splitPoint(items) > 0;
+}
+
+function isLong(key: string): boolean {
+  return key.length >>> LONG_KEY_BITS > 0;
 }
 
 function weigh(items: readonly Position[]): number {

@@ -77,6 +77,7 @@ export class Versions {
     const row = withExpectedSize(kv.key.length + kv.value.length, () => encodeRowValue(kv, indexInOperation));
     this.storage.set(rowKey(kv.modRevision, sub), row);
     this.indexRow(key, kv, sub, row, before);
+    this.index.meter.onRowWritten(row.length);
     if (this.detachedLeases !== null && before !== undefined && before.lease !== 0n && before.lease !== kv.lease)
       this.detachedLeases.add(before.lease);
   }
@@ -122,6 +123,7 @@ export class Versions {
     this.indexing = null; // so that the next call starts over if this one throws
     this.indexing = this.continueIndexing(indexing);
     if (this.indexing !== null) return false;
+    this.index.meter.takeBytes(); // a rebuild rewrites the same rows often, which must not count towards backpressure
     this.written = revisionOfLast(lastRow(this.storage));
     return true;
   }
@@ -163,7 +165,7 @@ export class Versions {
 
   /** Runs one step of indexing. Returns the remaining work, or null if the index is complete. */
   private continueIndexing({ clearedBelow, after }: Indexing): Indexing | null {
-    const { indexClearNodesPerStep, indexBuildRowsPerStep, indexUnsavedRowsMax } = this.limits;
+    const { indexClearNodesPerStep, indexBuildRowsPerStep } = this.limits;
     if (clearedBelow !== null)
       return { clearedBelow: clearNodes(this.storage, clearedBelow, indexClearNodesPerStep), after };
     const page: (readonly [string, Uint8Array])[] = [];
@@ -182,11 +184,6 @@ export class Versions {
     }
     const last = page.at(-1);
     if (last === undefined || !isFull()) return null;
-    if (
-      this.rows > indexUnsavedRowsMax &&
-      this.rows % (STEPS_BETWEEN_SAVES * indexBuildRowsPerStep) < indexBuildRowsPerStep
-    )
-      this.index.save();
     return { clearedBelow: null, after: last[0] };
   }
 
@@ -263,6 +260,7 @@ export class Versions {
     this.addToTotals(-1, -ROW_KEY_BYTES - (oldest.rowBytes || this.readRowBytes(at)));
     this.storage.delete(at);
     this.index.removeOldest(oldest);
+    this.index.meter.onRowWritten(0);
   }
 
   private readRowBytes(at: string): number {
@@ -368,9 +366,6 @@ export const LEASED: string = `${INDEX}l`;
 
 /** A step of a rebuild ends after this many bytes of rows, which it holds in memory together. */
 const INDEX_BUILD_BYTES_PER_STEP = 4 * 2 ** 20;
-
-/** A large rebuild saves the index once in this many steps. */
-const STEPS_BETWEEN_SAVES = 20;
 
 export function firstOf<X>(source: Iterable<X>, count: number): X[] {
   const first: X[] = [];

@@ -27,10 +27,7 @@ export interface MemoryPlan {
   readonly peerQueueBytes: number;
 }
 
-type ReplicaMemory = Pick<
-  Limits & StoreLimits,
-  'flushBytes' | 'retainedBytes' | 'queueBytesMax' | 'indexCacheNodes' | 'indexUnsavedRowsMax'
->;
+type ReplicaMemory = Pick<Limits & StoreLimits, 'flushBytes' | 'retainedBytes' | 'queueBytesMax' | 'indexCacheNodes'>;
 
 /** A smaller queue would drop the messages of a full pipeline and one page of catch-up. */
 const PEER_QUEUE_BYTES_MIN = 16 * 2 ** 20;
@@ -51,7 +48,6 @@ export function planMemory(bytes: number = MEMORY_BYTES_DEFAULT): MemoryPlan {
     retainedBytes: Math.min(share(1 / 32), DEFAULT_LIMITS.retainedBytes),
     queueBytesMax: Math.min(share(1 / 8), DEFAULT_LIMITS.queueBytesMax),
     indexCacheNodes: share(DEFAULT_STORE_LIMITS.indexCacheNodes / MEMORY_BYTES_DEFAULT),
-    indexUnsavedRowsMax: share(DEFAULT_STORE_LIMITS.indexUnsavedRowsMax / MEMORY_BYTES_DEFAULT),
   };
   return {
     core,

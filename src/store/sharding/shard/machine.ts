@@ -445,6 +445,14 @@ export class GroupMachine implements StateMachine, CommandExecutor {
 
   // -------------------------------------------------------------------------------------- delegated to the store
 
+  shouldYield(): boolean {
+    return this.store.shouldYield();
+  }
+
+  takeWrittenBytes(): number {
+    return this.store.takeWrittenBytes();
+  }
+
   get rows(): string {
     return this.store.rows;
   }

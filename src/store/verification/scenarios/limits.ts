@@ -11,6 +11,9 @@ export type AllLimits = Required<Limits> & StoreLimits & ShardingLimits;
 
 export const ALL_DEFAULT_LIMITS: AllLimits = { ...DEFAULT_LIMITS, ...DEFAULT_STORE_LIMITS, ...DEFAULT_SHARDING_LIMITS };
 
+/** Limits that have no effect, but that the scenario files of earlier releases may set. */
+export const RETIRED_LIMITS = { indexUnsavedRowsMax: 0 };
+
 /** Candidate values for each limit. A new limit is a compile error until it has candidates. */
 type Choices<T> = { readonly [Name in keyof T]: readonly number[] };
 
@@ -37,6 +40,7 @@ const REPLICATION_CHOICES: Choices<Required<Limits>> = {
 const STORE_CHOICES: Choices<StoreLimits> = {
   longCommandSteps: [1, 2],
   keysPerStep: [1, 1, 2, 3],
+  writeRowsPerStep: [3, 20],
   readRowsPerStep: [1, 3],
   readBytesPerStep: [1, 50],
   sweepRowsPerCommand: [1, 2],
@@ -48,7 +52,6 @@ const STORE_CHOICES: Choices<StoreLimits> = {
   indexSaveNodesPerStep: [2, 4],
   indexClearNodesPerStep: [1, 3],
   indexBuildRowsPerStep: [2, 7],
-  indexUnsavedRowsMax: [0, 50],
   leaseChecksPerStep: [1, 2],
   leaseExpiriesPerStep: [1, 2],
   leaseFirstCheckpointMs: [0, 100],
@@ -88,6 +91,7 @@ export const POSITIVE_LIMITS: readonly (keyof AllLimits)[] = [
   'recoveryTimeoutMs',
   'revisionBlockMin',
   'keysPerStep',
+  'writeRowsPerStep',
   'readRowsPerStep',
   'sweepRowsPerStep',
   'sweepBytesPerRow',

@@ -21,7 +21,7 @@ import { ACCOUNTS_MAX, CLIENTS_MAX, VALUE_BYTES_MAX } from '../../../lab/scenari
 import { checkNames, SETTING, type Setting } from '../../../lab/scenarios/setting.ts';
 import { DEFAULT_TIMING, type Timing } from '../../../replication/options.ts';
 import { checkSettings, DEFAULT_MERGE_AFTER_MS, DEFAULT_SETTINGS } from '../../sharding/placement/settings.ts';
-import { ALL_DEFAULT_LIMITS, type AllLimits, POSITIVE_LIMITS } from './limits.ts';
+import { ALL_DEFAULT_LIMITS, type AllLimits, POSITIVE_LIMITS, RETIRED_LIMITS } from './limits.ts';
 import { checkSize } from './size.ts';
 
 /** The properties that a store scenario can check, in its `holds` field. */
@@ -245,7 +245,7 @@ const SCENARIO = object({
   ...SETTING,
   nodes: NODES,
   timing: withDefault(someNumbers<Timing>(DEFAULT_TIMING, ['electionMs']), {}),
-  limits: withDefault(someNumbers<AllLimits>(ALL_DEFAULT_LIMITS, POSITIVE_LIMITS), {}),
+  limits: withDefault(someNumbers<AllLimits>({ ...ALL_DEFAULT_LIMITS, ...RETIRED_LIMITS }, POSITIVE_LIMITS), {}),
   randomize: withDefault(flag, true),
   requests: withDefault<RequestsField | null>(object(REQUESTS), null),
   membership: withDefault<MembershipField | null>(object(MEMBERSHIP), null),

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Random } from '../../../kernel/random.ts';
+import type { Version } from './index-nodes.ts';
+import { decodePartialLeaf, encodeNode, leafOf } from './node-rows.ts';
+
+test('a change to a partial leaf gives the same row as that change to the whole leaf', () => {
+  const random = new Random(1);
+  const parts = ['\0', 'a', 'b', '\xff', 'a'.repeat(130)];
+  const whole = leafOf([]);
+  for (let modRevision = 1; modRevision <= 3_000; modRevision += 1) {
+    const isRemoval = whole.items.length > random.integer(60);
+    const key = isRemoval
+      ? random.pick(whole.items).key
+      : Array.from({ length: 1 + random.integer(3) }, () => random.pick(parts)).join('');
+    const partial = decodePartialLeaf(encodeNode(whole), key);
+    assert.ok(partial?.rest);
+    const own = whole.items.filter((item) => item.key === key);
+    assert.deepEqual(partial.items, whole.items.filter((item) => item.key >= key).slice(0, own.length + 1));
+    assert.equal(partial.items.length + partial.rest.versions, whole.items.length);
+
+    const lease = random.pick([0n, -1n, 2n ** 40n]);
+    const added: Version = {
+      key,
+      modRevision,
+      sub: 0,
+      createRevision: 1,
+      version: 1,
+      lease,
+      replacedAt: 0,
+      rowBytes: 0,
+    };
+    for (const { keys, items } of [whole, partial]) {
+      if (isRemoval) keys.remove(keys.countBelow(key, items), items);
+      else keys.insert(keys.countThrough(key, items), added, items);
+    }
+    assert.deepEqual(encodeNode(partial), encodeNode(whole));
+  }
+});

@@ -1,0 +1,153 @@
+/** Converts the nodes of the key index to and from their storage rows. */
+import { toByteString } from '../../api/byte-string.ts';
+import * as wire from '../../api/wire.ts';
+import type { Child, Inner, Leaf, Node, Position, Version } from './index-nodes.ts';
+import { commonBytes, NodeKeys } from './node-keys.ts';
+
+/** A position before all versions. */
+export const BEGINNING: Position = { key: '', modRevision: -1 };
+
+/** First byte of a leaf's row. */
+const LEAF_FLAG = 1;
+/** Number of varints that follow the key of a version. */
+const VERSION_FIELDS = 6;
+
+export function leafOf(items: Version[], keys: NodeKeys = new NodeKeys(items)): Leaf {
+  return { type: 'leaf', items, keys, rest: null, isChanged: false, usedIn: 0 };
+}
+
+export function innerOf(items: Child[], keys: NodeKeys = new NodeKeys(items)): Inner {
+  return { type: 'inner', items, keys, isChanged: false, usedIn: 0 };
+}
+
+/**
+ * Encodes a node as varints: a leaf flag, then the fields of each item. Keys are prefix-compressed against the previous
+ * key. The code runs from the last field to the first, because the wire writer fills its buffer backwards.
+ */
+export function encodeNode(node: Node): Uint8Array {
+  wire.beginWriting();
+  if (node.type === 'leaf' && node.rest !== null) {
+    const { row, start, end, keyBefore } = node.rest;
+    wire.writeRaw(row.subarray(end));
+    writeItems(node.items, keyBefore);
+    wire.writeRaw(row.subarray(0, start));
+  } else {
+    writeItems(node.items, '');
+    wire.writeInteger(node.type === 'leaf' ? LEAF_FLAG : 0);
+  }
+  return wire.written();
+}
+
+function writeItems(items: Node['items'], keyBefore: string): void {
+  for (let at = items.length - 1; at >= 0; at -= 1) {
+    const item = items[at] as Child | Version;
+    if ('id' in item) {
+      wire.writeInteger(item.live);
+      wire.writeInteger(item.id);
+    } else {
+      const { modRevision, replacedAt, lease, version, createRevision, sub } = item;
+      wire.writeInteger(replacedAt === 0 ? 0 : replacedAt - modRevision + 1);
+      wire.writeBigInt(lease, true);
+      wire.writeInteger(version);
+      wire.writeInteger(modRevision - createRevision);
+      wire.writeInteger(sub);
+    }
+    wire.writeInteger(item.modRevision - BEGINNING.modRevision);
+    const common = commonBytes(at === 0 ? keyBefore : (items[at - 1] as Position).key, item.key);
+    wire.writeByteString(item.key, common);
+    wire.writeInteger(item.key.length - common);
+    wire.writeInteger(common);
+  }
+}
+
+export function decodeNode(row: Uint8Array): Node {
+  wire.beginReading(row);
+  return wire.readBool() ? leafOf(readItems(readVersion)) : innerOf(readItems(readChild));
+}
+
+/** Reads to the end of the row, or through the first item above `lastKey`. */
+function readItems<Item>(
+  readItem: (key: string, modRevision: number) => Item,
+  keyBefore = '',
+  lastKey: string | null = null,
+): Item[] {
+  const items: Item[] = [];
+  let key = keyBefore;
+  while (wire.hasMore() && (lastKey === null || key <= lastKey)) {
+    const common = wire.readInteger();
+    const others = toByteString(wire.readBytes());
+    if (others !== '' || common < key.length) key = key.slice(0, common) + others;
+    items.push(readItem(key, wire.readInteger() + BEGINNING.modRevision));
+  }
+  return items;
+}
+
+function readVersion(key: string, modRevision: number): Version {
+  const sub = wire.readInteger();
+  const createRevision = modRevision - wire.readInteger();
+  const version = wire.readInteger();
+  const lease = wire.readBigInt(true);
+  const replacedAfter = wire.readInteger();
+  const replacedAt = replacedAfter === 0 ? 0 : modRevision + replacedAfter - 1;
+  return { key, modRevision, sub, createRevision, version, lease, replacedAt, rowBytes: 0 };
+}
+
+function readChild(key: string, modRevision: number): Child {
+  const id = wire.readInteger();
+  return { key, modRevision, id, live: wire.readInteger(), node: null };
+}
+
+/**
+ * Decodes only a key's versions and the version after them, which is enough to look up, add or remove a version of that
+ * key. Returns null if the row is not a leaf.
+ */
+export function decodePartialLeaf(row: Uint8Array, key: string): Leaf | null {
+  if (row[0] !== LEAF_FLAG) return null;
+  const { start, skipped, sharedBytes } = seek(row, key);
+  const keyBefore = key.slice(0, sharedBytes);
+  wire.beginReading(row, start);
+  const leaf = leafOf(readItems(readVersion, keyBefore, key));
+  const end = row.length - wire.leftBytes();
+  let versions = skipped;
+  for (let at = end; at < row.length; at = skipVersion(row, at)) versions += 1;
+  leaf.rest = { row, start, end, keyBefore, versions };
+  return leaf;
+}
+
+/**
+ * Skips a leaf's versions below `key`. Returns the offset after them, their number, and the length of the prefix that
+ * the last of them shares with `key`.
+ */
+function seek(row: Uint8Array, key: string): { start: number; skipped: number; sharedBytes: number } {
+  let [start, skipped, sharedBytes] = [1, 0, 0];
+  for (; start < row.length; start = skipVersion(row, start), skipped += 1) {
+    const common = lengthAt(row, start);
+    if (common > sharedBytes) continue; // it has the byte that put the previous key below `key`
+    const lengthOffset = skipVarint(row, start);
+    let at = skipVarint(row, lengthOffset);
+    const end = at + lengthAt(row, lengthOffset);
+    let matched = common;
+    for (; at < end && matched < key.length && row[at] === key.charCodeAt(matched); at += 1) matched += 1;
+    if (matched === key.length || (at < end && (row[at] as number) > key.charCodeAt(matched))) break;
+    sharedBytes = matched;
+  }
+  return { start, skipped, sharedBytes };
+}
+
+function skipVersion(row: Uint8Array, start: number): number {
+  const lengthOffset = skipVarint(row, start);
+  let at = skipVarint(row, lengthOffset) + lengthAt(row, lengthOffset);
+  for (let field = 0; field < VERSION_FIELDS; field += 1) at = skipVarint(row, at);
+  return at;
+}
+
+function skipVarint(row: Uint8Array, start: number): number {
+  let at = start;
+  while ((row[at] as number) >= 0x80) at += 1;
+  return at + 1;
+}
+
+function lengthAt(row: Uint8Array, at: number): number {
+  const byte = row[at] as number;
+  return byte < 0x80 ? byte : (byte & 0x7f) + 0x80 * lengthAt(row, at + 1);
+}
