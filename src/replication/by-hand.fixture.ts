@@ -57,11 +57,18 @@ export class HandGroup {
   readonly #limits: Limits;
   readonly #nodes = new Map<string, HandNode>();
   readonly #replica: typeof Replica;
+  readonly #machine: typeof Journal;
   /** The wait of each new leader ends then. */
   readonly #waits = new Map<string, number>();
   #due: Due[] = [];
 
-  constructor(names: string, limits: Partial<Limits> = {}, replica: typeof Replica = Replica) {
+  constructor(
+    names: string,
+    limits: Partial<Limits> = {},
+    replica: typeof Replica = Replica,
+    machine: typeof Journal = Journal,
+  ) {
+    this.#machine = machine;
     this.#replica = replica;
     this.#names = [...names];
     this.#limits = { ...DEFAULT_LIMITS, ...limits };
@@ -107,7 +114,10 @@ export class HandGroup {
       const options = { timing: DEFAULT_TIMING, limits: this.#limits, initial: membershipOf(this.#names), storage };
       const { retryMs } = DEFAULT_TIMING;
       return new Map<string, AnyProcess>([
-        ['replica', new this.#replica({ node, life, ...options, forceNewCluster, machine: new Journal(storage) })],
+        [
+          'replica',
+          new this.#replica({ node, life, ...options, forceNewCluster, machine: new this.#machine(storage) }),
+        ],
         ['gateway', new SessionClient({ node, life, replica: address(node, 'replica'), retryMs })],
       ]);
     };

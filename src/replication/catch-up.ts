@@ -81,6 +81,8 @@ export class CatchUp extends Role {
    */
   position: TransferProgress | null = null;
   offer: Offer | null = null;
+  /** The peer to ask for any missing slots up to `chosen` when execution in steps has ended, or null. @internal */
+  nextFetch: { readonly source: NodeId; readonly chosen: Slot } | null = null;
   /** Whether the snapshot transfer has no request in flight, because it waits for a flush. */
   isPaused = false;
   /**
@@ -123,6 +125,7 @@ export class CatchUp extends Role {
 
   fetchFrom(source: NodeId, replica: Replica): void {
     if (this.damage === 'unloaded') return;
+    if (this.receiving === null && this.isOverfull(replica)) return this.finishFetch(); // a later heartbeat restarts it
     this.source = source;
     this.isPaused = false;
     if (this.position !== null) return this.fetchRows(source, this.position, replica);
@@ -184,15 +187,26 @@ export class CatchUp extends Role {
       if (slot > learner.chosen) acceptor.vote({ slot, ballot: at, value }, replica);
     });
     learner.executeThrough(slotAfter(first, values.length - 1), at, replica);
-    if (values.length > 0 && !isCopy && learner.lacks(chosen)) {
+    if (values.length > 0 && !isCopy && learner.chosen < chosen) {
       this.timeout.onPage(this.now(), replica.timing);
-      return this.fetchFrom(source, replica);
-    }
-    this.finishFetch();
+      this.source = null;
+      this.cancelTimer('fetch');
+    } else this.finishFetch();
     // Fetch the remaining chosen slots, even those for which this replica has votes. A local vote is known to be the
     // chosen value only if its ballot is that of the leader that announced the slot, and this sender may not be a
     // leader.
-    if (learner.lacks(chosen)) this.fetchFrom(source, replica);
+    this.fetchMissing(source, chosen, replica);
+  }
+
+  /** Fetches the missing slots up to `chosen`, once those that this replica has are executed. @internal */
+  fetchMissing(source: NodeId, chosen: Slot, replica: Replica): void {
+    this.nextFetch = replica.learner.isExecuting ? { source, chosen } : null;
+    if (this.source === null && replica.learner.lacks(chosen)) this.fetchFrom(source, replica);
+  }
+
+  /** Runs after each step of execution. @internal */
+  continueFetching(replica: Replica): void {
+    if (this.nextFetch !== null) this.fetchMissing(this.nextFetch.source, this.nextFetch.chosen, replica);
   }
 
   // ------------------------------------------------------------------------------------------ sending a snapshot
@@ -403,10 +417,16 @@ export class CatchUp extends Role {
 
   /**
    * Returns whether the replica must stop voting to bound its memory. It cannot execute or truncate its log while it
-   * receives a snapshot, so it stops once the log exceeds twice `retainedBytes`.
+   * receives a snapshot, so it stops once the log exceeds twice `retainedBytes`. A follower also stops while its flush or
+   * its execution is far behind. Both end without help from a peer.
    */
-  isOverfull({ acceptor, limits }: Replica): boolean {
-    return this.receiving !== null && acceptor.log.bytes > 2 * limits.retainedBytes;
+  isOverfull({ acceptor: { log }, learner, limits, isLeader }: Replica): boolean {
+    if (this.receiving !== null) return log.bytes > 2 * limits.retainedBytes;
+    if (isLeader) return false;
+    if (learner.isFlushBehind(limits)) return true;
+    return (
+      learner.backlog !== null && log.bytesAbove(learner.chosen) > limits.retainedBytes + 2 * limits.pipelineBytesMax
+    );
   }
 
   /** Resumes a snapshot transfer that was waiting for the flush. Any other would then get its pages twice. */

@@ -382,7 +382,7 @@ export class Leader extends Role {
   executeChosen(replica: Replica): void {
     const { term } = this;
     const { acceptor, learner } = replica;
-    while (term !== null && !term.isWaiting && learner.commandsExecuted === null) {
+    while (term !== null && !term.isWaiting && learner.mayStartSlot) {
       const next = slotAfter(learner.chosen);
       const proposal = term.proposals.get(next);
       if (proposal === undefined || !this.isChosen(proposal, learner.membership)) return;

@@ -26,6 +26,8 @@ const TRIMMED_LOG_BYTES = 1024 * 1024;
 const SPARE_LOG_BYTES = 4 * 1024 * 1024;
 /** A checkpoint of the write-ahead log must free at least this many times as much as it rewrites. */
 const REPEATED_PARTS = 8;
+/** Execution waits for a flush to begin at this multiple of the flush threshold. A light load does not get that far. */
+const OVERDUE_FACTOR = 1.25;
 
 /**
  * The learner executes chosen values in slot order, without gaps, and periodically flushes the resulting state.
@@ -33,6 +35,9 @@ const REPEATED_PARTS = 8;
  * Invariant: `log.base <= chosen` and `lowWater <= chosen`, and neither `chosen` nor `lowWater` decreases before a
  * restart. After a crash, the learner starts from the flushed state and replays the slots that the write-ahead log
  * records as chosen.
+ *
+ * A flush begins between two slots, once the state machine has saved its state in steps. Backpressure bounds the writes
+ * that wait for it: `isFlushWaiting` until the flush begins, and `isFlushBehind` until it ends.
  */
 export class Learner extends Role {
   /**
@@ -41,11 +46,12 @@ export class Learner extends Role {
    */
   chosen: Slot = NO_SLOT;
   /**
-   * A long command, such as a large range delete, runs in several steps. While one does, this is its index in the batch
-   * of slot `chosen + 1`. Null if no slot is partly executed. This field alone decides whether a step begins a command
-   * or resumes one.
+   * A costly batch, or a long command such as a large range delete, runs in several steps. Between them, this is the index
+   * of the first unfinished command in the batch of slot `chosen + 1`. Null if no slot is partly executed.
    */
   commandsExecuted: number | null = null;
+  /** Whether the command at `commandsExecuted` has not begun. Otherwise the next step resumes it. @internal */
+  isBetweenCommands = false;
   /** Slots that are known to be chosen and are being executed a page at a time, or null if there are none. */
   backlog: { readonly through: Slot; readonly ballot: Ballot | null } | null = null;
   /** Membership after slot `chosen`. A change takes effect from the slot after its own. */
@@ -66,6 +72,8 @@ export class Learner extends Role {
   /** Low-water mark: the effects of all slots up to this one are durable in the storage. */
   lowWater: Slot = NO_SLOT;
   flushing = false;
+  /** Whether a flush is due, and no slot may start before its next step. @internal */
+  isFlushWaiting = false;
   bytesSinceFlush = 0;
   /** Bytes flushed since the last checkpoint of the write-ahead log. */
   bytesSinceBase = 0;
@@ -112,12 +120,22 @@ export class Learner extends Role {
     return this.commandsExecuted === null ? this.chosen : slotAfter(this.chosen);
   }
 
+  /** Whether chosen slots wait for a further step of execution. @internal */
+  get isExecuting(): boolean {
+    return this.commandsExecuted !== null || this.backlog !== null;
+  }
+
+  /** Whether the next slot can be executed now. If not, the `execute` timer will fire when it can. @internal */
+  get mayStartSlot(): boolean {
+    return this.commandsExecuted === null && !this.isFlushWaiting;
+  }
+
   /**
    * Returns whether slots up to `through` must be fetched from a peer. False while local execution is still in
    * progress.
    */
   lacks(through: Slot): boolean {
-    return this.chosen < through && this.commandsExecuted === null && this.backlog === null;
+    return this.chosen < through && !this.isExecuting;
   }
 
   /**
@@ -177,7 +195,8 @@ export class Learner extends Role {
     do {
       this.continueExecuting(replica);
       this.executeThrough(this.recordedChosen, null, replica);
-    } while (this.commandsExecuted !== null || this.backlog !== null);
+      this.isFlushWaiting = false;
+    } while (this.isExecuting);
   }
 
   private reload({ catchUp }: Replica): void {
@@ -200,13 +219,14 @@ export class Learner extends Role {
    */
   executeThrough(through: Slot, ballot: Ballot | null, replica: Replica): void {
     let bytes = 0;
-    while (this.chosen < through && this.commandsExecuted === null && replica.catchUp.receiving === null) {
+    while (this.chosen < through && replica.catchUp.receiving === null) {
       const vote = replica.acceptor.log.get(slotAfter(this.chosen));
       if (vote === undefined) return;
       if (ballot !== null && !isSameBallot(vote.ballot, ballot)) return;
-      if (bytes >= replica.limits.pageBytesMax) {
-        this.backlog = { through, ballot };
-        return this.setTimer('execute', 0);
+      if (!this.mayStartSlot || bytes >= replica.limits.pageBytesMax) {
+        if (through > this.lastStartedSlot) this.backlog = { through, ballot };
+        if (this.mayStartSlot) this.setTimer('execute', 0);
+        return;
       }
       bytes += sizeOf(vote.value);
       this.execute(vote, replica);
@@ -261,7 +281,8 @@ export class Learner extends Role {
     }
     this.assertMidCommand(false);
     this.chosen = slot;
-    this.noteWritten(sizeOf(value), replica);
+    this.noteWritten(Math.max(sizeOf(value), this.machine.takeWrittenBytes?.() ?? 0), replica);
+    this.isFlushWaiting ||= this.isFlushOverdue(replica.limits);
     if (value.type === 'due') this.requestMoreDue(replica);
   }
 
@@ -292,14 +313,27 @@ export class Learner extends Role {
   private executeDue(at: Moment, commands: readonly Uint8Array[], isLeader: boolean): number | null {
     for (const [index, command] of commands.entries()) {
       if (index < (this.commandsExecuted ?? 0)) continue;
-      if (this.step(command, index, at, isLeader) === null) return index;
+      const isResumed = this.isResumed(index);
+      if (!isResumed && this.yieldsBeforeCommand()) return index;
+      if (this.step(command, isResumed, at, isLeader) === null) return index;
     }
     return null;
   }
 
-  /** Runs one step of the command at `index` of the current slot. Returns null if it needs another step. */
-  private step(command: Uint8Array, index: number, at: Moment, isLeader: boolean): Outcome | null {
-    this.assertMidCommand(index === this.commandsExecuted);
+  /** Returns whether an earlier step began the command at `index` of the current slot. */
+  private isResumed(index: number): boolean {
+    return index === this.commandsExecuted && !this.isBetweenCommands;
+  }
+
+  /** Decides whether this step ends before the next command, and records that for `isResumed`. */
+  private yieldsBeforeCommand(): boolean {
+    this.isBetweenCommands = this.machine.shouldYield?.() ?? false;
+    return this.isBetweenCommands;
+  }
+
+  /** Runs one step of a command of the current slot. Returns null if it needs another step. */
+  private step(command: Uint8Array, isResumed: boolean, at: Moment, isLeader: boolean): Outcome | null {
+    this.assertMidCommand(isResumed);
     const executed = this.machine.apply(command, at);
     if (executed === null) return null;
     this.emitConsequences(executed, isLeader);
@@ -321,13 +355,23 @@ export class Learner extends Role {
    */
   noteWritten(bytes: number, { limits }: Replica): void {
     this.bytesSinceFlush += bytes;
-    if (this.bytesSinceFlush >= Math.min(limits.flushBytes, this.flushBytesMax) && !this.flushing)
-      this.setTimer('flush', 0);
+    const isDue = this.isFlushWaiting || this.bytesSinceFlush >= this.flushThresholdBytes(limits);
+    if (isDue && !this.flushing) this.setTimer('flush', 0);
+  }
+
+  /** Returns whether writers are outrunning the steps that precede a flush. */
+  private isFlushOverdue(limits: Limits): boolean {
+    return !this.flushing && this.bytesSinceFlush >= OVERDUE_FACTOR * this.flushThresholdBytes(limits);
+  }
+
+  private flushThresholdBytes({ flushBytes }: Limits): number {
+    return Math.min(flushBytes, this.flushBytesMax);
   }
 
   /**
    * Returns whether the writes that wait for the running flush exceed their limit. The leader then holds back clients'
-   * commands until the flush ends. Those writes are in memory, and the storage may be slower than the log.
+   * commands until the flush ends, and a follower takes no new values. Those writes are in memory, and
+   * the storage may be slower than the log.
    */
   isFlushBehind({ flushBytes, queueBytesMax }: Limits): boolean {
     return this.flushing && this.bytesSinceFlush >= 2 * flushBytes + queueBytesMax;
@@ -348,8 +392,9 @@ export class Learner extends Role {
       }
       const { client, session, sequence, principal } = command;
       if (principal !== moment.principal) moment = { ...at, principal };
-      const run = () => this.step(command.body, index, moment, isLeader);
-      const isResumed = index === this.commandsExecuted;
+      const isResumed = this.isResumed(index);
+      if (!isResumed && this.yieldsBeforeCommand()) return index;
+      const run = () => this.step(command.body, isResumed, moment, isLeader);
       const result = isResumed ? this.sessions.resume(command, run) : this.sessions.execute(command, at.timeMs, run);
       if (result.type === 'unfinished') return index;
       if (!isLeader) continue;
@@ -388,20 +433,35 @@ export class Learner extends Role {
 
   /** Flushes the executed state to the storage, so that the log up to `chosen` can be dropped. */
   onFlushTimer(replica: Replica): void {
-    const { acceptor, catchUp, limits } = replica;
+    const { catchUp, limits } = replica;
     this.setTimer('flush', limits.flushMs);
+    this.resumeExecution();
     if (this.flushing) return;
     // The last part of a snapshot is accepted only between flushes, so needless ones could postpone it forever.
     if (this.bytesSinceFlush === 0 && catchUp.lacksOnlyMetadata(this)) return;
     if (catchUp.receiving !== null) return this.beginFlush(this.lowWater); // flush the snapshot rows received so far
-    if (this.commandsExecuted !== null) return; // a flush must not include part of a slot
+    if (this.commandsExecuted !== null) {
+      this.isFlushWaiting = true; // a flush must not include part of a slot
+      return;
+    }
     if (this.chosen === this.lowWater && this.bytesSinceFlush === 0) {
       if (this.flushesToTrim > 0) this.trim(replica);
       return;
     }
-    if (!this.machine.save()) return this.setTimer('flush', 0);
+    if (this.machine.save()) return this.flushSavedState(replica);
+    this.isFlushWaiting = this.isFlushOverdue(limits);
+    this.setTimer('flush', 0);
+  }
+
+  private resumeExecution(): void {
+    if (!this.isFlushWaiting) return;
+    this.isFlushWaiting = false;
+    this.setTimer('execute', 0);
+  }
+
+  private flushSavedState(replica: Replica): void {
     this.sessions.save();
-    const applied: Applied = [this.chosen, this.timeMs, this.membership, acceptor.promised];
+    const applied: Applied = [this.chosen, this.timeMs, this.membership, replica.acceptor.promised];
     this.storage.set(APPLIED_ROW, encodeStored(appliedRowV4, applied));
     if (this.flushesToTrim === 1) this.trim(replica);
     else if (this.flushesToTrim > 1) this.flushesToTrim -= 1;
@@ -432,6 +492,7 @@ export class Learner extends Role {
   adoptSnapshot(replica: Replica): void {
     this.reload(replica);
     this.adopting = true;
+    this.resumeExecution();
     this.beginFlush(this.chosen);
   }
 

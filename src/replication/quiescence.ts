@@ -145,7 +145,7 @@ export class Quiescence extends Role {
 
   private isIdle(replica: Replica): boolean {
     const { catchUp, learner, reader } = replica;
-    const isExecuting = learner.commandsExecuted !== null || learner.backlog !== null;
+    const { isExecuting } = learner;
     const isReading = reader.batched.length + reader.awaiting.length + reader.unconfirmed.length > 0;
     return !isExecuting && !isReading && catchUp.receiving === null && replica.mayRest();
   }

@@ -442,14 +442,15 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   /** Handles the announcement by the leader of `ballot` that every slot up to `through` is chosen. */
   private learnThrough(ballot: Ballot, through: Slot, leader: NodeId): void {
     this.learner.executeThrough(through, ballot, this);
-    const isBehind = this.learner.lacks(through) || this.catchUp.receiving !== null;
-    if (isBehind && this.catchUp.source === null) this.catchUp.fetchFrom(leader, this);
+    if (this.catchUp.receiving === null) this.catchUp.fetchMissing(leader, through, this);
+    else if (this.catchUp.source === null) this.catchUp.fetchFrom(leader, this);
   }
 
   private onExecuteTimer(): void {
     const { chosen, membership } = this.learner;
     this.catchUp.adopt(this);
     this.learner.continueExecuting(this);
+    this.catchUp.continueFetching(this);
     this.leader.executeChosen(this);
     if (this.learner.chosen !== chosen) this.onChosenAdvanced(membership);
   }

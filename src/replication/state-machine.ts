@@ -72,6 +72,18 @@ export interface StateMachine {
    */
   readonly isMidCommand?: boolean;
 
+  /**
+   * Called before each command. Returns true once for each step's worth of work, and the replica then lets other events
+   * run first. Replicas may differ in this. Default: false. @internal
+   */
+  shouldYield?(): boolean;
+
+  /**
+   * Returns about how many bytes were written to the storage since the last call, except by `save`. They count towards
+   * the next flush if they exceed the size of the log entry. Replicas may differ in this. Default: 0. @internal
+   */
+  takeWrittenBytes?(): number;
+
   /** Returns whether a command may increase disk usage. Such commands are refused while disk space is low. */
   takesRoom(command: Uint8Array): boolean;
 
