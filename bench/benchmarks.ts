@@ -27,6 +27,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
         'etcd.ts',
         '--against-defaults',
         '--serve-flag=--record',
+        '--client=minimal',
         '--reads=lease',
         '--no-steady-state',
         '--loads=put-1,put-1000,get-1000',

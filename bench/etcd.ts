@@ -7,14 +7,16 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { buildLoadGenerator } from '../test/conformance/etcd.ts';
 import { builtPackage, coterieIn } from './built-package.ts';
-import { Clients, scaled, type Timing } from './etcd/clients.ts';
+import { scaled, type Timing } from './etcd/clients.ts';
 import { Cluster, ETCD, etcdVersion, type System } from './etcd/cluster.ts';
+import { runWithGoClient } from './etcd/go-client.ts';
 import { kubernetesMix, type MixResult, newObjects } from './etcd/kubernetes-mix.ts';
 import { type MillionResult, millionKeys } from './etcd/million-keys.ts';
 import { median } from './etcd/quantile.ts';
-import { LOADS, type Load } from './etcd/standard-loads.ts';
-import { parseFlags, positiveInteger, positiveNumber, someOf } from './flags.ts';
+import { LOADS, type Load, runWithMinimalClient } from './etcd/standard-loads.ts';
+import { parseFlags, positiveInteger, positiveNumber, someOf, usageError } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 
 const LOAD_NAMES = ['idle', ...LOADS.map(({ name }) => name), 'kubernetes', 'million'];
@@ -22,6 +24,8 @@ const USAGE = `etcd [flags]
 
   --loads A,B        some of ${LOAD_NAMES.join(', ')}
   --stores A,B       some of coterie, etcd. Default: both. The variable ETCD names etcd's binary
+  --client go        go, etcd's official client, or minimal, which takes less CPU and needs no Go.
+                     kubernetes and million always use the minimal client
   --reads A,B        Coterie's read modes, some of lease, quorum. By default, gets run in each,
                      and the rest with quorum, like etcd
   --rounds 3         number of rounds. idle runs once; million fills once, and restarts a member this often
@@ -71,10 +75,11 @@ class Results<R extends Record<keyof R, number>> {
 
 const flags = parseFlags({
   usage: USAGE,
-  quick: '--rounds 1 --scale 0.001',
+  quick: '--rounds 1 --scale 0.001 --client minimal',
   options: {
     loads: { type: 'string' },
     stores: { type: 'string' },
+    client: { type: 'string', default: 'go' },
     reads: { type: 'string' },
     rounds: { type: 'string', default: '3' },
     scale: { type: 'string', default: '1' },
@@ -86,6 +91,8 @@ const flags = parseFlags({
   },
 });
 const chosen = someOf('--loads', flags.loads, LOAD_NAMES);
+const standardLoads = LOADS.filter(({ name }) => chosen.includes(name));
+if (!['go', 'minimal'].includes(flags.client)) usageError(`--client must be go or minimal (got "${flags.client}")`);
 const readModes = someOf('--reads', flags.reads, ['lease', 'quorum']);
 const rounds = positiveInteger('--rounds', flags.rounds);
 const scale = positiveNumber('--scale', flags.scale);
@@ -98,17 +105,27 @@ const mainReadMode = readModes.includes('quorum') ? 'quorum' : 'lease';
 /** A cluster runs its loads once for each phase. In the first, V8 is still compiling the members' code. */
 const phases = flags['no-steady-state'] ? ['new cluster'] : ['new cluster', 'steady state'];
 const packageDirectory = stores.some((store) => store !== 'etcd') ? resolve(flags.package ?? builtPackage()) : '';
+const goProgram = flags.client === 'go' && standardLoads.length > 0 ? buildGoProgram() : null;
 
 const interrupted = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interrupted.abort());
 
 const etcd = version?.replace('Version: ', '') ?? 'no etcd';
-console.log(`Node ${process.versions.node}, ${etcd}, reads: ${readModes}, rounds: ${rounds}, scale: ${scale}\n`);
+const settings = `client: ${goProgram === null ? 'minimal' : 'go'}, reads: ${readModes}, rounds: ${rounds}, scale: ${scale}`;
+console.log(`Node ${process.versions.node}, ${etcd}, ${settings}\n`);
 const memberFlags = [...flags['node-flag'], ...flags['serve-flag']];
 if (memberFlags.length > 0) console.log(`Coterie runs with ${memberFlags.join(' ')}.\n`);
-await compareStandardLoads(LOADS.filter(({ name }) => chosen.includes(name)));
+await compareStandardLoads(standardLoads);
 if (chosen.includes('kubernetes')) await compareKubernetesMix();
 if (chosen.includes('million')) await compareMillionKeys();
+
+function buildGoProgram(): string {
+  try {
+    return buildLoadGenerator();
+  } catch (error) {
+    return usageError(`${error}\nTo measure without Go, pass --client minimal.`);
+  }
+}
 
 async function compareStandardLoads(loads: readonly Load[]): Promise<void> {
   const passes = phases.map((phase) => ({
@@ -116,7 +133,7 @@ async function compareStandardLoads(loads: readonly Load[]): Promise<void> {
     timings: new Map(loads.map((load) => [load, new Results<Timing>()])),
   }));
   const memory = new Results<Memory>();
-  const gets = loads.filter(({ isGet }) => isGet);
+  const gets = loads.filter(({ request }) => request.type === 'get');
   const hasLeaseRows = peer === 'etcd' && readModes.length > 1 && stores.includes('coterie');
   const run = async (cluster: Cluster, store: string, some: readonly Load[]): Promise<void> => {
     for (const { phase, timings } of passes) {
@@ -138,9 +155,9 @@ async function compareStandardLoads(loads: readonly Load[]): Promise<void> {
       await withCluster(systemOf(store, 'lease'), (cluster) => run(cluster, 'lease', gets));
   }
   for (const { phase, timings } of passes) {
-    const rows = [...timings].flatMap(([{ title, isGet }, results]) => [
+    const rows = [...timings].flatMap(([{ title, request }, results]) => [
       timingRow(title, results, 'coterie'),
-      ...(isGet && hasLeaseRows ? [timingRow(`${title}, lease reads`, results, 'lease')] : []),
+      ...(request.type === 'get' && hasLeaseRows ? [timingRow(`${title}, lease reads`, results, 'lease')] : []),
     ]);
     printTable(
       [`Load, ${phase}`, 'Coterie/s', `${peer}/s`, 'Ratio', 'Median ms', peer, 'p99 ms', peer, 'CPU µs', peer],
@@ -151,10 +168,12 @@ async function compareStandardLoads(loads: readonly Load[]): Promise<void> {
 }
 
 async function measure(cluster: Cluster, store: string, load: Load, phase: string): Promise<Timing> {
-  using clients = await Clients.connect(cluster, load.clients, load.connections);
-  const total = scaled(load.total, scale);
+  const sized = { ...load, total: scaled(load.total, scale) };
   const keySpace = 1 + LOADS.indexOf(load) + LOADS.length * phases.indexOf(phase);
-  const timing = await clients.run(total, await load.prepare(clients, keySpace, total));
+  const timing =
+    goProgram === null
+      ? await runWithMinimalClient(cluster, sized, keySpace)
+      : await runWithGoClient(goProgram, cluster, sized, keySpace);
   logProgress(`${store} ${load.name}, ${phase}`, timing, cluster);
   return timing;
 }

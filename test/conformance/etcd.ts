@@ -11,6 +11,11 @@ export function buildEtcd(): string {
   return build('etcd', SERVER, []);
 }
 
+/** Builds the program that sends the benchmarks' loads through etcd's Go client. */
+export function buildLoadGenerator(): string {
+  return build('load', './load', []);
+}
+
 /** Builds the server as the tests' control, from the same compiled packages as the tests. */
 export function buildControl(): string {
   return build('etcd-control', SERVER, GO_FLAGS);

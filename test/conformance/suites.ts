@@ -39,7 +39,7 @@ export async function fetchDependencies(suite: Suite): Promise<void> {
 }
 
 export async function buildAndLint(suite: Suite): Promise<void> {
-  const folders = ['./cluster', suite.folder];
+  const folders = ['./cluster', './load', suite.folder];
   const unformatted = await run('gofmt', ['-l', ...folders]);
   if (unformatted !== '') throw new Error(`run 'gofmt -w test/conformance' to format:\n${unformatted}`);
   await run('go', ['vet', ...GO_FLAGS, ...folders]);
