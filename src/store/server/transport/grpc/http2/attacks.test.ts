@@ -332,14 +332,30 @@ test('a request that was refused is not executed when its end comes', async (t) 
   assert.equal(execute.mock.callCount(), 0);
 });
 
-test("Go's bandwidth ping is acknowledged with the next response, or else alone", async (t) => {
+const BANDWIDTH_PING = frame(PING, 0, 0, Buffer.of(2, 4, 16, 16, 9, 14, 7, 7));
+const acknowledgements = (caller: RawCaller): number => caller.frames.filter(({ type }) => type === PING).length;
+
+test("Go's bandwidth ping is acknowledged late while responses are small, and other pings at once", async (t) => {
   const caller = await serve(t).dial(GREETING);
-  const ping = frame(PING, 0, 0, Buffer.of(2, 4, 16, 16, 9, 14, 7, 7));
-  const acknowledged = () => caller.frames.filter(({ type }) => type === PING).length;
-  await caller.send(ping, ...request(1, ECHO));
-  assert.equal(acknowledged(), 1);
-  await caller.send(ping);
-  assert.equal(acknowledged(), 1);
-  t.mock.timers.tick(10);
-  assert.equal(acknowledged(), 2);
+  await caller.send(
+    BANDWIDTH_PING,
+    streams(20, (id) => request(id, ECHO)),
+  );
+  assert.equal(acknowledgements(caller), 0);
+  await caller.send(A_PING);
+  assert.equal(acknowledgements(caller), 1);
+  await caller.send(BANDWIDTH_PING);
+  t.mock.timers.tick(100);
+  await setImmediate();
+  assert.equal(acknowledgements(caller), 3);
+});
+
+test("Go's bandwidth ping is acknowledged before a large response, and at once during it", async (t) => {
+  const caller = await serve(t).dial(GREETING);
+  await caller.send(BANDWIDTH_PING, ...request(1, LONG));
+  assert.equal(caller.frames.find(({ type, content }) => type === PING || content.length > 1_000)?.type, PING);
+  await caller.send(BANDWIDTH_PING);
+  assert.equal(acknowledgements(caller), 2);
+  await caller.send(BANDWIDTH_PING);
+  assert.equal(acknowledgements(caller), 2, 'no data has been sent since the last acknowledgement');
 });

@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import { renewedOften } from '../../../../../kernel/data/renewed.ts';
 import { countRefusal } from '../../../../../runtimes/host/net/refusals.ts';
 import { writeParts } from '../../../../../runtimes/host/net/write.ts';
+import { BandwidthPing, GO_BANDWIDTH_PING } from './bandwidth-ping.ts';
 import { FrameQueue } from './frame-queue.ts';
 import {
   ACK,
@@ -88,10 +89,6 @@ const DRIBBLE_BYTES = 128;
  * Otherwise Node would process up to 2 MiB from one socket at once.
  */
 export const FRAMES_PER_TURN = 512;
-/** gRPC for Go sends this ping after each response, to size its window (`bdpPing` in its bdp_estimator.go). */
-const GO_BANDWIDTH_PING = Buffer.of(2, 4, 16, 16, 9, 14, 7, 7);
-/** The acknowledgement of that ping waits up to this long, to share a socket write with the next response. */
-const PING_DELAY_MS_MAX = 10;
 /** Timeout for receiving the connection preface, one frame, or one header block. */
 const ARRIVAL_SECONDS_MAX = 30;
 /** A complete response is dropped if the client reads nothing of it for this long. */
@@ -137,7 +134,7 @@ export class Connection implements StreamConnection {
   #isEnding = false;
   #isClosed = false;
   #isFlushScheduled = false;
-  #pingTimer: NodeJS.Timeout | null = null;
+  readonly #bandwidthPing = new BandwidthPing(() => this.#write(PING, ACK, 0, GO_BANDWIDTH_PING));
   readonly #out = new FrameQueue();
 
   /** @param onStream  called for each new request; it must set the stream's listener */
@@ -548,6 +545,7 @@ export class Connection implements StreamConnection {
     if (bytesMax <= 0) return; // a WINDOW_UPDATE resumes this stream
     const data = stream.take(bytesMax);
     this.#window -= data.length;
+    this.#bandwidthPing.beforeData(data.length);
     this.#write(DATA, 0, stream.id, data);
     if (bytesMax >= DRIBBLE_BYTES) {
       this.#addCredit(CREDIT_PER_DATA);
@@ -601,12 +599,8 @@ export class Connection implements StreamConnection {
   }
 
   #acknowledgePing(content: Buffer): void {
-    if (!content.equals(GO_BANDWIDTH_PING)) return this.#write(PING, ACK, 0, content);
-    this.#out.push(PING, ACK, 0, GO_BANDWIDTH_PING);
-    this.#pingTimer ??= setTimeout(() => {
-      this.#pingTimer = null;
-      this.#flush();
-    }, PING_DELAY_MS_MAX).unref();
+    if (content.equals(GO_BANDWIDTH_PING)) this.#bandwidthPing.onPing();
+    else this.#write(PING, ACK, 0, content);
   }
 
   /** Writes all frames queued in this tick to the socket at once. */

@@ -1,0 +1,48 @@
+/** The payload of the ping with which gRPC for Go sizes its window (`bdpPing` in its bdp_estimator.go). */
+export const GO_BANDWIDTH_PING: Buffer = Buffer.of(2, 4, 16, 16, 9, 14, 7, 7);
+/** Far below the timeout of any keepalive, for which Go's client also has a ping of its own. */
+export const PING_DELAY_MS_MAX = 100;
+/**
+ * The client enlarges its window if two thirds of it, at first 43 kB, arrive before the acknowledgement. This limit is
+ * well below that, so that the delay alone enlarges no window.
+ */
+export const PING_DELAY_BYTES_MAX: number = 16 * 1024;
+
+/**
+ * Delays the acknowledgement of Go's bandwidth ping while a connection carries little data.
+ *
+ * Go's client follows each response with that ping and a window update, unless its last ping is unacknowledged. With one
+ * request at a time, prompt acknowledgements would double the client's writes and this member's reads.
+ */
+export class BandwidthPing {
+  readonly #acknowledge: () => void;
+  /** Null unless an acknowledgement is owed. */
+  #timer: NodeJS.Timeout | null = null;
+  /** Bytes of DATA frames since the last acknowledgement. */
+  #sentBytes = 0;
+
+  constructor(acknowledge: () => void) {
+    this.#acknowledge = acknowledge;
+  }
+
+  onPing(): void {
+    this.#release();
+    this.#timer = setTimeout(() => this.#release(), PING_DELAY_MS_MAX).unref();
+    // During a large transfer, the client must measure the true round trip.
+    if (this.#sentBytes >= PING_DELAY_BYTES_MAX) this.#release();
+  }
+
+  /** Called before a DATA frame is queued. */
+  beforeData(bytes: number): void {
+    if (this.#sentBytes + bytes >= PING_DELAY_BYTES_MAX) this.#release();
+    this.#sentBytes += bytes;
+  }
+
+  #release(): void {
+    if (this.#timer === null) return;
+    clearTimeout(this.#timer);
+    this.#timer = null;
+    this.#sentBytes = 0;
+    this.#acknowledge();
+  }
+}
