@@ -75,6 +75,10 @@ export const FIRST_FORMAT = {
   confirmedHandshakes: 10,
   /** A closing member logs a last batch, and reports it to its peers. */
   closingBatch: 10,
+  /** Replicas exchange the messages of `store/sharding/leader-preference`. */
+  leaderPreference: 10,
+  /** A member answers the echoes with which a native client measures its distance. */
+  nativeEchoes: 10,
   /** The membership records each member's instance, and successors; see `replication/succession.ts`. */
   successors: 10,
 } as const;

@@ -54,6 +54,7 @@ const NATIVE: { readonly [Type in ToMember[0]]: ToMember & { 0: Type } } = {
   open: ['open', 'nonce'],
   execute: ['execute', 2 ** 52, 1, 0, StoreRequest.encode(put(SECRET, SECRET))],
   read: ['read', 1, StoreRequest.encode(range(SECRET))],
+  echo: ['echo', 0],
   cancel: ['cancel', 0, 1],
 };
 

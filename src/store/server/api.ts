@@ -201,6 +201,8 @@ export interface ClientConnection {
   send(message: PaxosMessage): void;
   /** Number of events queued in the member from all sources, for backpressure. */
   queuedEvents(): number;
+  /** The last slot of the core's log that the member has applied. */
+  appliedSlot(): number;
   close(): void;
 }
 

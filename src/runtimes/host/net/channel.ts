@@ -63,6 +63,11 @@ export class Channel<Sent extends readonly unknown[]> {
     return this.#socket.writableLength;
   }
 
+  /** Bytes received so far, including those of an incomplete frame. */
+  get receivedBytes(): number {
+    return this.#socket.bytesRead;
+  }
+
   /**
    * Queues a message, which is a tuple. If it contains a large byte array, make that the last element: only the last
    * element is counted when deciding whether the frame is full.

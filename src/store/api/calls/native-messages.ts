@@ -18,6 +18,8 @@ export type ToMember =
   | readonly [type: 'open', nonce: string]
   | readonly [type: 'execute', session: number, sequence: number, acknowledged: number, request: Uint8Array]
   | readonly [type: 'read', id: number, request: Uint8Array]
+  /** Measures the round trip. A member before format 10 would close the connection. */
+  | readonly [type: 'echo', sentAtMs: number]
   /**
    * The client has given up a request to a sharded store. A read has the session `NO_SESSION`, and its id as `sequence`.
    * A member before format 9 would close the connection.
@@ -39,7 +41,9 @@ export type NativeReply = Uint8Array | Outcome | number;
  * is required, it sends `who` instead; the client must then send `logIn` and wait for the `verdict` (accepted or
  * refused) before it sends anything else.
  */
-export type ToClient = Handshake | ToSession;
+export type ToClient = Handshake | Echo | ToSession;
+
+export type Echo = readonly [type: 'echo', sentAtMs: number, appliedSlot: number];
 
 type Handshake = readonly [type: 'who'] | readonly [type: 'verdict', refusal: StoreErrorCode | null];
 
@@ -104,6 +108,8 @@ export function isToMember(message: unknown): message is ToMember {
       return isCount(message[1]) && isCount(message[2]) && isCount(message[3]) && isBytes(message[4]);
     case 'read':
       return isCount(message[1]) && isBytes(message[2]);
+    case 'echo':
+      return Number.isFinite(message[1]);
     case 'cancel':
       return isCount(message[1]) && isCount(message[2]);
     default:

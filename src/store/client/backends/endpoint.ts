@@ -26,14 +26,22 @@ export interface Endpoint {
   readonly proxyFailure?: string | null;
   /** Whether the endpoint is waiting to reconnect after a failed attempt. */
   isBackingOff(): boolean;
+  /** Whether a connection attempt is in progress. Absent if `connected` ends the attempt when it gives up. */
+  isConnecting?(): boolean;
   /** Resolves when the reconnect backoff ends, or after `waitMs`. */
   backedOff(waitMs: number): Promise<void>;
   /** Resolves with true once connected, and with false if the attempt fails or `waitMs` passes. */
   connected(waitMs: number): Promise<boolean>;
   /**
    * Sends a call without retrying. Failures resolve as a `CallFailure`; the promise rejects only if the signal aborts.
+   * @param busyWaitMs  replaces `waitMs` for as long as the connection is busy receiving. Default: `waitMs`.
    */
-  send<Reply>(call: Call<Reply>, waitMs: number, signal: AbortSignal | undefined): Promise<CallOutcome<Reply>>;
+  send<Reply>(
+    call: Call<Reply>,
+    waitMs: number,
+    signal: AbortSignal | undefined,
+    busyWaitMs?: number,
+  ): Promise<CallOutcome<Reply>>;
   /** Streams watch responses, and throws when the stream breaks. */
   watch(request: WatchCreate, signal: AbortSignal, token: string): AsyncIterable<WatchResponse>;
   close(): void;

@@ -11,10 +11,12 @@ import type { Method } from '../../api/codec.ts';
 import { Empty } from '../../api/header_pb.ts';
 import { maintenanceService } from '../../api/maintenance_pb.ts';
 import { type WatchCreate, type WatchResponse, watchService } from '../../api/watch_pb.ts';
+import { localClock } from '../kv/clock.ts';
 import { inBackground } from '../kv/traces.ts';
 import { toCallFailure } from './call-failure.ts';
 import type { Call, CallOutcome, Endpoint } from './endpoint.ts';
 import { describeProxyFailure, type HttpProxy, openTunnel, proxyFor } from './proxy.ts';
+import { PING_INTERVAL_MS, SilenceDetector } from './silence-detector.ts';
 
 /** Loaded on the first connection, because members and most native clients never need it. */
 let grpc: typeof import('@grpc/grpc-js');
@@ -25,6 +27,12 @@ const ALERT_BYTES = 7;
 const MEMBER_TIMEOUT_MS = 5_000;
 /** Added to the timeout that the member is told, so that the local timer fires first. */
 const TIMEOUT_SLACK_MS = 20;
+/** HTTP/2's default window of 64 KiB would take 16 round trips for a value of 1 MB. */
+const WINDOW_BYTES = 2 * 1024 * 1024;
+/** Only for a connection that a newer one has replaced, but that still has calls. */
+const PING_TIMEOUT_MS = 120_000;
+/** A connection is busy while it receives at least 256 kbit/s. A response may then be on its way, or queued. */
+const BUSY_BYTES_PER_MS = 32;
 const KV_PATH = '/etcdserverpb.KV/';
 const MAY_WANT_TLS = 'the server closed the connection immediately: if it uses TLS, set the ca option';
 const PROXY_UNREACHABLE = 'cannot be reached';
@@ -41,6 +49,7 @@ export class GrpcEndpoint implements Endpoint {
    * and starts as "cannot be reached" because grpc-js does not tell us when the TCP connection to the proxy fails.
    */
   #proxyProblem: string = PROXY_UNREACHABLE;
+  readonly #silence = new SilenceDetector(localClock);
   #cachedClient: Client | null = null;
   /** The last result of `connected`. */
   #isConnected = false;
@@ -77,10 +86,10 @@ export class GrpcEndpoint implements Endpoint {
       'grpc.max_reconnect_backoff_ms': 1_000,
       'grpc.max_receive_message_length': -1,
       'grpc.max_send_message_length': -1,
-      // Without keepalive pings, a watch would wait forever for a dead machine. etcd rejects pings more frequent than
-      // every 5 seconds.
-      'grpc.keepalive_time_ms': 10_000,
-      'grpc.keepalive_timeout_ms': 5_000,
+      'grpc-node.flow_control_window': WINDOW_BYTES,
+      // Without keepalive pings, a watch could not tell an idle member from a dead machine. `SilenceDetector` times them.
+      'grpc.keepalive_time_ms': PING_INTERVAL_MS,
+      'grpc.keepalive_timeout_ms': PING_TIMEOUT_MS,
       // By default, grpc-js shares one connection (subchannel) between channels to the same address. They would then
       // also share its failures and reconnect backoff.
       'grpc.use_local_subchannel_pool': 1,
@@ -107,11 +116,13 @@ export class GrpcEndpoint implements Endpoint {
         'close',
         () => (this.tlsFailure = socket.bytesRead - proxyBytes <= ALERT_BYTES ? MAY_WANT_TLS : null),
       );
+      this.#silence.onConnected(socket);
       return { socket, secure: false };
     }
     const secured = dial(this.#target, this.#credentials, { socket, ALPNProtocols: ['h2'] }).unref();
     onTlsFailure(secured, (why) => (this.tlsFailure = why));
     await Promise.race([once(secured, 'secureConnect'), once(secured, 'close')]);
+    this.#silence.onConnected(secured);
     return { socket: secured, secure: true };
   }
 
@@ -129,6 +140,11 @@ export class GrpcEndpoint implements Endpoint {
       this.#cachedClient !== null &&
       this.#cachedClient.getChannel().getConnectivityState(true) === grpc.connectivityState.TRANSIENT_FAILURE
     );
+  }
+
+  isConnecting(): boolean {
+    if (this.#cachedClient === null) return false;
+    return this.#cachedClient.getChannel().getConnectivityState(false) === grpc.connectivityState.CONNECTING;
   }
 
   backedOff(waitMs: number): Promise<void> {
@@ -167,29 +183,48 @@ export class GrpcEndpoint implements Endpoint {
    * "unknown outcome". The member applies its own timeout of 5 seconds. It is told of a shorter wait, so that it can
    * report in time that a shard is down.
    */
-  send<Reply>(call: Call<Reply>, waitMs: number, signal: AbortSignal | undefined): Promise<CallOutcome<Reply>> {
-    return new Promise((resolve, reject) => {
-      const active = this.#begin(call, waitMs, (error, reply) => {
-        timer.cancel();
+  send<Reply>(
+    call: Call<Reply>,
+    waitMs: number,
+    signal: AbortSignal | undefined,
+    busyWaitMs: number = waitMs,
+  ): Promise<CallOutcome<Reply>> {
+    this.#silence.onCallStarted(call.body.length);
+    return new Promise<CallOutcome<Reply>>((resolve, reject) => {
+      const active = this.#begin(call, busyWaitMs, (error, reply) => {
+        cancelTimer();
         signal?.removeEventListener('abort', abort);
         if (error !== null) resolve(toCallFailure(error));
         else if (reply === undefined) resolve({ type: 'unknown', why: 'the server ended the call without a response' });
         else resolve({ type: 'reply', reply });
       });
-      const timer = new Timeout(
-        waitMs,
-        () => {
-          resolve({ type: 'unknown', why: `no response within ${waitMs} ms` });
-          active.cancel();
-        },
-        true,
-      );
+      const cancelTimer = this.#setCallTimer(waitMs, busyWaitMs, (waitedMs) => {
+        resolve({ type: 'unknown', why: `no response within ${waitedMs} ms` });
+        active.cancel();
+      });
       const abort = (): void => {
         reject(signal?.reason);
         active.cancel();
       };
       signal?.addEventListener('abort', abort, { once: true });
-    });
+    }).finally(() => this.#silence.onCallEnded(call.body.length));
+  }
+
+  /** Waits in steps of `waitMs` while the connection is busy, up to `busyWaitMs`. Returns a function that cancels. */
+  #setCallTimer(waitMs: number, busyWaitMs: number, onTimeout: (waitedMs: number) => void): () => void {
+    let timer: Timeout;
+    const waitFrom = (waitedMs: number): void => {
+      const stepMs = Math.min(waitMs, busyWaitMs - waitedMs);
+      const busyBytes = this.#silence.receivedBytes + stepMs * BUSY_BYTES_PER_MS;
+      const onStep = (): void => {
+        const totalMs = waitedMs + stepMs;
+        if (totalMs < busyWaitMs && this.#silence.receivedBytes >= busyBytes) waitFrom(totalMs);
+        else onTimeout(totalMs);
+      };
+      timer = new Timeout(stepMs, onStep, true);
+    };
+    waitFrom(0);
+    return () => timer.cancel();
   }
 
   watch(request: WatchCreate, signal: AbortSignal, token: string): AsyncGenerator<WatchResponse> {
@@ -213,9 +248,11 @@ export class GrpcEndpoint implements Endpoint {
     const { buffer, byteOffset, length } = method.request.encode(request);
     call.write(Buffer.from(buffer, byteOffset, length));
     if (streams === 'serverStream') call.end();
+    this.#silence.onCallStarted(length);
     try {
       yield* call;
     } finally {
+      this.#silence.onCallEnded(length);
       signal.removeEventListener('abort', cancel);
       call.on('error', () => {}).cancel();
     }
@@ -244,6 +281,7 @@ export class GrpcEndpoint implements Endpoint {
 
   close(): void {
     this.#isClosed = true;
+    this.#silence.close();
     this.#cachedClient?.close();
   }
 }

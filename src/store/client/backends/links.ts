@@ -1,6 +1,6 @@
 import { type Address, address } from '../../../kernel/address.ts';
-import { hash } from '../../../kernel/data/hash.ts';
 import {
+  type Echo,
   type ToClient,
   type ToMember,
   type ToSession,
@@ -13,6 +13,7 @@ import type { Clock } from '../kv/clock.ts';
 import { RefusedError } from '../kv/errors.ts';
 import { inBackground } from '../kv/traces.ts';
 import type { Login } from './login.ts';
+import { MemberChoice } from './member-choice.ts';
 import type { RemoteBackend } from './remote.ts';
 
 const REDIAL_MS_MIN = 25;
@@ -23,8 +24,8 @@ const REDIAL_MS_MAX = 1_000;
  */
 const REDIAL_OTHER_MS = 60_000;
 /**
- * A connection is closed after this many liveness checks without a message. Counting checks instead of elapsed time
- * avoids blaming the member when this process was paused.
+ * A connection is closed after this many liveness checks without a received byte. Counting checks instead of elapsed
+ * time avoids blaming the member when this process was paused.
  */
 const MISSED_CHECKS_MAX = 3;
 /** Messages to a member are dropped while this many bytes are unsent. The session client retries them. */
@@ -47,6 +48,8 @@ export interface NativeTransport extends RandomSource {
 export interface NativeChannel {
   /** Bytes that are queued but not sent yet. */
   readonly backlogBytes: number;
+  /** Bytes received so far. Absent if messages arrive whole. */
+  readonly receivedBytes?: number;
   send(message: ToMember): void;
   /** Sends the queued messages now, if the channel holds them until the end of the tick. */
   flush?(): void;
@@ -80,6 +83,8 @@ interface Link {
   failures: number;
   tlsFailure: string | null;
   missedChecks: number;
+  /** The channel's `receivedBytes` at the last liveness check or message. */
+  receivedBytes: number;
   cancelTimer: () => void;
 }
 
@@ -93,8 +98,8 @@ export interface LinksOptions {
 export interface LinksListener {
   onMessage(from: Address, message: ToSession): void;
   /**
-   * Called when the set of reachable members changes, or when the client learns whether they speak the native protocol
-   * or only gRPC.
+   * Called when the reachable members or the choice among them change, or when the client learns whether they speak
+   * the native protocol or only gRPC.
    */
   onChange(): void;
   /** Called when the member at this address stops responding although its connection is open. */
@@ -120,6 +125,7 @@ export class Links {
    * `renew` uses it to see whether that has happened since a request was sent.
    */
   renewals = 0;
+  readonly choice: MemberChoice;
   readonly #given: readonly string[];
   readonly #discovers: boolean;
   readonly #transport: NativeTransport;
@@ -130,7 +136,6 @@ export class Links {
   readonly #links = new Map<string, Link>();
   #reachable = new Map<Address, Link>();
   #clusterId = 0n;
-  readonly #salt: number;
 
   constructor(
     { addresses, discover, transport }: LinksOptions,
@@ -141,26 +146,24 @@ export class Links {
     this.#discovers = discover;
     this.#transport = transport;
     this.#clock = clock;
-    this.#salt = clock.random();
+    this.choice = new MemberChoice(clock, {
+      sendEcho: (to, sentAtMs) => this.send(to, ['echo', sentAtMs]),
+      isConnecting: () => this.#links.values().some(isFirstAttempt),
+      onChange: () => listener.onChange(),
+    });
     this.#login = login;
     this.#listener = listener;
   }
 
+  /** The connected members, starting with the one for stale reads. */
   get reachable(): Address[] {
-    return [...this.#reachable.keys()];
+    return this.choice.members;
   }
 
-  get preferred(): Address | undefined {
-    return this.#ranked(this.#reachable)[0]?.[0];
-  }
-
-  /**
-   * Sorts members by rendezvous hashing (Thaler and Ravishankar, 1998). Each client gets its own order, which is stable
-   * as members come and go.
-   */
-  #ranked<Name, Value>(members: ReadonlyMap<Name, Value>): (readonly [Name, Value])[] {
-    const ranks = Array.from(members, (member) => ({ member, rank: hash([this.#salt, member[0]]).low }));
-    return ranks.sort((a, b) => a.rank - b.rank).map(({ member }) => member);
+  /** The client address of the member that serves stale reads. */
+  get staleReadAddress(): string | undefined {
+    const [member] = this.reachable;
+    return member === undefined ? undefined : this.#reachable.get(member)?.at;
   }
 
   /** The user-supplied addresses, plus each discovered address at which a member of the same cluster has responded. */
@@ -218,6 +221,7 @@ export class Links {
       failures: 0,
       tlsFailure: null,
       missedChecks: 0,
+      receivedBytes: 0,
       cancelTimer: () => {},
     };
     this.#links.set(at, link);
@@ -242,11 +246,13 @@ export class Links {
       onClosed: (isOtherProtocol) => this.#onClosed(link, isOtherProtocol),
     });
     if (link.channel === null) return; // the member has not advertised its client address yet
-    link.missedChecks = 0;
+    markAlive(link);
     this.#checkLiveness(link);
   }
 
   #checkLiveness(link: Link): void {
+    // On a slow link, one large reply can take longer than all the checks.
+    if ((link.channel?.receivedBytes ?? 0) > link.receivedBytes) markAlive(link);
     if (link.missedChecks >= MISSED_CHECKS_MAX) {
       if (link.member !== null) this.#listener.onSilent(link.at);
       return link.channel?.close(null);
@@ -257,14 +263,20 @@ export class Links {
   }
 
   #onMessages(link: Link, messages: readonly ToClient[]): void {
-    link.missedChecks = 0;
+    markAlive(link);
     for (const message of messages) {
       if (link.state === 'dialled' && (message[0] === 'who' || this.#login !== null)) void this.#logIn(link);
       if (message[0] === 'verdict') this.#onLoginResult(link, message[1]);
       if (message[0] === 'verdict' || message[0] === 'who' || link.state === 'loggingIn') continue;
       if (message[0] === 'view') this.#onView(link, message[1]);
-      if (link.member !== null) this.#listener.onMessage(link.member, message);
+      if (link.member !== null) this.#deliver(link.member, message);
     }
+  }
+
+  #deliver(from: Address, message: ToSession | Echo): void {
+    if (message[0] === 'echo') return this.choice.onEcho(from, message[1], message[2]);
+    if (message[0] === 'view') this.choice.onView(from, message[1]);
+    this.#listener.onMessage(from, message);
   }
 
   async #logIn(link: Link): Promise<void> {
@@ -299,7 +311,9 @@ export class Links {
       this.#changed();
     }
     if (!this.#discovers) return;
-    const members = view.isGrown ? new Map(this.#ranked(view.members).slice(0, DISCOVERED_MAX)) : view.members;
+    const members = view.isGrown
+      ? new Map(this.choice.shuffled(view.members, ([name]) => name).slice(0, DISCOVERED_MAX))
+      : view.members;
     for (const [name, at] of members) if (!this.#reachable.has(address(name))) this.#add(at);
     if (view.leader === null) return; // a member without a leader may have an outdated member list
     const wanted = [...this.#given, ...members.values()];
@@ -340,6 +354,18 @@ export class Links {
     for (const link of this.#links.values()) {
       if (link.member !== null && !this.#reachable.has(link.member)) this.#reachable.set(link.member, link);
     }
+    this.choice.setMembers(
+      Array.from(this.#reachable, ([member, { at }]) => ({ member, isGiven: this.#given.includes(at) })),
+    );
     this.#listener.onChange();
   }
+}
+
+function markAlive(link: Link): void {
+  link.missedChecks = 0;
+  link.receivedBytes = link.channel?.receivedBytes ?? 0;
+}
+
+function isFirstAttempt({ channel, member, failures }: Link): boolean {
+  return channel !== null && member === null && failures === 0;
 }

@@ -100,7 +100,18 @@ export class NativeSession {
     if (this.#hasRandomId) client.session = { type: 'open', session };
     this.#client = client;
     this.#resident = this.#node.settle('', client);
-    this.give({ type: 'reachable', replicas: links.reachable });
+    this.onLinksChanged();
+  }
+
+  onLinksChanged(): void {
+    const {
+      reachable,
+      choice: { router },
+    } = this.#links;
+    this.give({ type: 'reachable', replicas: reachable });
+    const { leader } = this.#client;
+    if (!this.#hasRandomId || leader === null || router === undefined || router === leader.leader) return;
+    this.give({ type: 'leaderFound', leader: router, round: leader.round }, router);
   }
 
   give(message: SessionClientMessage, from: Address = SELF): void {
@@ -163,13 +174,13 @@ export class NativeSession {
 
   /**
    * Tells the session client which member is the leader. In a sharded store any member can route requests, so each
-   * client is told that its own preferred member is the leader, which spreads the load.
+   * client is told that the near member that it has chosen is the leader, which spreads the load.
    */
   #onView(from: Address, { leader, round, format = 0 }: View): void {
     if (format >= FIRST_FORMAT.cancelNativeCalls) this.#cancelling.add(from);
     if (leader === null) return;
     if (!this.#hasRandomId) this.give({ type: 'leaderFound', leader: address(leader), round }, from);
-    else if (from === this.#links.preferred) this.give({ type: 'leaderFound', leader: from, round }, from);
+    else if (from === this.#links.choice.router) this.give({ type: 'leaderFound', leader: from, round }, from);
   }
 
   close(): void {

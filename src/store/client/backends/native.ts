@@ -89,7 +89,7 @@ export class NativeBackend implements Backend {
       },
       onChange: () => {
         if (this.#links.protocol !== 'unknown') this.#protocolKnown.resolve();
-        for (const session of this.#sessions) session?.give({ type: 'reachable', replicas: this.#links.reachable });
+        for (const session of this.#sessions) session?.onLinksChanged();
         grpc.setAddresses(this.#links.addresses);
       },
       onSilent: (at) => grpc.avoid(at),
@@ -131,6 +131,7 @@ export class NativeBackend implements Backend {
       if (this.#links.protocol === 'unknown') throw this.#unreachable() ?? notExecuted('no member has responded');
       return refuse('malformedRequest');
     }
+    if (!this.#links.choice.isReading && isStaleRead(request)) await this.#links.choice.startReading(deadlineMs);
     // Lease renewals do not count against the limit on bytes in flight, so that a busy client does not lose its leases.
     const bytes = request.type === 'leaseKeepAlive' ? 0 : CALL_OVERHEAD_BYTES + body.length;
     /** The outage that this call waits for, if any. */
@@ -222,7 +223,7 @@ export class NativeBackend implements Backend {
       );
     this.#links.open();
     const isQuery = isIdempotent(request);
-    const consistency = isReadOnly(request) && isStale(request) ? 'stale' : 'linearizable';
+    const consistency = isStaleRead(request) ? 'stale' : 'linearizable';
     const [opened, session = opened] = this.#sessions;
     const timeoutMs = isQuery || session === opened ? leftMs : Math.min(leftMs, RETRY_MS_MAX);
     return this.#calls.start(
@@ -272,7 +273,12 @@ export class NativeBackend implements Backend {
   #overGrpc(request: StoreRequest, signal: AbortSignal | undefined, deadlineMs: number): Promise<StoreResponse> {
     if (request.type === 'setAlarm' || request.type === 'auth')
       throw notExecuted(`etcd's protocol has no request '${request.type}'`);
-    return this.#grpc.call(request, signal, deadlineMs);
+    return this.#grpc.call(
+      request,
+      signal,
+      deadlineMs,
+      isStaleRead(request) ? this.#links.staleReadAddress : undefined,
+    );
   }
 
   #onSharded(): void {
@@ -333,6 +339,10 @@ export class NativeBackend implements Backend {
     this.#blocked.endAll();
     this.#calls.failAll(why);
   }
+}
+
+function isStaleRead(request: StoreRequest): boolean {
+  return isReadOnly(request) && isStale(request);
 }
 
 /** Counts the operations of the branches that usually run. */

@@ -43,7 +43,7 @@ export function methodFor<Request extends ClientRequest>({ type }: Request): Met
   return METHODS[type] as unknown as Method<Request, ResponseTo<Request>>;
 }
 
-/** A read fails over to the next member after this time without a response. */
+/** A read fails over to the next member after this time without a response, unless its connection is busy receiving. */
 const READ_ATTEMPT_MS = 2_000;
 /** Failover timeout for lease renewals. Three members can be tried within the minimum TTL of two seconds. */
 const KEEP_ALIVE_ATTEMPT_MS = 500;
@@ -53,6 +53,7 @@ const LOGIN_ATTEMPT_MS = 3_000;
 const LOGIN_ROUND_MS_MIN = 2_000;
 /** New calls skip a member that has not responded for this long. By then, etcd would have replaced a frozen leader. */
 const SILENT_MS = 1_000;
+/** A call tries the next member after this time without a connection. */
 const CONNECT_ATTEMPT_MS = 2_000;
 /** Longer than an endpoint's maximum reconnect backoff, which is 1.2 seconds with jitter. */
 const RECONNECT_MS_MAX = 1_500;
@@ -66,9 +67,14 @@ const WRITE_ATTEMPT_MS_MIN = 2_500;
 const NO_INCREMENT_MS = 60_000;
 const NOT_SENT_IN_TIME = 'the call timed out while connecting';
 
+interface FailoverCall<Reply> extends Call<Reply> {
+  readonly isLastResort?: (reply: Reply) => boolean;
+  readonly firstAddress?: string | undefined;
+}
+
 /**
  * A backend for etcd's gRPC API, with failover. Requests go to one member until it fails, and then to the next. Each
- * member is tried at most once per call, except by a login. A read fails over after any failure; a write only if it was
+ * member is asked at most once per call, except by a login. A read fails over after any failure; a write only if it was
  * certainly not executed.
  */
 export class RemoteBackend implements Backend {
@@ -135,16 +141,18 @@ export class RemoteBackend implements Backend {
     for (const [watch, at] of this.#watches) if (at === address) watch.abort();
   }
 
+  /** @param firstAddress  the member to try first, for this call only */
   async call<Request extends ClientRequest>(
     request: Request,
     signal: AbortSignal | undefined,
     deadline?: number,
+    firstAddress?: string,
   ): Promise<ResponseTo<Request> | StoreRefusal> {
     if (request.type === 'increment' && this.clock.now() < this.#lacksIncrementUntilMs)
       return refuse('malformedRequest');
     const attemptTimeoutMs = request.type === 'leaseKeepAlive' ? KEEP_ALIVE_ATTEMPT_MS : READ_ATTEMPT_MS;
     return this.#attempt(
-      encodeCall(methodFor(request), request),
+      { ...encodeCall(methodFor(request), request), firstAddress },
       isIdempotent(request) ? attemptTimeoutMs : null,
       signal,
       deadline,
@@ -262,7 +270,7 @@ export class RemoteBackend implements Backend {
   }
 
   #attempt<Reply>(
-    call: Call<Reply>,
+    call: FailoverCall<Reply>,
     attemptTimeoutMs: number | null,
     signal: AbortSignal | undefined,
     deadline: number = this.clock.now() + this.#timeoutMs,
@@ -281,7 +289,7 @@ export class RemoteBackend implements Backend {
    * after an unknown outcome
    */
   async #tryEndpoints<Reply>(
-    call: Call<Reply> & { readonly isLastResort?: (reply: Reply) => boolean },
+    call: FailoverCall<Reply>,
     attemptTimeoutMs: number | null,
     signal: AbortSignal | undefined,
     callDeadline: number = this.clock.now() + this.#timeoutMs,
@@ -292,16 +300,14 @@ export class RemoteBackend implements Backend {
     let unconfirmed: { readonly index: number; readonly error: UnconfirmedError } | null = null;
     const writeAttemptMsMin = Math.min(WRITE_ATTEMPT_MS_MIN, this.#timeoutMs / 2);
     await this.#waitForReconnect(this.#timeoutMs);
-    for (const [index, endpoint] of this.#inFailoverOrder()) {
-      const left = Math.ceil(deadline - this.clock.now());
-      if (left <= 0 || (attemptTimeoutMs === null && failures.length > 0 && left < writeAttemptMsMin)) break;
-      if (!(await endpoint.connected(Math.min(attemptTimeoutMs ?? CONNECT_ATTEMPT_MS, left)))) {
-        failures.push(cannotConnect(endpoint));
-        continue;
-      }
-      signal?.throwIfAborted();
-      const waitMs = attemptTimeoutMs !== null && this.#endpoints.length > 1 ? Math.min(attemptTimeoutMs, left) : left;
-      const outcome = await this.#send(endpoint, call, waitMs, signal);
+    const leftMs = (): number => Math.ceil(deadline - this.clock.now());
+    // A write that a member has turned down goes to another only with enough time for the reply.
+    const connectMs = (): number =>
+      leftMs() - (attemptTimeoutMs === null && failures.length > 0 ? writeAttemptMsMin : 0);
+    const endpoints = this.#inFailoverOrder(call.firstAddress);
+    const turnMs = attemptTimeoutMs ?? CONNECT_ATTEMPT_MS;
+    for await (const [index, endpoint] of connectInTurn(endpoints, turnMs, connectMs, failures, signal)) {
+      const outcome = await this.#send(endpoint, call, attemptTimeoutMs, Math.max(1, leftMs()), signal);
       switch (outcome.type) {
         case 'reply':
           if (call.isLastResort?.(outcome.reply)) {
@@ -310,7 +316,7 @@ export class RemoteBackend implements Backend {
             lastResort ??= { index, reply: outcome.reply };
             break;
           }
-          this.#preferred = index;
+          if (call.firstAddress === undefined) this.#preferred = index;
           return outcome.reply;
         case 'refused':
           // A client that authenticates by certificate has no token. etcd still returns `invalidToken` to it if any
@@ -353,12 +359,17 @@ export class RemoteBackend implements Backend {
   async #send<Reply>(
     to: Endpoint,
     call: Call<Reply>,
-    waitMs: number,
+    attemptTimeoutMs: number | null,
+    leftMs: number,
     signal?: AbortSignal,
   ): Promise<CallOutcome<Reply>> {
     if (!this.#silentSinceMs.has(to)) this.#silentSinceMs.set(to, this.clock.now());
+    const waitMs =
+      attemptTimeoutMs !== null && this.#endpoints.length > 1 ? Math.min(attemptTimeoutMs, leftMs) : leftMs;
+    // A lease renewal is better off on another connection than behind large responses.
+    const busyWaitMs = call.path === METHODS.leaseKeepAlive.path ? waitMs : leftMs;
     try {
-      return await to.send(call, waitMs, signal);
+      return await to.send(call, waitMs, signal, busyWaitMs);
     } finally {
       this.#silentSinceMs.delete(to);
     }
@@ -379,15 +390,42 @@ export class RemoteBackend implements Backend {
     await Promise.race(this.#endpoints.map((endpoint) => endpoint.backedOff(maxMs)));
   }
 
-  /** Yields every endpoint once, starting with the preferred one. If that one is unresponsive, it comes last. */
-  *#inFailoverOrder(): Generator<readonly [number, Endpoint]> {
-    const first = this.#preferred + Number(this.#isSilent(this.#endpoints[this.#preferred]));
+  /** Yields every endpoint once, starting with `firstAddress`, or else the preferred one unless it is unresponsive. */
+  *#inFailoverOrder(firstAddress?: string): Generator<readonly [number, Endpoint]> {
+    const named = this.#endpoints.findIndex(({ address }) => address === firstAddress);
+    const first = named >= 0 ? named : this.#preferred + Number(this.#isSilent(this.#endpoints[this.#preferred]));
     for (let offset = 0; offset < this.#endpoints.length; offset += 1) {
       const index = (first + offset) % this.#endpoints.length;
       const endpoint = this.#endpoints[index];
       if (endpoint !== undefined) yield [index, endpoint];
     }
   }
+}
+
+/**
+ * Yields the endpoints that can be connected to, and adds the others to `failures`. If none is connected and one
+ * is still trying, all get further turns, for as long as the call has time.
+ */
+async function* connectInTurn(
+  endpoints: Iterable<readonly [number, Endpoint]>,
+  turnMs: number,
+  leftMs: () => number,
+  failures: string[],
+  signal: AbortSignal | undefined,
+): AsyncGenerator<readonly [number, Endpoint]> {
+  const all = [...endpoints];
+  const unreachable = new Set<Endpoint>();
+  do {
+    for (const [index, endpoint] of all) {
+      if (leftMs() <= 0) break;
+      unreachable.delete(endpoint);
+      const isConnected = await endpoint.connected(Math.min(turnMs, leftMs()));
+      signal?.throwIfAborted();
+      if (isConnected) yield [index, endpoint];
+      else unreachable.add(endpoint);
+    }
+  } while (unreachable.size === all.length && leftMs() > 0 && all.some(([, endpoint]) => endpoint.isConnecting?.()));
+  failures.push(...Array.from(unreachable, cannotConnect));
 }
 
 export function cannotConnect(endpoint: Pick<Endpoint, 'address' | 'tlsFailure' | 'proxyFailure'>): string {

@@ -115,6 +115,10 @@ export class LocalClientConnection implements ClientConnection {
     this.#parts.listeners.get(this.#name)?.onMessage(this.address, message);
   }
 
+  appliedSlot(): number {
+    return this.#parts.core.learner.chosen;
+  }
+
   queuedEvents(): number {
     return this.#parts.node.queuedEvents;
   }

@@ -64,7 +64,7 @@ export class NativeLogin {
    * Returns whether a client's message may be forwarded to the replica, and closes the connection if not. Only `open`
    * (a new session) is authorized here; the state machine authorizes reads and writes.
    */
-  admits(type: 'open' | 'execute' | 'read' | 'cancel'): boolean {
+  admits(type: 'open' | 'execute' | 'read' | 'echo' | 'cancel'): boolean {
     const isAllowed = this.#isAdmitted && (type !== 'open' || this.#isUser);
     if (!isAllowed) this.#refuse();
     return isAllowed;

@@ -184,6 +184,8 @@ class NativeClient {
         return this.#onExecute(message[1], message[2], message[3], message[4]);
       case 'read':
         return this.#onRead(message[1], message[2]);
+      case 'echo':
+        return this.send(['echo', message[1], this.#replicaLink.appliedSlot()]);
       case 'cancel':
         (message[1] === NO_SESSION ? this.reads : this.writes).fail(message[1], message[2], status.CANCELLED);
         return this.#replicaLink.cancel(message[1], message[2]);

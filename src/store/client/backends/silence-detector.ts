@@ -1,0 +1,66 @@
+import type { Socket } from 'node:net';
+import type { Clock } from '../kv/clock.ts';
+
+/** Interval of gRPC's keepalive pings during calls. etcd rejects pings more frequent than every 5 seconds. */
+export const PING_INTERVAL_MS = 10_000;
+const SILENT_MS_MAX = PING_INTERVAL_MS + 5_000;
+const CHECK_INTERVAL_MS = 1_000;
+/** A ping waits behind the requests before it, which are assumed to travel at no less than 1 Mbit/s. */
+const UPLOAD_BYTES_PER_MS = 125;
+
+/**
+ * Closes a gRPC connection that has open calls and receives nothing. It replaces the keepalive timeout of grpc-js, which
+ * also closes a healthy connection whose ping is queued behind large messages.
+ */
+export class SilenceDetector {
+  readonly #clock: Pick<Clock, 'after'>;
+  #socket: Pick<Socket, 'bytesRead' | 'destroy'> | null = null;
+  #calls = 0;
+  /** Size of the requests of the open calls. */
+  #requestBytes = 0;
+  #checkedBytes = 0;
+  /** Counted in checks, so that a pause of this process is not held against the member. */
+  #silentMs = 0;
+  #cancelCheck: (() => void) | null = null;
+
+  constructor(clock: Pick<Clock, 'after'>) {
+    this.#clock = clock;
+  }
+
+  /** Bytes received on the current connection. */
+  get receivedBytes(): number {
+    return this.#socket?.bytesRead ?? 0;
+  }
+
+  onConnected(socket: Pick<Socket, 'bytesRead' | 'destroy'>): void {
+    this.#socket = socket;
+    this.#silentMs = 0;
+  }
+
+  onCallStarted(requestBytes: number): void {
+    this.#calls += 1;
+    this.#requestBytes += requestBytes;
+    if (this.#cancelCheck === null) this.#scheduleCheck();
+  }
+
+  onCallEnded(requestBytes: number): void {
+    this.#calls -= 1;
+    this.#requestBytes -= requestBytes;
+  }
+
+  close(): void {
+    this.#cancelCheck?.();
+  }
+
+  #scheduleCheck(): void {
+    this.#cancelCheck = this.#clock.after(CHECK_INTERVAL_MS, () => this.#check());
+  }
+
+  #check(): void {
+    this.#silentMs = this.receivedBytes === this.#checkedBytes ? this.#silentMs + CHECK_INTERVAL_MS : 0;
+    this.#checkedBytes = this.receivedBytes;
+    if (this.#silentMs >= SILENT_MS_MAX + this.#requestBytes / UPLOAD_BYTES_PER_MS) this.#socket?.destroy();
+    if (this.#calls > 0) this.#scheduleCheck();
+    else this.#cancelCheck = null;
+  }
+}
