@@ -95,6 +95,16 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
     });
   });
 
+  it('prefers leaders in a zone or a pod', async () => {
+    for (const [zones, domain] of [
+      ['required', 'east'],
+      ['ignored', 'store-1'],
+    ]) {
+      const { StatefulSet } = await render(`--set=zones=${zones},leaderDomain=${domain}`);
+      assert.equal(envOf(StatefulSet.spec.template.spec.containers[0]).COTERIE_LEADER_DOMAIN, domain);
+    }
+  });
+
   it('listens on IPv6 and IPv4 by default, also with the values of an older release', async () => {
     for (const [values, host] of [
       ['listenHost=null,jobs=null,serviceAccountName=null,backup.schedule=@daily,restore=file', '[::]'],
@@ -160,6 +170,8 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
       ['members=4', /members.* one of.* 3, 5/],
       ['podLabels.app=x', /podLabels.app is set by the chart/],
       ['extraVolumes[0].name=data', /its own volume named "data"/],
+      ['leaderDomain=east', /set zones to preferred or required/],
+      ['leaderDomain=store-0,settings.leader-domain=east', /both set/],
       ['userId=0', /userId/],
       ['replicas=5', /replicas.* not allowed/],
       ['backup.keep=0', /keep.*minimum/],

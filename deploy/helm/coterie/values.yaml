@@ -64,6 +64,9 @@ antiAffinity:
 # Whether members are spread evenly over zones: ignored, preferred or required.
 zones: ignored
 
+# The zone whose members should lead, such as us-east-1a. With zones ignored, the name of a pod. Empty for no preference.
+leaderDomain: ""
+
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

@@ -6,6 +6,7 @@ import { checkName, checkNewName } from '../machine/member-checks.ts';
 import { BackedStore } from './backed-store.ts';
 import { type ConnectOptions, connectStore, toEndpoint } from './connect.ts';
 import { type OpenConsoleOptions, toConsoleSettings } from './console/open-option.ts';
+import { toDomainSettings } from './embedded/domain-options.ts';
 import { toRetentionPolicy } from './embedded/keep-history.ts';
 import { toMemoryBytes } from './embedded/memory-option.ts';
 import { toTimingSettings } from './embedded/timing-options.ts';
@@ -34,6 +35,16 @@ export interface OpenOptions
   readonly cluster?: Readonly<Record<string, string>> | undefined;
   /** Address to listen on, such as `0.0.0.0:2380` behind a proxy. Default: this member's address in `cluster`. */
   readonly listen?: string | undefined;
+  /**
+   * This instance's failure domain, such as a region or zone. Domains nest, as in `'east/zone-1'`. A sharded store
+   * spreads replicas across domains. Default: `name`.
+   */
+  readonly domain?: string | undefined;
+  /**
+   * The domain whose members should lead the cluster. Any member can still win an election, and then transfers
+   * leadership to a healthy member in this domain. Pass the same value on all instances. Default: no preference.
+   */
+  readonly leaderDomain?: string | undefined;
   /**
    * Compacts history automatically, keeping a duration such as `'1h'` or `'7d'`, or this many revisions or seconds.
    * Default: all history is kept until `compact()` is called.
@@ -70,6 +81,8 @@ const OPEN_OPTIONS: OptionNames<OpenOptions> = {
   name: true,
   cluster: true,
   listen: true,
+  domain: true,
+  leaderDomain: true,
   keepHistory: true,
   memory: true,
   reads: true,
@@ -126,6 +139,8 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     name = 'a',
     cluster,
     listen,
+    domain,
+    leaderDomain,
     signal,
     keepHistory: retention,
     memory,
@@ -142,7 +157,10 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   const keepHistory = toRetentionPolicy(retention);
   const consoleSettings = toConsoleSettings(consoleOption, cluster !== undefined);
   const memoryBytes = toMemoryBytes(memory);
-  const consensus = toTimingSettings(reads, electionTimeoutMs, heartbeatIntervalMs, hashCheckIntervalMs);
+  const consensus = {
+    ...toTimingSettings(reads, electionTimeoutMs, heartbeatIntervalMs, hashCheckIntervalMs),
+    ...toDomainSettings(name, { domain, leaderDomain }),
+  };
   const onConsole = (typeof consoleOption === 'object' && consoleOption.onListening) || (() => {});
   const hostsProblem = allowedHostsProblem(access.allowedHosts ?? []);
   if (hostsProblem !== null) throw new InvalidArgumentError(`allowedHosts ${hostsProblem}`);

@@ -14,7 +14,7 @@ export interface ConnectSettings {
 }
 
 /** The arguments of `open()` for a member, after validation. */
-export interface OpenSettings extends Pick<StoreNodeOptions, 'reads' | 'timing'> {
+export interface OpenSettings extends Pick<StoreNodeOptions, 'reads' | 'timing' | 'domain' | 'leaderDomain'> {
   readonly name: string;
   /** Null for a store in memory. */
   readonly directory: string | null;

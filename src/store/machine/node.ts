@@ -7,13 +7,14 @@ import { Replica } from '../../replication/replica.ts';
 import type { Call, Query, Question } from '../../replication/session-client.ts';
 import { SessionClient } from '../../replication/session-client.ts';
 import { Asker, type StoreRefusal, StoreRequest } from '../api/command_pb.ts';
+import type { DomainSettings } from '../api/domains.ts';
 import { TRUSTED } from './auth/principal.ts';
 import type { StoreLimits } from './limits.ts';
 import { type AuthenticatedQuery, StoreMachine, type StoreMachineOptions } from './machine.ts';
 import { GATEWAY, REPLICA } from './process-names.ts';
 import { isLeaseQuery, isReadOnly, isStale, type RequestLimits, toCommand, validate } from './validate.ts';
 
-export interface StoreNodeOptions extends StoreMachineOptions {
+export interface StoreNodeOptions extends StoreMachineOptions, DomainSettings {
   /** Membership of a new store, or null for a node that joins an existing store. */
   readonly initial: Membership | null;
   /** Starts a new single-member cluster from this node's data, after a quorum is permanently lost. Default: false. */
@@ -33,6 +34,8 @@ export function storeNode({
   forceNewCluster = false,
   timing,
   reads,
+  domain,
+  leaderDomain,
   limits,
   replica: ReplicaClass = Replica,
   machine: Machine = StoreMachine,
@@ -43,7 +46,7 @@ export function storeNode({
   return ({ node, life, storage: storageOf }: Boot): ReadonlyMap<string, AnyProcess> => {
     const storage = storageOf(REPLICA);
     const machine = new Machine(storage, { ...options, limits });
-    const common = { node, life, timing: time, limits: limit };
+    const common = { node, life, timing: time, limits: limit, domain, leaderDomain };
     const replica = new ReplicaClass({ ...common, reads, initial, forceNewCluster, storage, machine });
     const gateway = new SessionClient({
       node,

@@ -547,6 +547,8 @@ export interface CoreUpdate {
   readonly leader: NodeId | null;
   /** Cluster format recorded in the core's membership, or 0 if there is none. */
   readonly format: number;
+  /** See `LeaderPreference.isDeclining`. */
+  readonly declinesLeadership: boolean;
 }
 
 /** These leases may refer to the shard without having a key in it. */

@@ -24,8 +24,6 @@ export interface ShardableNodeOptions extends StoreNodeOptions {
   readonly limits?: StoreNodeOptions['limits'] & Partial<ShardingLimits>;
   /** Overrides `limits` for the replicas of shards. */
   readonly groupLimits?: StoreNodeOptions['limits'];
-  /** The node's failure domain, such as a rack or a zone. Default: the node's name. */
-  readonly domain?: string | undefined;
   /**
    * Timing of node heartbeats. A longer interval costs less, but quiescent groups take longer to detect a failed
    * leader.
@@ -43,6 +41,7 @@ export interface ShardableNodeOptions extends StoreNodeOptions {
  */
 export function shardableNode(options: ShardableNodeOptions): NodeDefinition {
   const timing = { ...DEFAULT_TIMING, ...options.timing };
+  const { domain, leaderDomain } = options;
   const routing = routerTiming(timing);
   const limits = { ...DEFAULT_LIMITS, ...GROUP_LIMITS, ...options.limits, ...options.groupLimits };
   const core = storeNode({ replica: CoreReplica, machine: CoreMachine, ...options });
@@ -54,7 +53,7 @@ export function shardableNode(options: ShardableNodeOptions): NodeDefinition {
       [
         REPLICA_MANAGER,
         new ReplicaManager(
-          { node: boot.node, domain: options.domain ?? boot.node, timing: routing },
+          { node: boot.node, domain: domain ?? boot.node, leaderDomain, timing: routing },
           options.forceNewCluster,
         ),
       ],
@@ -68,6 +67,8 @@ export function shardableNode(options: ShardableNodeOptions): NodeDefinition {
       life,
       timing,
       reads: options.reads,
+      domain,
+      leaderDomain,
       limits,
       initial,
       predecessor,

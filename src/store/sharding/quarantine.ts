@@ -9,11 +9,13 @@
  * The quarantine follows from the core's CORRUPT alarms, so it survives a restart. It ends when an operator discards
  * the replica, or when a disaster recovery finds no other replica of its group.
  */
+
 import type { Address } from '../../kernel/address.ts';
 import { Part } from '../../kernel/process.ts';
 import type { PaxosMessage, ReplicaTimer } from '../../replication/messages.ts';
 import type { Replica } from '../../replication/replica.ts';
 import { EARLY } from '../../replication/role.ts';
+import type { PreferenceMessage } from './leader-preference/messages.ts';
 import type { ManagerCommand } from './placement/replica-agent.ts';
 
 /** From the replica manager to a shard's replica, and from any replica to its host. */
@@ -42,7 +44,7 @@ export class Quarantine extends Part<PaxosMessage, 'flush', never, QuarantineCha
   }
 
   /** Returns whether the replica may handle a message. If not, refuses a request so that its client goes elsewhere. */
-  admits(from: Address, message: PaxosMessage | ManagerCommand, { leader }: Replica): boolean {
+  admits(from: Address, message: PaxosMessage | PreferenceMessage | ManagerCommand, { leader }: Replica): boolean {
     if (!this.isActive || STORAGE_MESSAGES.has(message.type)) return true;
     if (message.type === 'request') leader.refuse(message.command, 'noLeader', true);
     if (message.type === 'read' || message.type === 'consult') {

@@ -10,6 +10,7 @@ import { isQuarantined } from './core/corrupt-alarms.ts';
 import { managerRecordV6, seedV6 } from './formats/replica-manager.ts';
 import { isReply } from './formats/replies.ts';
 import { queryV6 } from './formats/requests.ts';
+import type { DeclineLeadership } from './leader-preference/messages.ts';
 import { CORE, effectiveSettings, isRetired, NO_MAP, replicaName, type StoreMap } from './map.ts';
 import { type CoreUpdate, encodeEnvelope } from './messages.ts';
 import type { ClusterFormat, DiskUsage, ReplicaStatus, Tombstone } from './placement/messages.ts';
@@ -34,6 +35,7 @@ type ManagerMessage =
   | KeepReplicas
   | ClusterFormat
   | CoreUpdate
+  | DeclineLeadership
   | QuarantineChange
   | ReplicaStatus
   | Tombstone
@@ -70,6 +72,7 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
   capacity: Room | null = null;
   disk: DiskUsage | null = null;
   isStopping = false;
+  declinesLeadership = false;
   isReportDue = false;
   /**
    * Older maps remove no replica. While this node catches up during a disaster recovery, it may learn that a group has
@@ -79,14 +82,19 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
 
   readonly node: NodeId;
   readonly domain: string;
+  readonly leaderDomain: string | undefined;
   readonly timing: Timing;
 
   /** @param keepsReplicas  true for a salvage, which also reads the replicas that have moved away */
-  constructor({ node, domain, timing }: Pick<ReplicaManager, 'node' | 'domain' | 'timing'>, keepsReplicas = false) {
+  constructor(
+    { node, domain, leaderDomain, timing }: Pick<ReplicaManager, 'node' | 'domain' | 'leaderDomain' | 'timing'>,
+    keepsReplicas = false,
+  ) {
     super();
     this.removesFromVersion = keepsReplicas ? Number.MAX_SAFE_INTEGER : 0;
     this.node = node;
     this.domain = domain;
+    this.leaderDomain = leaderDomain;
     this.timing = timing;
   }
 
@@ -111,6 +119,7 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
   override onMessage(_from: Address, message: ManagerMessage): void {
     switch (message.type) {
       case 'core':
+        this.setDeclining(message.declinesLeadership);
         return this.onCore(message);
       case 'status':
         return this.onStatus(message);
@@ -144,6 +153,13 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
     this.isReportDue = true;
     this.setTimer('report', 1); // let the replicas answer the poll first
     this.setTimer('period', settings.reportMs);
+  }
+
+  private setDeclining(isDeclining: boolean): void {
+    if (isDeclining === this.declinesLeadership) return;
+    this.declinesLeadership = isDeclining;
+    this.sendToReplicas(this.statuses.keys(), { type: 'declineLeadership', isDeclining });
+    this.reportSoon();
   }
 
   private onCore({ map, leader, format, quarantined }: CoreUpdate): void {
@@ -199,6 +215,7 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
     if (before !== undefined) return;
     this.sendToReplicas([group], { type: 'clusterFormat', format: this.format });
     if (this.capacity !== null) this.sendToReplicas([group], this.capacity);
+    if (this.declinesLeadership) this.sendToReplicas([group], { type: 'declineLeadership', isDeclining: true });
     if (this.quarantined.length > 0) this.sendQuarantine(group);
     this.reconcile(group);
   }
@@ -253,7 +270,7 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
    * Move plans arrive in the replies to reports, so the manager reports more often while one of its groups is moving.
    */
   private report(): void {
-    const { node, domain, leader, map } = this;
+    const { node, domain, leaderDomain, leader, map } = this;
     this.isReportDue = false;
     if (leader === null) return;
     const statuses = [...this.statuses.values()].filter(
@@ -262,7 +279,8 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
     const isLowOnSpace = this.capacity?.isShort === true;
     const isDiscarding = this.diverged.values().some((group) => !map.groups.get(group)?.replicas.includes(node));
     const isClosed = this.isStopping || isDiscarding || this.quarantined.length > 0 || isLowOnSpace;
-    const state = { node, domain, isClosed, isLowOnSpace, ...(this.disk !== null && { disk: this.disk }) };
+    const domains = { domain, ...(leaderDomain !== undefined && { leaderDomain }) };
+    const state = { node, ...domains, isClosed, isLowOnSpace, ...(this.disk !== null && { disk: this.disk }) };
     const query = encodeEnvelope(queryV6, { type: 'report', ...state, version: map.version, statuses });
     this.send(address(leader, replicaName(CORE)), { type: 'consult', client: this.self, id: 0, question: query });
     if (statuses.some(({ group }) => map.groups.get(group)?.move)) this.setTimer('report', this.timing.retryMs / 2);

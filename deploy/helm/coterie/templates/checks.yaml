@@ -50,6 +50,15 @@
   {{- fail "tls.secretName is set, but tls.enabled is false: remove one of them" }}
 {{- end }}
 
+{{- with .Values.leaderDomain }}
+  {{- $hasDomains := or (ne ($.Values.zones | default "ignored") "ignored") ($.Values.settings).domain }}
+  {{- if hasKey ($.Values.settings | default dict) "leader-domain" }}
+    {{- fail "leaderDomain and settings.leader-domain are both set: remove one of them" }}
+  {{- else if not (or $hasDomains (regexMatch (printf "^%s-[0-9]+$" $name) .)) }}
+    {{- fail (printf "leaderDomain is %q, but the members do not know their zones: set zones to preferred or required" .) }}
+  {{- end }}
+{{- end }}
+
 {{- $valueOf := dict "memory" "memory" "cluster" "members" "user" "auth.secretName" "password" "auth.secretName" "insecure" "tls.enabled" "client-cert-auth" "tls.clientCertAuth" "ca" "tls.secretName" "cert" "tls.secretName" "key" "tls.secretName" "client" "listenHost" "peer" "listenHost" "metrics" "listenHost" }}
 {{- range $flag, $_ := .Values.settings }}
   {{- if not (regexMatch `^[a-z]+(-[a-z]+)*$` $flag) }}

@@ -89,6 +89,9 @@ spec:
             - name: COTERIE_DOMAIN
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             {{- end }}
+            {{- with .Values.leaderDomain }}
+            - { name: COTERIE_LEADER_DOMAIN, value: {{ quote . }} }
+            {{- end }}
             {{- range $flag, $value := .Values.settings }}
             {{- /* Helm's YAML reads a bare `off` as false. */}}
             {{- if and (has $flag (list "audit" "console")) (eq (toJson $value) "false") }}

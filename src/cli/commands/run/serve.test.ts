@@ -11,3 +11,10 @@ test('--join overrides a cluster from the settings, but not one on the command l
   const typed = await runRecorded(['serve', '--cluster', CLUSTER], { env: { COTERIE_JOIN: 'no:port' } });
   assert.match(typed.stderr, /--join cannot be combined with --cluster/);
 });
+
+test('--leader-domain must name one domain', async () => {
+  for (const domain of ['east,west', 'east/', ' east']) {
+    const { stderr } = await runRecorded(['serve', '--join', 'no:port', '--leader-domain', domain]);
+    assert.match(stderr, /--leader-domain must be the name of one domain/);
+  }
+});

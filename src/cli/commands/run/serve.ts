@@ -19,6 +19,7 @@ import { type Arguments, JSON_FLAG } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, settings, UsageError } from '../../command.ts';
 import { checkServeDirectory } from '../../etcd/migration-steps.ts';
 import { CONSOLE_FLAG, parseConsoleMode } from '../../flags/console.ts';
+import { DOMAIN_FLAGS, parseDomains } from '../../flags/domains.ts';
 import { parseCluster, parseHostPort, parseMemberName, refuseHttps } from '../../flags/host-port.ts';
 import { parseListenAddress } from '../../flags/listen-address.ts';
 import { MAINTENANCE_FLAGS, parseMaintenance } from '../../flags/maintenance.ts';
@@ -79,7 +80,7 @@ export const serve: Command = {
       help: 'Initial members, including this one (default: a single-member store)',
     },
     join: { value: 'HOST:PORT', help: 'Join an existing cluster through the client address of one of its members' },
-    domain: { value: 'NAME', help: 'Failure domain (rack or zone); a sharded store spreads replicas across domains' },
+    ...DOMAIN_FLAGS,
     ...MAINTENANCE_FLAGS,
     ...MEMORY_FLAG,
     ...TIMING_FLAGS,
@@ -127,6 +128,7 @@ Example:
     const audit = given.oneOf('audit', AUDIT_LEVELS);
     const slowRequestMs = given.duration('slow-request', { minMs: 1, maxMs: DAY_MS });
     const maintenance = parseMaintenance(given);
+    const domains = parseDomains(given);
     const timing = parseTiming(given);
     const memoryBytes = parseMemory(given.text('memory'), '--memory', terminal);
     const console = memberConsole(parseConsoleMode(given));
@@ -172,7 +174,7 @@ Example:
       audit,
       slowRequestMs,
       watchProgressIntervalMs,
-      domain: given.text('domain'),
+      ...domains,
       onLog,
       onFailed: failed.resolve,
       listeners,
@@ -380,7 +382,7 @@ function withRemedy(
     ...flagWords('replace', name),
     ...at,
     ...securityWords(given),
-    ...given.words(['user']),
+    ...given.words(['user', 'domain', 'leader-domain']),
   ]);
   return new CommandFailure(`${error.message}. On this machine, run: ${programName()} ${typed}`, { cause: error });
 }

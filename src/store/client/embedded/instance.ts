@@ -51,7 +51,7 @@ export interface InstanceOptions {
   readonly keepHistory?: MemberOptions['keepHistory'];
   readonly memoryBytes?: MemberOptions['memoryBytes'];
   readonly hasDefaultMemory?: boolean;
-  readonly consensus?: Pick<MemberOptions, 'reads' | 'timing' | 'hashCheckIntervalMs'>;
+  readonly consensus?: Pick<MemberOptions, 'reads' | 'timing' | 'hashCheckIntervalMs' | 'domain' | 'leaderDomain'>;
   readonly console?: ConsoleSettings;
   /** Receives the URL of the console's own port, if it has one. */
   readonly onConsole: (url: string) => void;

@@ -8,6 +8,7 @@ export type WarningCode =
   | 'notAMember'
   | 'clusterDiffers'
   | 'handoverUnfinished'
+  | 'leaderDomainAbsent'
   | 'cronNeverRuns'
   | 'mostlyHistory'
   | 'walTailDiscarded'
@@ -27,7 +28,12 @@ export type WarningCode =
 
 /** Returns whether an embedded member reports this event of its log as a process warning. */
 export function isWarningEvent(event: unknown): event is WarningCode {
-  return event === 'mostlyHistory' || event === 'walTailDiscarded' || event === 'dataReadable';
+  return (
+    event === 'mostlyHistory' ||
+    event === 'walTailDiscarded' ||
+    event === 'dataReadable' ||
+    event === 'leaderDomainAbsent'
+  );
 }
 
 /** Maximum number of warnings remembered for deduplication. It bounds memory if option names come from data. */

@@ -37,6 +37,7 @@ export function defineMemberNode(
   const store = shardableNode({
     initial,
     domain,
+    leaderDomain: options.leaderDomain,
     timing,
     reads: options.reads,
     forceNewCluster,

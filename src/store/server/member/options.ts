@@ -4,12 +4,13 @@ import type { ReadMode, Timing } from '../../../replication/options.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../../runtimes/host/tls/tls.ts';
+import type { DomainSettings } from '../../api/domains.ts';
 import type { RequestLimits } from '../../machine/validate.ts';
 import type { MaintenanceOptions } from '../maintenance/maintenance.ts';
 import type { Security } from '../security.ts';
 import type { SideChannel } from './observer.ts';
 
-export interface MemberOptions extends Security, MaintenanceOptions {
+export interface MemberOptions extends Security, MaintenanceOptions, DomainSettings {
   readonly name: NodeId;
   /** The data directory, created if it is missing. Null keeps everything in memory. */
   readonly directory: string | null;
@@ -46,8 +47,6 @@ export interface MemberOptions extends Security, MaintenanceOptions {
   readonly peerAddress?: Endpoint;
   /** The `host:port` for clients that member lists show. Default: none. */
   readonly clientAddress?: string;
-  /** Failure domain, such as a rack or zone. A sharded store spreads each group's replicas across domains. Default: `name`. */
-  readonly domain?: string | undefined;
   readonly timing?: Partial<Timing>;
   /** How linearizable reads are confirmed. Default: `lease`. */
   readonly reads?: ReadMode | undefined;

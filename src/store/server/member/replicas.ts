@@ -92,15 +92,18 @@ export class Replicas {
   }
 
   /**
-   * Transfers leadership. With `transferee`, only the core group is transferred, to that member. Without it, every
-   * group that this member leads is transferred to its most up-to-date follower.
+   * Transfers leadership. With `transferee`, only the core group is transferred, to that member, which then
+   * ignores the leader domain for a while. Without it, this member is about to close, and every group that it leads is
+   * transferred to its most up-to-date follower.
    */
   async transferLeadership(transferee?: NodeId): Promise<void> {
     const { node, core } = this.#context;
     const replicas = transferee === undefined ? this.#all.map(([, replica]) => replica) : [core];
     const leaders = replicas.filter(({ isLeader, learner }) => isLeader && learner.membership.voters.length > 1);
     if (transferee !== undefined) node.deliver(REPLICA, { type: 'abdicate', heir: transferee });
-    else if (leaders.length > 0) this.broadcast({ type: 'abdicate' });
+    // With a leader domain, followers must also know that their member closes, or they would accept leadership.
+    else if (leaders.length > 0 || core.preference.leaderDomain !== undefined) this.broadcast({ type: 'abdicate' });
+    if (transferee === node.node) return;
     const hasNewLeader = ({ election }: Replica): boolean => election.leader !== null && election.leader !== node.node;
     await this.#waitFor(() => leaders.every(hasNewLeader), TRANSFER_TIMEOUT_MS);
   }

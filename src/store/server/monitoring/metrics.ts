@@ -75,6 +75,11 @@ function serverMetrics(member: MemberStatus, monitor: Monitor): Family[] {
     ['etcd_server_has_leader', 'Whether this member knows a leader (1) or not (0).', Number(leader !== null)],
     ['etcd_server_is_leader', 'Whether this member is the leader (1) or not (0).', Number(leader === name)],
     ['etcd_server_leader_changes_seen_total', 'Number of leader changes seen by this member.', monitor.leaderChanges],
+    [
+      'coterie_leader_outside_domain',
+      'Whether this member leads although it prefers leaders in another domain (1) or not (0).',
+      Number(leader === name && monitor.sources.replica().preference.isOutsideDomain),
+    ],
     ['etcd_server_is_learner', 'Whether this member is a learner (1) or a voter (0).', Number(isLearner)],
     ['etcd_server_proposals_committed_total', 'Number of log slots committed on this member.', slots, 'gauge'],
     [

@@ -22,6 +22,7 @@ import type { CertificateExpiry, MemberStatus, Reachability } from '../../api/me
 import type { StoreMachine } from '../../machine/machine.ts';
 import type { DataProblems } from '../../pages/problems.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
+import { describeAbsentDomain } from '../../sharding/leader-preference/describe.ts';
 import { clusterFormat } from '../keyspace/cluster-format.ts';
 import type { KeyspaceStats } from '../keyspace/keyspace.ts';
 import type { DiskSpaceMonitor } from '../maintenance/disk-space.ts';
@@ -191,6 +192,7 @@ export class Monitor implements Monitoring {
   /** Logs the warnings that are due. It runs with each sample, which a short-lived process may not reach. */
   checkWarnings(): void {
     this.#warnings.check(this.sources.status());
+    this.#warnings.checkLeaderDomain(describeAbsentDomain(this.sources.replica()));
   }
 
   close(): void {

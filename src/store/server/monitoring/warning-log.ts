@@ -14,11 +14,15 @@ const CERTIFICATE_CHECK_INTERVAL_MS = 60_000;
 const RETENTION_ADVICE =
   "Unless programs read old revisions, set a retention period: keepHistory: '1h' for open(), or --keep-history 1h for a server";
 
-/** Logs once that history is most of the store, that a certificate expires soon or has expired, or that the CORRUPT alarms have changed. */
+/**
+ * Logs once that history is most of the store, that a certificate expires soon or has expired, that the CORRUPT alarms
+ * have changed, or that the leader domain has no voter.
+ */
 export class WarningLog {
   readonly #onLog: Log;
   readonly #loggedCertificates = new Set<string>();
   #isHistoryLogged = false;
+  #isLeaderDomainLogged = false;
   #loggedCorruption: string | null = null;
   #certificatesCheckedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -30,6 +34,12 @@ export class WarningLog {
     this.#checkCorruption(status);
     this.#checkHistory(status);
     this.#checkCertificates(status);
+  }
+
+  checkLeaderDomain(problem: string | null): void {
+    if (problem !== null && !this.#isLeaderDomainLogged)
+      this.#onLog(problem, { level: 'warn', event: 'leaderDomainAbsent' });
+    this.#isLeaderDomainLogged = problem !== null;
   }
 
   #checkCorruption(status: MemberStatus): void {

@@ -94,7 +94,7 @@ export function serveMaintenance(
     if (leaderId !== memberId) return NOT_LEADER;
     const transferee = members.find(({ id, learner }) => id === target && !learner);
     if (transferee === undefined) return BAD_TRANSFEREE;
-    if (target !== memberId) await member.transferLeadership(transferee.name);
+    await member.transferLeadership(transferee.name);
     const status = member.status();
     return status.leaderId === target ? { ...memberHeader(status), revision: status.revision } : TRANSFER_TIMED_OUT;
   });

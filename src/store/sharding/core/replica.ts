@@ -4,10 +4,14 @@ import { clone } from '../../../kernel/data/clone.ts';
 import type { PaxosMessage, ReplicaTimer } from '../../../replication/messages.ts';
 import type { ReplicaOptions } from '../../../replication/replica.ts';
 import { Replica } from '../../../replication/replica.ts';
+import type { DomainSettings } from '../../api/domains.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { type ForceQuorum, forceCoreQuorum } from '../disaster-recovery/force-quorum.ts';
+import { isPreferenceMessage, type PreferenceMessage } from '../leader-preference/messages.ts';
+import { isPreferenceTimer, LeaderPreference, type PreferenceTimer } from '../leader-preference/preference.ts';
 import { LocalSender } from '../local-sender.ts';
 import { CORE, REPLICA_MANAGER, ROUTER } from '../map.ts';
+import { drainingNodes } from '../placement/placer.ts';
 import { Quarantine } from '../quarantine.ts';
 import { quarantinedGroups } from './corrupt-alarms.ts';
 import { CoreMachine } from './machine.ts';
@@ -25,9 +29,18 @@ export class CoreReplica extends Replica {
   lastPublished = '';
   /** Number of this node's quarantined replicas whose alarms survive a restart. */
   recordedQuarantines = 0;
+  readonly preference: LeaderPreference;
+  /** The core changes its voters one at a time, without a move plan. */
+  readonly isMoving = false;
+  isClosing = false;
 
-  constructor(options: ReplicaOptions) {
+  constructor(options: ReplicaOptions & DomainSettings) {
     super({ ...options, audienceFrom: Number.POSITIVE_INFINITY });
+    this.preference = new LeaderPreference(options);
+  }
+
+  get clusterFormat(): number {
+    return this.learner.membership.format ?? 0;
   }
 
   get machine(): CoreMachine {
@@ -41,14 +54,27 @@ export class CoreReplica extends Replica {
     this.publishUpdate();
   }
 
-  override onMessage(from: Address, message: PaxosMessage | ForceQuorum): void {
+  override onMessage(from: Address, message: PaxosMessage | PreferenceMessage | ForceQuorum): void {
     if (message.type === 'forceQuorum') forceCoreQuorum(this, this.machine.state.map, message);
-    else if (this.quarantine.admits(from, message, this)) super.onMessage(from, message);
+    else if (this.quarantine.admits(from, message, this)) this.onAdmitted(from, message);
     this.publishUpdate();
   }
 
-  override onTimer(timer: ReplicaTimer): void {
+  private onAdmitted(from: Address, message: PaxosMessage | PreferenceMessage): void {
+    if (isPreferenceMessage(message)) return this.preference.onMessage(from, message, this);
+    if (message.type === 'heartbeat' && from !== this.self) this.preference.onOtherLeader(message.ballot.round);
+    if (message.type === 'abdicate') {
+      // Only a member that closes names no transferee, and only an operator names one.
+      if (message.heir === undefined) this.isClosing = true;
+      else this.preference.onOperatorTransfer(message.heir, this);
+    }
+    super.onMessage(from, message);
+  }
+
+  override onTimer(timer: ReplicaTimer | PreferenceTimer): void {
+    if (isPreferenceTimer(timer)) return this.preference.onTimer(timer, this);
     if (this.quarantine.admitsTimer(timer)) super.onTimer(timer);
+    if (timer === 'heartbeat') this.preference.onHeartbeatTimer(this);
     this.publishUpdate();
   }
 
@@ -63,8 +89,16 @@ export class CoreReplica extends Replica {
     return quarantined;
   }
 
+  private declinesLeadership(quarantined: readonly GroupId[]): boolean {
+    if (this.preference.leaderDomain === undefined) return false;
+    const isDraining = drainingNodes(this.machine.state.map, this.learner.membership).includes(this.node);
+    return this.isClosing || isDraining || quarantined.length > 0;
+  }
+
   private publishUpdate(): void {
     const quarantined = this.applyQuarantine();
+    const declinesLeadership = this.declinesLeadership(quarantined);
+    this.preference.isDeclining = declinesLeadership;
     if (this.isLeader) this.reconfiguration.syncWithPlacer(this);
     const { state, auth, alarms } = this.machine;
     const { map, authRevision } = state;
@@ -72,7 +106,7 @@ export class CoreReplica extends Replica {
     this.passiveLearners?.setThreshold(this.machine.shardingLimits.passiveLearnersMin, this);
     const { voters, format = 0 } = this.learner.membership;
     const { leader } = this.election;
-    const lastPublished = `${map.version} ${authRevision} ${leader} ${voters} ${format} ${quarantined}`;
+    const lastPublished = `${map.version} ${authRevision} ${leader} ${voters} ${format} ${quarantined} ${declinesLeadership}`;
     if (lastPublished === this.lastPublished) return;
     this.lastPublished = lastPublished;
     const update = {
@@ -85,6 +119,7 @@ export class CoreReplica extends Replica {
       voters,
       leader,
       format,
+      declinesLeadership,
     } as const;
     for (const process of [REPLICA_MANAGER, ROUTER]) this.localSender.sendTo(process, update);
   }

@@ -1,12 +1,16 @@
 /** The messages that the processes of a shardable node accept from other nodes. */
+
 import { list, text, union } from '../../../kernel/data/schema.ts';
 import { isPeerMessage } from '../../../replication/schema.ts';
-import { ROUTER } from '../map.ts';
+import { preferenceMessageV10 } from '../leader-preference/messages.ts';
+import { isReplica, ROUTER } from '../map.ts';
 import type { Coordinating } from '../messages.ts';
 
 const coordinatingV7 = union<Coordinating>({ coordinating: { attemptIds: ['attemptIds', list(text)] } });
 
 /** Whether a message from another node to the process `to` is well formed. */
 export function isMemberMessage(message: unknown, to: string): boolean {
-  return isPeerMessage(message) || (to === ROUTER && coordinatingV7.check(message, 'ignore') === null);
+  if (isPeerMessage(message)) return true;
+  if (to === ROUTER) return coordinatingV7.check(message, 'ignore') === null;
+  return isReplica(to) && preferenceMessageV10.check(message, 'ignore') === null;
 }

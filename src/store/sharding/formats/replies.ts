@@ -103,6 +103,7 @@ const instructionV6: Schema<Instruction> = tuple(
 const nodeViewV6 = record<NodeView>({
   node: ['node', text],
   domain: ['domain', text],
+  leaderDomain: ['leaderDomain', optional(text)],
   health: ['health', oneOf('live', 'silent', 'dead')],
   core: ['core', oneOf('leader', 'voter', 'learner')],
   isDraining: ['isDraining', flag],

@@ -289,6 +289,7 @@ export const queryV6: Schema<Query> = union<Query>({
   report: {
     node: ['node', text],
     domain: ['domain', text],
+    leaderDomain: ['leaderDomain', optional(text)],
     isClosed: ['isClosed', flag],
     ...SPACE_FIELDS_V8,
     version: ['version', count],

@@ -49,6 +49,8 @@ export interface NodeView {
   readonly node: NodeId;
   /** Failure domain, such as a rack or a zone. Default: the node's name. */
   readonly domain: string;
+  /** The domain in which this node prefers leaders, if any. */
+  readonly leaderDomain?: string;
   readonly health: 'live' | 'silent' | 'dead';
   readonly core: 'leader' | 'voter' | 'learner';
   readonly isDraining: boolean;
@@ -126,7 +128,8 @@ export interface ReplicaStatus {
 }
 
 /** Sent by a replica manager to the core's leader, which replies with instructions for the node's replicas. */
-export interface NodeReport extends Pick<NodeView, 'node' | 'domain' | 'isClosed' | 'isLowOnSpace' | 'disk'> {
+export interface NodeReport
+  extends Pick<NodeView, 'node' | 'domain' | 'leaderDomain' | 'isClosed' | 'isLowOnSpace' | 'disk'> {
   readonly type: 'report';
   /**
    * Version of the shard map that the replica manager has applied. From now on it ignores older maps, so a stale map

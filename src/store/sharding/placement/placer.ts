@@ -221,23 +221,26 @@ export class Placer {
         isFilled,
       };
     });
-    const draining = new Set([
-      ...map.draining,
-      ...replacedMembers(this.membership),
-      ...leavingPredecessors(this.membership),
-    ]);
+    const draining = new Set(drainingNodes(map, this.membership));
     // A successor gets replicas only as its predecessor gives them up, so that a rollback can stop it at no cost.
     const waiting = pairsIn(this.membership)
       .filter(({ predecessor, isTakingOver }) => !isTakingOver && !map.draining.includes(predecessor))
       .map(({ successor }) => successor);
     const nodes = everyone(this.membership).map((node): NodeView => {
-      const { domain = node, isClosed = false, isLowOnSpace, disk } = this.reports.get(node)?.report ?? {};
+      const {
+        domain = node,
+        leaderDomain,
+        isClosed = false,
+        isLowOnSpace,
+        disk,
+      } = this.reports.get(node)?.report ?? {};
       const space = { ...(isLowOnSpace !== undefined && { isLowOnSpace }), ...(disk !== undefined && { disk }) };
       const quarantined = quarantinedGroups(this.corruptAlarms, this.membership.cluster, node);
       const core = node === this.node ? 'leader' : this.membership.voters.includes(node) ? 'voter' : 'learner';
       return {
         node,
         domain,
+        ...(leaderDomain !== undefined && { leaderDomain }),
         health: this.healthOf(node, map, nowMs),
         core,
         isDraining: draining.has(node),
@@ -377,6 +380,10 @@ export class Placer {
  */
 export function replacedMembers({ joining, voters }: Membership): NodeId[] {
   return [...joining].flatMap(([node, replaces]) => (replaces !== null && voters.includes(node) ? [replaces] : []));
+}
+
+export function drainingNodes(map: StoreMap, membership: Membership): NodeId[] {
+  return [...map.draining, ...replacedMembers(membership), ...leavingPredecessors(membership)];
 }
 
 function planInitialShards(view: ClusterView, versions: Versions): MapChange[] {

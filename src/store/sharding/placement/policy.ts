@@ -8,6 +8,7 @@ import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { formatBytes } from '../../../kernel/size.ts';
 import { type MembershipChange, without } from '../../../replication/membership.ts';
+import { isInLeaderDomain, isPreferredBy } from '../../api/domains.ts';
 import { type GroupId, LEASES } from '../../api/shard.ts';
 import { CORE, groupsInMerge, type Move } from '../map.ts';
 import { diskBytesFor, findFullGroups, findFullVoters } from './disk-budget.ts';
@@ -268,14 +269,26 @@ export function planLeaderTransfers(
     const { leader, move, replicas } = group;
     if (leader === null || move !== null || recent.has(group.group) || transferees.size >= settings.movesMax) continue;
     if (group.group === LEASES.group) continue; // never rebalanced: a leader change can extend the leases' TTLs
-    const [transferee = leader] = replicas
-      .filter((node) => layout.acceptsReplicas(node) && !receiving.has(node))
+    const [transferee = leader] = balancingTargets(leader, replicas, layout)
+      .filter((node) => !receiving.has(node))
       .sort((a, b) => nodeWeight(a) - nodeWeight(b));
     if (nodeWeight(leader) - nodeWeight(transferee) <= MARGIN * weight(group)) continue;
     transferees.set(group.group, transferee);
     nodeWeights.set(leader, nodeWeight(leader) - weight(group)).set(transferee, nodeWeight(transferee) + weight(group));
   }
   return transferees;
+}
+
+/**
+ * Returns the replicas that may get a group's leadership for balance. It never leaves the leader domain, and only the
+ * group's `LeaderPreference` moves it there.
+ */
+function balancingTargets(leader: NodeId, replicas: readonly NodeId[], layout: Layout): NodeId[] {
+  const settingsOf = (node: NodeId) => layout.nodes.get(node) ?? {};
+  const open = replicas.filter((node) => layout.acceptsReplicas(node));
+  const preferred = open.filter((node) => isPreferredBy(settingsOf(leader), settingsOf(node)));
+  if (isInLeaderDomain(settingsOf(leader))) return preferred;
+  return preferred.length === 0 ? open : [];
 }
 
 /**

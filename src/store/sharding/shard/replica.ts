@@ -8,10 +8,13 @@ import { Replica } from '../../../replication/replica.ts';
 import { EARLY } from '../../../replication/role.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
+import type { DomainSettings } from '../../api/domains.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { type ForceQuorum, forceGroupQuorum } from '../disaster-recovery/force-quorum.ts';
 import { batchLength } from '../formats/command-batch.ts';
 import { creditQueryV8, groupCommandV6, groupQueryV6, stampedV6 } from '../formats/requests.ts';
+import { type DeclineLeadership, isPreferenceMessage, type PreferenceMessage } from '../leader-preference/messages.ts';
+import { isPreferenceTimer, LeaderPreference, type PreferenceTimer } from '../leader-preference/preference.ts';
 import { LocalSender } from '../local-sender.ts';
 import { ROUTER } from '../map.ts';
 import { decodeEnvelope, decodeRequest, encodeEnvelope, type GroupQuery, type RevisionsAssigned } from '../messages.ts';
@@ -28,6 +31,15 @@ import { WriteThrottle } from './write-throttle.ts';
 
 /** A pending query is dropped after this time. A router that still needs the reply has resent the query by then. */
 const QUERY_TIMEOUT_MS = 5_000;
+
+/** What the other processes on its node send to a replica. */
+type LocalMessage =
+  | RevisionsAssigned
+  | ClusterFormat
+  | DeclineLeadership
+  | ManagerCommand
+  | ForceQuorum
+  | QuarantineChange;
 
 interface PendingQuery {
   readonly client: Address;
@@ -84,10 +96,20 @@ export class GroupReplica extends Replica {
   lastSequence = 0;
   override readonly reconfiguration: Mover = new Mover();
   readonly agent: ReplicaAgent;
+  readonly preference: LeaderPreference;
 
-  constructor(options: ReplicaOptions & { readonly predecessor?: Tombstone | null }) {
+  constructor(options: ReplicaOptions & DomainSettings & { readonly predecessor?: Tombstone | null }) {
     super(options);
     this.agent = new ReplicaAgent(options.predecessor ?? null);
+    this.preference = new LeaderPreference(options);
+  }
+
+  get clusterFormat(): number {
+    return this.machine.clusterFormat;
+  }
+
+  get isMoving(): boolean {
+    return this.reconfiguration.plan !== null;
   }
 
   get machine(): GroupMachine {
@@ -102,17 +124,16 @@ export class GroupReplica extends Replica {
     this.advance();
   }
 
-  override onMessage(
-    from: Address,
-    message: PaxosMessage | RevisionsAssigned | ClusterFormat | ManagerCommand | ForceQuorum | QuarantineChange,
-  ): void {
+  override onMessage(from: Address, message: PaxosMessage | PreferenceMessage | LocalMessage): void {
     const { leaderState, agent } = this;
     if (agent.isRemoved) return;
     if (message.type === 'numbered') this.onRevisionsAssigned(message);
     else if (message.type === 'forceQuorum') this.withSoundRows(() => forceGroupQuorum(this, this.machine, message));
     else if (message.type === 'clusterFormat') this.machine.clusterFormat = message.format;
     else if (message.type === 'quarantine') this.quarantine.set(message.isActive, this);
+    else if (message.type === 'declineLeadership') this.preference.isDeclining = message.isDeclining;
     else if (!this.quarantine.admits(from, message, this)) return;
+    else if (isPreferenceMessage(message)) this.preference.onMessage(from, message, this);
     else if (message.type === 'poll' || message.type === 'plan' || message.type === 'dismiss')
       agent.onManagerCommand(message, this);
     else if (message.type === 'consult') this.withSoundRows(() => this.onQuery(from, message));
@@ -126,9 +147,11 @@ export class GroupReplica extends Replica {
     if (message.type !== 'request' && message.type !== 'consult') this.advance();
   }
 
-  override onTimer(timer: ReplicaTimer): void {
+  override onTimer(timer: ReplicaTimer | PreferenceTimer): void {
+    if (isPreferenceTimer(timer)) return this.preference.onTimer(timer, this);
     if (this.agent.isRemoved || !this.quarantine.admitsTimer(timer)) return;
     super.onTimer(timer);
+    if (timer === 'heartbeat') this.preference.onHeartbeatTimer(this);
     if (timer === 'execute') this.tryRead(() => this.continueLongQueries());
     this.advance();
   }

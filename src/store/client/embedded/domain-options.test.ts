@@ -1,0 +1,11 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { open } from '../../../exports/coterie.ts';
+
+test('open() refuses a domain that is not one name', async () => {
+  for (const option of ['domain', 'leaderDomain']) {
+    const message = new RegExp(`^${option} must be the name of one domain`);
+    for (const value of ['', 'east/', 'east,west', ['east'], null])
+      await assert.rejects(open(':memory:', { [option]: value }), { code: 'invalidArgument', message });
+  }
+});

@@ -1,0 +1,78 @@
+import { address, type NodeId } from '../../../kernel/address.ts';
+import { FORMAT } from '../../../kernel/version.ts';
+import { membershipOf } from '../../../replication/membership.ts';
+import type { Replica } from '../../../replication/replica.ts';
+import { REPLICA } from '../../machine/process-names.ts';
+import { NODES, SimulatedCluster } from '../cluster.fixture.ts';
+import { CoreReplica } from '../core/replica.ts';
+import { type ShardableNodeOptions, shardableNode } from '../node.ts';
+import { GroupReplica } from '../shard/replica.ts';
+
+const DOMAINS: Readonly<Record<NodeId, string>> = { a: 'east/1', b: 'east/2', c: 'west' };
+
+export interface TwoRegionsOptions extends Pick<ShardableNodeOptions, 'timing' | 'reads'> {
+  readonly seed?: number;
+  readonly format?: number;
+}
+
+function latencyOf(roundTripMs: number) {
+  const ms = roundTripMs / 2;
+  return { minMs: ms, meanMs: ms + 0.05, maxMs: ms + 0.5 };
+}
+
+/** Members a and b are 2 ms apart in the east, and c is 70 ms away in the west. */
+export class TwoRegions extends SimulatedCluster {
+  /** @param leaderDomains  the setting of all members, or that of each */
+  constructor(
+    leaderDomains: string | readonly (string | undefined)[],
+    { seed = 1, format = FORMAT, ...options }: TwoRegionsOptions = {},
+  ) {
+    const initial = { ...membershipOf(NODES), format };
+    const nodes = NODES.map((node, index) => {
+      const leaderDomain = typeof leaderDomains === 'string' ? leaderDomains : leaderDomains[index];
+      return [node, shardableNode({ ...options, initial, domain: DOMAINS[node], leaderDomain })] as const;
+    });
+    const links = [{ from: 'east', to: 'east', latency: latencyOf(2) }];
+    const network = { latency: latencyOf(70), fifo: true, links };
+    super({ seed, nodes: new Map(nodes), domains: { east: ['a', 'b'] }, network, paranoid: false });
+  }
+
+  core(node: NodeId): CoreReplica {
+    return this.simulation.process(address(node, REPLICA)) as CoreReplica;
+  }
+
+  get #replicas(): (readonly [string, Replica])[] {
+    return [...this.simulation.all(CoreReplica), ...this.simulation.all(GroupReplica)];
+  }
+
+  /** One letter for each leader, starting with the core's. */
+  get leaders(): string {
+    return this.#replicas.map(([, { isLeader, node }]) => (isLeader ? node : '')).join('');
+  }
+
+  /** Changes with every election in any group. */
+  get rounds(): string {
+    return this.#replicas.flatMap(([, { leader }]) => leader.term?.ballot.round ?? []).join();
+  }
+
+  /** Makes a member the leader of all groups, as if it had won their elections. */
+  elect(node: NodeId): this {
+    this.wait(2_000);
+    const own = this.#replicas.filter(([, replica]) => replica.node === node);
+    for (const [at, { acceptor }] of own) {
+      const takeOver = { type: 'takeOver', released: acceptor.promised };
+      this.simulation.deliver(node, at.slice(node.length + 1), takeOver);
+    }
+    this.until(() => this.leaders === node.repeat(own.length));
+    return this;
+  }
+
+  /** Returns the time until the leaders match, in steps of 100 ms, or infinity if they do not within `withinMs`. */
+  msUntilLeaders(pattern: RegExp, withinMs: number): number {
+    for (let ms = 0; ms <= withinMs; ms += 100) {
+      if (pattern.test(this.leaders)) return ms;
+      this.wait(100);
+    }
+    return Number.POSITIVE_INFINITY;
+  }
+}
