@@ -26,7 +26,7 @@ const DETECTORS = Object.entries(SAFEGUARDS);
 export type Safeguard = keyof typeof SAFEGUARDS;
 
 export interface Cost {
-  /** Requests that clients send, including retries. */
+  /** Requests that clients send, including retries, but not the echoes on a new connection. */
   requests: number;
   /** Log entries that replicas write to their disks. */
   writes: number;
@@ -68,6 +68,7 @@ export class Meter implements RunObserver {
     this.#total.bytes += bytesOf(sent);
     if (this.#members.includes(nodeOf(sent.from)) || sent.message.type !== 'data') return;
     const frame = decode(sent.message.bytes); // a list of native messages, or a gRPC frame
-    this.#total.requests += Array.isArray(frame) ? frame.length : Number(frame.type === 'call');
+    if (Array.isArray(frame)) this.#total.requests += frame.filter(([type]) => type !== 'echo').length;
+    else this.#total.requests += Number(frame.type === 'call');
   }
 }

@@ -111,7 +111,9 @@ export class NativeSession {
     this.give({ type: 'reachable', replicas: reachable });
     const { leader } = this.#client;
     if (!this.#hasRandomId || leader === null || router === undefined || router === leader.leader) return;
-    this.give({ type: 'leaderFound', leader: router, round: leader.round }, router);
+    // A `leaderFound` message would resend the requests in flight, which the previous router still serves.
+    this.#client.leader = { ...leader, leader: router };
+    this.#client.target = router;
   }
 
   give(message: SessionClientMessage, from: Address = SELF): void {
