@@ -67,9 +67,12 @@ describe('a client on a slow link', { concurrency: true }, () => {
     await assert.rejects(watch.next(), { code: 'unavailable' });
   });
 
-  it('keeps a native connection on which one reply takes several seconds', async (t) => {
-    const { addresses } = await distantMember(t, { megabitsPerSecond: 1.5 });
+  it('keeps a native connection on which one frame of replies takes several seconds', async (t) => {
+    const { addresses, clients } = await distantMember(t, { megabitsPerSecond: 0.3 });
     await using store = connect(addresses[0], LONG_TIMEOUT);
-    assert.equal((await store.get('key')).value.length, VALUE.length);
+    await store.put('small', new Uint8Array(10_000));
+    const connections = clients.length;
+    await Promise.all(Array.from({ length: 20 }, () => store.get('small')));
+    assert.equal(clients.length, connections);
   });
 });
