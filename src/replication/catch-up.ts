@@ -423,7 +423,7 @@ export class CatchUp extends Role {
   isOverfull({ acceptor: { log }, learner, limits, isLeader }: Replica): boolean {
     if (this.receiving !== null) return log.bytes > 2 * limits.retainedBytes;
     if (isLeader) return false;
-    if (learner.isFlushBehind(limits)) return true;
+    if (learner.isFlushFarBehind(limits)) return true;
     return (
       learner.backlog !== null && log.bytesAbove(learner.chosen) > limits.retainedBytes + 2 * limits.pipelineBytesMax
     );

@@ -7,7 +7,7 @@ import { Replica } from './replica.ts';
 import type { Executed, Moment } from './state-machine.ts';
 
 test('a leader holds commands back while too much waits for its flush, and goes on when the flush ends', () => {
-  const group = new HandGroup('abc', { flushBytes: 1_000, queueBytesMax: 10_000 });
+  const group = new HandGroup('abc', { flushBytes: 1_000, retainedBytes: 10_000 });
   group.begin('a');
   const commands = 18;
   for (let sequence = 1; sequence <= commands; sequence += 1) {

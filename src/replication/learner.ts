@@ -370,10 +370,17 @@ export class Learner extends Role {
 
   /**
    * Returns whether the writes that wait for the running flush exceed their limit. The leader then holds back clients'
-   * commands until the flush ends, and a follower takes no new values. Those writes are in memory, and
-   * the storage may be slower than the log.
+   * commands until the flush ends. Those writes are in memory, and the storage may be slower than the log.
    */
-  isFlushBehind({ flushBytes, queueBytesMax }: Limits): boolean {
+  isFlushBehind({ flushBytes, queueBytesMax, retainedBytes }: Limits): boolean {
+    return this.flushing && this.bytesSinceFlush >= 2 * flushBytes + Math.min(queueBytesMax, retainedBytes);
+  }
+
+  /**
+   * Like `isFlushBehind`, for a follower, which then takes no new values. Its limit may be higher, because those values
+   * must be sent again. @internal
+   */
+  isFlushFarBehind({ flushBytes, queueBytesMax }: Limits): boolean {
     return this.flushing && this.bytesSinceFlush >= 2 * flushBytes + queueBytesMax;
   }
 
