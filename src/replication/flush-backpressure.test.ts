@@ -96,6 +96,21 @@ test('a costly batch runs in steps, and a flush that is due meanwhile follows it
   assert.equal(group.replica('a').learner.flushing, true);
 });
 
+test('the state machine learns that its own commands would wait behind a costly batch', (t) => {
+  const group = new HandGroup('abc', {}, Replica, CostlyJournal);
+  group.begin('a');
+  const due = t.mock.method(group.replica('a').learner.machine, 'due');
+  submit(group, 5);
+  group.settle('abc', ({ message }) => message.type === 'accepted');
+  for (const sent of group.take(() => true)) group.deliver(sent);
+  group.heartbeat('a', 'abc');
+  group.heartbeat('a', 'abc');
+  assert.deepEqual(
+    due.mock.calls.map(({ arguments: [, , isBusy] }) => isBusy),
+    [true, false],
+  );
+});
+
 test('a follower whose flush is far behind takes no more values, and catches up afterwards', () => {
   const group = new HandGroup('abc', { flushBytes: 1_000, queueBytesMax: 10_000 });
   group.begin('a');

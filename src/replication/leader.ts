@@ -237,9 +237,9 @@ export class Leader extends Role {
 
   private collectDue(term: Term, replica: Replica): void {
     if (term.due.length > 0 || !this.settleDue(replica)) return;
-    const { machine, membership } = replica.learner;
+    const { machine, membership, mayStartSlot } = replica.learner;
     term.isDueAwaited = false;
-    term.due = machine.due(this.now(), membership.format ?? 0);
+    term.due = machine.due(this.now(), membership.format ?? 0, !mayStartSlot);
   }
 
   /**

@@ -122,8 +122,9 @@ export interface StateMachine {
    * which this leader proposes it or not at all, because a later leader might decide differently.
    *
    * @param format  the format number in the group's membership, or 0. All members can execute commands of this format.
+   * @param isBusy  whether execution is behind, so that a command proposed now would wait
    */
-  due(nowMs: number, format?: number): readonly Uint8Array[];
+  due(nowMs: number, format?: number, isBusy?: boolean): readonly Uint8Array[];
 
   /**
    * Returns whether `due` has held back commands to keep its step short. The leader then calls it again as soon as the

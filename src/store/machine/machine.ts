@@ -333,8 +333,8 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
   }
 
   /** Returns the lease checkpoints and the revocations of expired leases to propose now. */
-  due(nowMs: number, format: number): Uint8Array[] {
-    return this.leases.due(nowMs, format, this.limits, this.transaction !== null);
+  due(nowMs: number, format: number, isBusy: boolean = this.isMidCommand): Uint8Array[] {
+    return this.leases.due(nowMs, format, this.limits, isBusy);
   }
 
   hasMoreDue(): boolean {

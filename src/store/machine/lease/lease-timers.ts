@@ -173,8 +173,8 @@ export class LeaseTimers {
    * Returns the lease revocations and checkpoints that are due, and never returns the same one twice. It does a bounded
    * amount of work, so that many leases that expire together do not hold up other requests.
    *
-   * @param isBusy  whether a long command is being executed. Checkpoints are then postponed, because the next keep-alive
-   *   of a lease with a checkpoint needs a log entry, which would wait for that command.
+   * @param isBusy  whether a long command or a costly batch is being executed. Checkpoints are then postponed, because
+   *   the next keep-alive of a lease with a checkpoint needs a log entry, which would wait for that work.
    */
   takeDue(nowMs: number, mayCheckpoint: boolean, limits: StoreLimits, isBusy = false): DueLeaseCommands {
     if (mayCheckpoint && this.mayCheckpoint === false) for (const timer of this.timers.values()) this.checkAt(timer, 0);

@@ -148,7 +148,7 @@ export class Leases {
   /**
    * Returns the lease checkpoints and revocations to propose now. Checkpoints are issued only if `format`, the
    * cluster's data format version, supports them.
-   * @param isBusy  whether a long command is being executed
+   * @param isBusy  whether a long command or a costly batch is being executed
    */
   due(nowMs: number, format: number, limits: StoreLimits, isBusy: boolean): Uint8Array[] {
     const timeMs = nowMs + this.clockOffsetMs;

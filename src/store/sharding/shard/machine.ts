@@ -360,9 +360,11 @@ export class GroupMachine implements StateMachine, CommandExecutor {
    * until its first command has been executed, so it does not expire any before then. Nor can a lease group
    * that a disaster recovery is still filling, so its TTLs start only when it serves.
    */
-  due(nowMs: number): Uint8Array[] {
+  due(nowMs: number, _format?: number, isBusy?: boolean): Uint8Array[] {
     if (isRestoring(this) || this.splitState.phase === 'loading') return [];
-    return compareBallots(this.state.ballot, this.leaderBallot) === 0 ? this.store.due(nowMs, this.clusterFormat) : [];
+    return compareBallots(this.state.ballot, this.leaderBallot) === 0
+      ? this.store.due(nowMs, this.clusterFormat, isBusy)
+      : [];
   }
 
   hasMoreDue(): boolean {
