@@ -73,7 +73,7 @@ export class ClientLease implements Lease {
     this.#clock = clock;
     this.#calls = calls;
     this.#cancelExpiry = this.#scheduleExpiry(ttlSeconds, requestedAtMs);
-    this.#cancelRenewal = keepAlive ? this.#scheduleRenewal(RENEWALS_PER_TTL) : () => {};
+    this.#cancelRenewal = keepAlive ? this.#scheduleRenewal(RENEWALS_PER_TTL, requestedAtMs) : () => {};
   }
 
   get signal(): AbortSignal {
@@ -107,22 +107,23 @@ export class ClientLease implements Lease {
 
   async #keepAlive(): Promise<void> {
     const requestedAtMs = this.#clock.now();
-    let timesPerTtl = RENEWALS_PER_TTL;
     try {
       const leftSeconds = await this.#calls.keepAlive(this.id);
       if (leftSeconds <= 0) return this.#lose('it expired or was revoked');
       if (this.signal.aborted) return;
       this.#cancelExpiry();
       this.#cancelExpiry = this.#scheduleExpiry(leftSeconds, requestedAtMs);
+      // The TTL counts from the request, so a slow response must not delay the next renewal.
+      this.#cancelRenewal = this.#scheduleRenewal(RENEWALS_PER_TTL, requestedAtMs);
     } catch (error) {
       if (error instanceof StoppedError) return this.#lose(error.why);
-      timesPerTtl = RETRIES_PER_TTL;
+      if (!this.signal.aborted) this.#cancelRenewal = this.#scheduleRenewal(RETRIES_PER_TTL, this.#clock.now());
     }
-    if (!this.signal.aborted) this.#cancelRenewal = this.#scheduleRenewal(timesPerTtl);
   }
 
-  #scheduleRenewal(timesPerTtl: number): () => void {
-    return this.#clock.after((this.ttlSeconds * 1000) / timesPerTtl, () => inBackground(() => this.#keepAlive()));
+  #scheduleRenewal(timesPerTtl: number, fromMs: number): () => void {
+    const leftMs = (this.ttlSeconds * 1000) / timesPerTtl - (this.#clock.now() - fromMs);
+    return this.#clock.after(Math.max(0, leftMs), () => inBackground(() => this.#keepAlive()));
   }
 
   #scheduleExpiry(seconds: number, fromMs: number): () => void {
