@@ -10,6 +10,9 @@
  *      the peer replies along the same route.
  *   4. Later checks ping along the route and directly. A direct pong ends the detour.
  *
+ * On a congested link, pings and pongs queue behind large messages. A detour would only congest two more links. So while
+ * large messages arrive from a peer, the node keeps waiting for that peer's pong, and sends it pongs unasked.
+ *
  * Every message takes exactly one route, so a process sees only delay, reordering and loss. A peer that is down answers
  * no ping, so no message to it is relayed, and it costs one round of pings per `UNREACHABLE_TICKS`.
  */
@@ -60,6 +63,8 @@ export class Routes {
   /** Routes to the peers whose direct link is broken. */
   readonly #detours = new Map<NodeId, Route>();
   readonly #unreachable = new Set<NodeId>();
+  /** The peers from which large messages have been arriving since the last tick. */
+  readonly #busy = new Set<NodeId>();
   #isTickScheduled = false;
   /** Rotates the searches through all relays. */
   #relaysTried = 0;
@@ -81,7 +86,7 @@ export class Routes {
 
   /** Drops all state about a node that is no longer a peer. */
   forget(peer: NodeId): void {
-    for (const table of [this.#checks, this.#detours, this.#unreachable]) table.delete(peer);
+    for (const table of [this.#checks, this.#detours, this.#unreachable, this.#busy]) table.delete(peer);
   }
 
   onProbe({ type, route }: Probe): void {
@@ -99,8 +104,20 @@ export class Routes {
     if (this.#checks.get(receiverOf(back))?.isAnswered !== true) this.#onAnswer(receiverOf(back), back);
   }
 
+  /** Notes that the direct link from a peer is busy, and has just delivered a large message or a part of one. */
+  onLinkBusy(peer: NodeId): void {
+    this.#busy.add(peer);
+    this.#scheduleTick();
+  }
+
   onTick(): void {
     this.#isTickScheduled = false;
+    for (const peer of this.#busy) {
+      const check = this.#checks.get(peer);
+      if (check?.isAnswered === false) check.ticks = Math.min(check.ticks, 1);
+      this.#send({ type: 'pong', route: [this.#node, peer] });
+    }
+    this.#busy.clear();
     for (const [peer, check] of this.#checks) {
       check.ticks += 1;
       if (!this.#continueCheck(peer, check)) this.#checks.delete(peer);

@@ -5,6 +5,9 @@ import type { NetworkMessage } from './endpoint.ts';
 import type { Engine } from './engine.ts';
 import type { Machine } from './machine.ts';
 
+/** A message counts as large if it occupies its link for this long. */
+const LARGE_TRANSMISSION_MS = 20;
+
 /**
  * Runs a node's `Routes` on the simulated network, from a boot to the next crash. Each hop of a probe or a relayed
  * message suffers the faults of its link, and waits while the node that it reaches is paused. A trace shows a relayed
@@ -34,9 +37,24 @@ export class Relay {
   send(message: NetworkMessage): void {
     const { node } = message.endpoint;
     const route = this.#engine.relaying.has(node) ? this.routes.select(node) : null;
-    if (route === null) return this.#engine.deliverRemotely(this.#machine.id, message);
+    if (route === null) return this.#sendDirectly(message);
     this.#engine.relayStatistics.relayed += 1;
     this.#forward(route, message);
+  }
+
+  /** A real node sees the bytes of a large message arrive. Here, an empty message behind it stands in for that. */
+  #sendDirectly(message: NetworkMessage): void {
+    const [from, to] = [this.#machine.id, message.endpoint.node];
+    const link = this.#engine.network.link(from, to);
+    const startUs = Math.max(link.busyUntil, this.#engine.nowUs);
+    this.#engine.deliverRemotely(from, message);
+    if (link.busyUntil - startUs < toUs(LARGE_TRANSMISSION_MS) || !this.#engine.relaying.has(to)) return;
+    this.#hop(
+      to,
+      { ...message, message: { type: 'arrived' }, copy: null },
+      (relay) => relay.routes.onLinkBusy(from),
+      () => undefined,
+    );
   }
 
   #forward(route: Route, message: NetworkMessage): void {

@@ -68,6 +68,8 @@ export interface ConnectionOptions {
   readonly frameBytesMax: number;
   readonly onReady: (connection: Connection, peer: NodeId) => void;
   readonly onPayload: (peer: NodeId, payload: Buffer) => void;
+  /** Called when a part of a frame has arrived, and the rest is still under way. */
+  readonly onPartialFrame?: (peer: NodeId) => void;
   /** Called when the dialed peer belongs to another cluster. */
   readonly onForeign: (peer: NodeId, names: ClusterNames) => void;
   /** This node's client address, or empty if it serves no clients. */
@@ -257,6 +259,8 @@ export class Connection {
     } catch (error) {
       this.close(asError(error));
     }
+    if (this.#closed === null && this.#peer !== null && this.#reader.heldBytes > 0)
+      this.#options.onPartialFrame?.(this.#peer);
     if (this.#turnFrames < FRAMES_PER_TURN) return;
     this.#turnFrames = 0;
     this.#socket.pause();

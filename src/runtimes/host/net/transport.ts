@@ -500,6 +500,7 @@ export class Transport {
       clientAddress: this.#options.door ?? '',
       onRefused: (refusal) => this.#options.onRefused?.(refusal),
       onPayload: (node, payload) => this.#onPayload(node, payload),
+      onPartialFrame: (node) => this.#relay?.routes.onLinkBusy(node),
       onClosed: (connection, reason) => this.#onClosed(connection, reason),
     };
   }
