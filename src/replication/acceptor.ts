@@ -2,10 +2,11 @@ import type { Address } from '../kernel/address.ts';
 import { assert } from '../kernel/assert.ts';
 import { equal } from '../kernel/data/equal.ts';
 import { type Ballot, compareBallots, formatBallot, isSameBallot, NO_BALLOT } from './ballot.ts';
-import { Log, NO_SLOT, sizeOf, slotAfter, type Vote } from './log.ts';
+import { Log, NO_SLOT, type Slot, sizeOf, sizeOfVotes, slotAfter, type Vote } from './log.ts';
 import type { Accept, Heartbeat, News, Prepare, PreVote, ReplicaRecord } from './messages.ts';
 import { LEASE_MS_MAX } from './options.ts';
 import type { Replica } from './replica.ts';
+import { isLarge } from './retry-timeout.ts';
 import { Role } from './role.ts';
 
 /**
@@ -41,7 +42,13 @@ export class Acceptor extends Role {
     if (compareBallots(ballot, this.promised) <= 0) return this.reject(from);
     if (replica.election.hasActiveLeaderOtherThan(ballot.node, replica)) return;
     if (chosen < this.log.base) return;
-    this.send(from, { type: 'preVoteGranted', ballot });
+    const pageBytes = this.pageBytesFrom(slotAfter(chosen), replica);
+    this.send(from, { type: 'preVoteGranted', ballot, ...(isLarge(pageBytes) && { pageBytes }) });
+  }
+
+  /** Returns the size of the page of votes that starts at slot `first`. @internal */
+  pageBytesFrom(first: Slot, { limits }: Replica): number {
+    return sizeOfVotes(this.log.from(first, limits.pageBytesMax).votes);
   }
 
   /**
@@ -66,16 +73,17 @@ export class Acceptor extends Role {
   }
 
   /**
-   * Renews the leader lease unless a higher ballot was promised (failover rule 3), and returns whether it did. The
+   * Returns false if a higher ballot was promised (failover rule 3), and otherwise renews the leader lease. The
    * lease is not persisted: after a restart, `recoverGrant` assumes the longest possible one.
    */
-  onHeartbeat(from: Address, { ballot, leaseMs = LEASE_MS_MAX, hasWaited }: Heartbeat): boolean {
+  onHeartbeat(from: Address, { ballot, leaseMs = LEASE_MS_MAX, hasWaited, waivesLease }: Heartbeat): boolean {
     if (this.isStale(from, ballot)) return false;
     this.promise(ballot);
     // Failover rule 5: a granted lease is never shortened, except by a later leader that has already waited out all
     // earlier leases. Without this exception, a restarted acceptor would keep reporting the maximum lease that it
     // assumed at start-up, and delay the next failover.
     if (hasWaited && this.grant !== null && compareBallots(this.grant.ballot, ballot) < 0) this.grant = null;
+    if (waivesLease) return true; // failover rule 9
     const untilMs = this.now() + leaseMs;
     this.grant = { ballot, untilMs: Math.max(untilMs, this.grant?.untilMs ?? untilMs) };
     return true;
@@ -137,7 +145,7 @@ export class Acceptor extends Role {
   writeBase({ learner, limits }: Replica, { isForced = false }: { readonly isForced?: boolean } = {}): void {
     const { lowWater, chosen, membership } = learner;
     const { votes } = this.log.from(slotAfter(lowWater), Number.POSITIVE_INFINITY);
-    const bytes = votes.reduce((sum, { value }) => sum + sizeOf(value), 0);
+    const bytes = sizeOfVotes(votes);
     if (!isForced && bytes > limits.checkpointBytesFree && bytes > this.bytesRecorded * REWRITTEN_SHARE_MAX) return;
     this.bytesRecorded = bytes;
     this.checkpoint([

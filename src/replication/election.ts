@@ -10,13 +10,18 @@
  * A candidate that sees a higher ballot withdraws. If no candidate wins, each tries again after a longer, randomized
  * timeout. Unlike in Raft, the winner does not need the longest log, but it cannot win while it lacks slots that the
  * acceptors have truncated.
+ *
+ * On a slow link, one page takes longer than an election timeout. So each request for a new page restarts the election
+ * timers of both sides, and adds the time that the page may take (`retry-timeout.ts`). A repeated request does not.
  */
 import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
 import { type Ballot, compareBallots, isSameBallot } from './ballot.ts';
-import { type Slot, slotAfter, type Vote } from './log.ts';
+import { type Slot, sizeOfVotes, slotAfter, type Vote } from './log.ts';
 import { isMember, isPrepareQuorum, isVoter, type Membership } from './membership.ts';
-import type { LeaderLoss, PreVoteGranted, Promised, Rejected } from './messages.ts';
+import type { LeaderLoss, Prepare, PreVoteGranted, Promised, Rejected } from './messages.ts';
+import { PageRequests } from './page-requests.ts';
 import type { Replica } from './replica.ts';
+import { isLarge } from './retry-timeout.ts';
 import { EARLY, Role } from './role.ts';
 
 /** Each timeout is randomized up to this multiple of the minimum, so that replicas rarely campaign at the same time. */
@@ -59,20 +64,36 @@ export class Election extends Role {
   leasedUntilMs: number = Number.NEGATIVE_INFINITY;
   /** Whether the election timeout was already extended once because this node stalled. */
   isTimeoutExtended = false;
+  /** @internal */
+  readonly pageRequests: PageRequests = new PageRequests();
+  /** The candidate, which may be this node, that is fetching a page of votes, and until when. Otherwise null. @internal */
+  paging: { readonly candidate: NodeId; readonly untilMs: number } | null = null;
 
   awaitLeader(replica: Replica): void {
     const timeoutMs = replica.detector.timeoutMs + (replica.passiveLearners?.extraTimeoutMs(replica) ?? 0);
     this.isTimeoutExtended = false;
-    this.setTimer('election', timeoutMs, SPREAD * timeoutMs);
+    const extraMs = Math.max(this.pagingMs, this.leader === null ? 0 : replica.detector.busyMs(this.now()));
+    this.setTimer('election', extraMs + timeoutMs, extraMs + SPREAD * timeoutMs);
+  }
+
+  /** Restarts the election timer, and leaves `candidate` alone while it waits for a page of votes. @internal */
+  awaitPage(candidate: NodeId, timeoutMs: number, replica: Replica): void {
+    if (timeoutMs > 0) this.paging = { candidate, untilMs: this.now() + Math.max(timeoutMs, this.pagingMs) };
+    this.awaitLeader(replica);
+  }
+
+  private get pagingMs(): number {
+    return this.paging === null ? 0 : Math.max(0, this.paging.untilMs - this.now());
   }
 
   /**
    * Returns whether this replica leads, or has recently heard from a leader other than `candidate`. If so, it grants no
-   * pre-vote.
+   * pre-vote. A candidate that is fetching votes counts as a leader.
    */
   hasActiveLeaderOtherThan(candidate: NodeId, { detector, isLeader }: Replica): boolean {
+    if (this.pagingMs > 0 && this.paging?.candidate !== candidate) return true;
     if (this.leader === null || this.leader === candidate) return false;
-    return isLeader || this.now() - detector.heardAtMs < detector.timeoutMs;
+    return isLeader || detector.busyMs(this.now()) > 0 || this.now() - detector.heardAtMs < detector.timeoutMs;
   }
 
   /**
@@ -81,13 +102,16 @@ export class Election extends Role {
    * because connections to a stalled leader close too.
    */
   suspect(node: NodeId, why: LeaderLoss, replica: Replica): void {
-    if (node !== this.leader || (why === 'disconnected' && replica.timing.toleratedStallMs !== undefined)) return;
+    if (node !== (this.paging?.candidate ?? this.leader)) return;
+    if (why === 'disconnected' && replica.timing.toleratedStallMs !== undefined) return;
+    this.paging = null;
     replica.quiescence?.wake(replica);
     this.loseLeader(why);
     this.setTimer('election', 0, replica.timing.heartbeatMs);
   }
 
   setLeader(leader: NodeId, { reader }: Replica): void {
+    this.pageRequests.onLeaderFound();
     if (this.leader === leader) return;
     this.leader = leader;
     this.output({ type: 'following', leader }, EARLY);
@@ -109,8 +133,10 @@ export class Election extends Role {
     }
     replica.detector.onTimeout(replica.acceptor.promised, replica.timing);
     this.loseLeader('silence');
+    this.paging = null;
     this.awaitLeader(replica);
     if (!isVoter(replica.learner.membership, replica.node)) return this.wakeVoters(replica);
+    this.pageRequests.onCampaignEnded();
     this.candidacy = { type: 'preCandidate', ballot: this.nextBallot(replica), promises: new Set() };
     this.onRetryTimer(replica);
   }
@@ -132,10 +158,11 @@ export class Election extends Role {
     );
   }
 
-  onPreVoteGranted(from: Address, { ballot }: PreVoteGranted, replica: Replica): void {
+  onPreVoteGranted(from: Address, { ballot, pageBytes }: PreVoteGranted, replica: Replica): void {
     const { candidacy } = this;
     if (candidacy?.type !== 'preCandidate' || !isSameBallot(candidacy.ballot, ballot)) return;
     candidacy.promises.add(nodeOf(from));
+    if (pageBytes !== undefined) this.pageRequests.firstPageBytes.set(nodeOf(from), pageBytes);
     if (isPrepareQuorum(replica.learner.membership, candidacy.promises)) this.campaign(null, replica);
   }
 
@@ -145,7 +172,7 @@ export class Election extends Role {
     const ballot = this.nextBallot(replica);
     replica.acceptor.promise(ballot);
     this.noteLease(replica.acceptor.leaseLeftMs(released)); // in case a crash lost `leasedUntilMs`
-    this.candidacy = {
+    const candidate: Candidate = {
       type: 'candidate',
       ballot,
       released,
@@ -154,8 +181,10 @@ export class Election extends Role {
       pages: new Map(),
       votes: new Map(),
     };
+    this.candidacy = candidate;
     this.awaitLeader(replica);
-    this.onRetryTimer(replica);
+    for (const voter of replica.learner.membership.voters) this.requestFirstPage(voter, candidate, replica);
+    this.setTimer('retry', replica.timing.retryMs);
   }
 
   private nextBallot({ acceptor, node }: Replica): Ballot {
@@ -163,44 +192,67 @@ export class Election extends Role {
   }
 
   /** Sends `preVote` or `prepare` to each voter that has not replied. */
-  onRetryTimer({ learner: { membership, chosen }, timing }: Replica): void {
+  onRetryTimer(replica: Replica): void {
+    const { membership, chosen } = replica.learner;
     const { candidacy } = this;
     if (candidacy === null) return;
     const voters = candidacy.type === 'candidate' ? electors(candidacy, membership) : membership.voters;
     for (const voter of voters) {
       if (candidacy.promises.has(voter)) continue;
-      if (candidacy.type === 'candidate') this.prepare(voter, candidacy);
-      else this.send(this.peer(voter), { type: 'preVote', ballot: candidacy.ballot, chosen });
+      if (candidacy.type === 'preCandidate')
+        this.send(this.peer(voter), { type: 'preVote', ballot: candidacy.ballot, chosen });
+      else if (this.pageRequests.tryRepeat(voter, this.now())) this.sendPrepare(voter, candidacy);
     }
-    this.setTimer('retry', timing.retryMs);
+    this.setTimer('retry', replica.timing.retryMs);
   }
 
-  private prepare(voter: NodeId, { ballot, from, pages, released }: Candidate): void {
-    this.send(this.peer(voter), { type: 'prepare', ballot, from: pages.get(voter) ?? from, released, waits: true });
+  private requestFirstPage(voter: NodeId, candidate: Candidate, replica: Replica): void {
+    const ownBytes = replica.acceptor.pageBytesFrom(candidate.from, replica);
+    const bytes = this.pageRequests.expectedFirstPageBytes(voter, ownBytes);
+    if (isLarge(bytes)) this.requestPage(voter, bytes, candidate, replica);
+    else this.sendPrepare(voter, candidate);
+  }
+
+  /** Asks a voter for its next page, of about `bytes`, and restarts the election timers of both sides. */
+  private requestPage(voter: NodeId, bytes: number, candidate: Candidate, replica: Replica): void {
+    const isSlow = isLarge(bytes) && voter !== replica.node;
+    const pageTimeoutMs = isSlow ? this.pageRequests.begin(voter, bytes, replica.timing.retryMs, this.now()) : 0;
+    this.awaitPage(replica.node, pageTimeoutMs, replica);
+    this.sendPrepare(voter, candidate, { pageTimeoutMs });
+  }
+
+  private sendPrepare(voter: NodeId, candidate: Candidate, fields: Pick<Prepare, 'pageTimeoutMs'> = {}): void {
+    const { ballot, pages, released } = candidate;
+    const from = pages.get(voter) ?? candidate.from;
+    this.send(this.peer(voter), { type: 'prepare', ballot, from, released, waits: true, ...fields });
   }
 
   /** Records one page of a promise. Returns the candidate if it is now elected, otherwise null. */
   onPromised(
     from: Address,
     { ballot, from: first, votes, complete, leaseLeftMs = 0 }: Promised,
-    { learner: { membership } }: Replica,
+    replica: Replica,
   ): Candidate | null {
+    const { membership } = replica.learner;
     const { candidacy } = this;
     if (candidacy?.type !== 'candidate' || !isSameBallot(candidacy.ballot, ballot)) return null;
     const { pages, promises } = candidacy;
     const voter = nodeOf(from);
     if (first !== (pages.get(voter) ?? candidacy.from) || promises.has(voter)) return null;
     this.noteLease(leaseLeftMs);
+    this.pageRequests.onPage(voter, sizeOfVotes(votes), this.now());
     for (const vote of votes) keepHighest(candidacy.votes, vote);
     const end = votes.at(-1);
     if (complete || end === undefined) promises.add(voter);
     else {
       pages.set(voter, slotAfter(end.slot));
-      this.prepare(voter, candidacy);
+      this.requestPage(voter, Math.max(sizeOfVotes(votes), replica.limits.pageBytesMax), candidacy, replica);
     }
     if (this.isElected(candidacy, membership)) return candidacy;
-    const isContacted = (node: NodeId) => promises.has(node) || pages.has(node) || isVoter(membership, node);
-    for (const elector of electors(candidacy, membership)) if (!isContacted(elector)) this.prepare(elector, candidacy);
+    const isContacted = (node: NodeId) =>
+      promises.has(node) || pages.has(node) || this.pageRequests.requests.has(node) || isVoter(membership, node);
+    for (const elector of electors(candidacy, membership))
+      if (!isContacted(elector)) this.requestFirstPage(elector, candidacy, replica);
     return null;
   }
 
@@ -222,6 +274,8 @@ export class Election extends Role {
 
   withdraw(): void {
     this.candidacy = null;
+    this.paging = null;
+    this.pageRequests.onCampaignEnded();
     this.cancelTimer('retry');
   }
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { wideTest } from '../../test/seeds.ts';
 import { explore, Hasher, type Model } from '../exports/check.ts';
 
 // A timed model of failover: three acceptors, three terms, one write. The rules are numbered as in docs/internals/replication.md.
@@ -8,6 +9,8 @@ import { explore, Hasher, type Model } from '../exports/check.ts';
 // its lease lasts exactly as long as the grants. A prepare takes any time. Heartbeats and promises take none, as a delay
 // would only make a grant or a wait end later. To keep it small, one candidate stands at a time, heartbeats and proposals
 // reach a quorum or nobody, and one acceptor restarts, just before it promises.
+//
+// Any leader may waive its lease. It then reads only at a moment at which a quorum would acknowledge it.
 
 const MISTAKES = [
   '1: the wait is counted from the prepare',
@@ -21,6 +24,9 @@ const MISTAKES = [
   '7: a leader hands over during its wait',
   '8: a leader reads before it has executed what it found',
   '8: a leader reads without a lease',
+  '9: a leader relies on the lease that it has waived',
+  '9: a waiver ends earlier grants',
+  '9: a leader that waives its lease does not wait',
 ] as const;
 type Mistake = (typeof MISTAKES)[number] | null;
 
@@ -39,6 +45,8 @@ interface Acceptor {
   readonly granted: number;
   readonly left: number;
   readonly voted: boolean;
+  /** An acceptor of an earlier release ignores the waiver. */
+  readonly isOld: boolean;
 }
 
 interface Term {
@@ -49,6 +57,7 @@ interface Term {
   readonly isLate: boolean;
   readonly wait: number;
   readonly lease: number;
+  readonly waives: boolean;
   readonly found: boolean;
   readonly write: 'open' | 'voted' | 'executed';
 }
@@ -69,13 +78,14 @@ const NEW: Term = {
   isLate: false,
   wait: 0,
   lease: 0,
+  waives: false,
   found: false,
   write: 'open',
 };
 
 function* successors(state: State, mistake: Mistake): Generator<State> {
   yield tick(state, mistake === '1: the wait is counted from the prepare');
-  if (state.ballot < TERMS) yield stand(state, 0);
+  if (state.ballot < TERMS) yield* stand(state, 0, mistake);
   const left = mistake === '4: a restarted acceptor reports the short lease' ? SHORT : LONG;
   for (const term of state.terms) {
     if (term.promises === QUORUM) yield* lead(state, term, mistake);
@@ -100,22 +110,28 @@ function tick(state: State, notesDelay: boolean): State {
   return at({ ...state, terms }, state.acceptors, ({ left }) => ({ left: less(left) }));
 }
 
-function stand(state: State, released: number): State {
+/** The other rules are broken without a waiver, which keeps their searches small. */
+function waiverChoices(mistake: Mistake): boolean[] {
+  return mistake === null || mistake.startsWith('9') ? [false, true] : [false];
+}
+
+function stand(state: State, released: number, mistake: Mistake): State[] {
   const ballot = state.ballot + 1;
-  return {
+  return waiverChoices(mistake).map((waives) => ({
     ...state,
     ballot,
     terms: [
       ...state.terms.filter((term) => term.promises === QUORUM && term.ballot !== released),
-      { ...NEW, ballot, released },
+      { ...NEW, ballot, released, waives },
     ],
-  };
+  }));
 }
 
 /** Terms 2 and 3 are of the same node. */
 function promise(state: State, term: Term, acceptor: Acceptor, mistake: Mistake): State {
   const isExempt = mistake === '6: a grant does not count against its holder' && acceptor.granted === 2;
-  const reported = isExempt || acceptor.granted <= term.released ? 0 : acceptor.left;
+  const isHasty = term.waives && mistake === '9: a leader that waives its lease does not wait';
+  const reported = isExempt || isHasty || acceptor.granted <= term.released ? 0 : acceptor.left;
   const left = term.isLate ? reported - 1 : reported;
   const wait = mistake === '1: the last report counts, not the largest' ? left : Math.max(term.wait, left);
   const promises = term.promises + 1;
@@ -139,25 +155,29 @@ function* lead(state: State, term: Term, mistake: Mistake): Generator<State> {
     mayAct(`2: a ${term.found ? 'value found in phase 1' : 'new value'} is revealed during the wait`)
   )
     yield { ...within(state, term, { write: 'executed', found: false }), isRevealed: true };
-  if (state.ballot < TERMS && mayAct('7: a leader hands over during its wait')) yield stand(state, term.ballot);
+  if (state.ballot < TERMS && mayAct('7: a leader hands over during its wait'))
+    yield* stand(state, term.ballot, mistake);
 }
 
 function heartbeat(state: State, term: Term, group: readonly Acceptor[], mistake: Mistake): State {
   const lease = term.ballot === 1 ? LONG : SHORT;
-  return at(within(state, term, { lease }), group, ({ promised, granted, left }) => ({
-    promised: Math.max(promised, term.ballot),
-    granted: term.ballot,
-    left:
-      (term.wait === 0 && granted < term.ballot) || mistake === '5: a shorter grant replaces a longer one'
-        ? lease
-        : Math.max(left, lease),
-  }));
+  const isRelied = !term.waives || mistake === '9: a leader relies on the lease that it has waived';
+  return at(within(state, term, { lease: isRelied ? lease : 0 }), group, ({ promised, granted, left, isOld }) => {
+    const isWaived = term.waives && !isOld;
+    const endsEarlier =
+      (term.wait === 0 && granted < term.ballot) ||
+      mistake === (isWaived ? '9: a waiver ends earlier grants' : '5: a shorter grant replaces a longer one');
+    const earlier = endsEarlier ? 0 : left;
+    const grant = isWaived ? { left: earlier } : { granted: term.ballot, left: Math.max(earlier, lease) };
+    return { promised: Math.max(promised, term.ballot), ...grant };
+  });
 }
 
-function reads({ promises, wait, lease, found }: Term, mistake: Mistake): boolean {
+function reads({ acceptors }: State, { ballot, promises, wait, lease, found }: Term, mistake: Mistake): boolean {
+  const isConfirmed = acceptors.filter(({ promised }) => promised <= ballot).length >= QUORUM;
   const isLeased = lease > 0 || mistake === '8: a leader reads without a lease';
   const isCurrent = !found || mistake === '8: a leader reads before it has executed what it found';
-  return promises === QUORUM && wait === 0 && isLeased && isCurrent;
+  return promises === QUORUM && wait === 0 && (isLeased || isConfirmed) && isCurrent;
 }
 
 function within(state: State, term: Term, change: Partial<Term>): State {
@@ -172,18 +192,29 @@ function at(state: State, group: readonly Acceptor[], change: (acceptor: Accepto
   return { ...state, acceptors: acceptors.sort((a, b) => numberOf(a) - numberOf(b)) };
 }
 
-function numberOf({ promised, granted, left, voted }: Acceptor): number {
-  return ((promised * 4 + granted) * 4 + left) * 2 + Number(voted);
+function numberOf({ promised, granted, left, voted, isOld }: Acceptor): number {
+  return (((promised * 4 + granted) * 4 + left) * 2 + Number(voted)) * 2 + Number(isOld);
 }
 
-function failover(mistake: Mistake): Model<State, State> {
-  const acceptors = Array.from({ length: 3 }, () => ({ promised: 1, granted: 0, left: 0, voted: false }));
+function failover(mistake: Mistake, oldAcceptors = 0): Model<State, State> {
+  const acceptors = Array.from({ length: 3 }, (_, index) => ({
+    promised: 1,
+    granted: 0,
+    left: 0,
+    voted: false,
+    isOld: index >= 3 - oldAcceptors,
+  }));
   const hasher = new Hasher();
-  const readers = ({ terms }: State) => terms.filter((term) => reads(term, mistake));
+  const readers = (state: State) => state.terms.filter((term) => reads(state, term, mistake));
   return {
-    initial: () => [
-      { acceptors, terms: [{ ...NEW, promises: QUORUM }], ballot: 1, isRevealed: false, hasRestarted: false },
-    ],
+    initial: () =>
+      waiverChoices(mistake).map((waives) => ({
+        acceptors,
+        terms: [{ ...NEW, promises: QUORUM, waives }],
+        ballot: 1,
+        isRevealed: false,
+        hasRestarted: false,
+      })),
     actions: (state) => [...successors(state, mistake)],
     next: (_, after) => after,
     fingerprint: ({ acceptors, terms, ballot, isRevealed, hasRestarted }, into) => {
@@ -191,8 +222,10 @@ function failover(mistake: Mistake): Model<State, State> {
         .reset()
         .words([ballot, Number(isRevealed), Number(hasRestarted)])
         .words(acceptors.map(numberOf));
-      for (const { ballot, released, promises, isLate, wait, lease, found, write } of terms)
-        hasher.words([ballot, released, promises, Number(isLate), wait, lease, Number(found)]).text(write);
+      for (const { ballot, released, promises, isLate, wait, lease, waives, found, write } of terms)
+        hasher
+          .words([ballot, released, promises, Number(isLate), wait, lease, Number(waives), Number(found)])
+          .text(write);
       hasher.finish(into);
     },
     properties: {
@@ -211,11 +244,17 @@ function failover(mistake: Mistake): Model<State, State> {
   };
 }
 
-test('no read is stale in any run of three leaders that are elected at once and wait out the old lease', () => {
+test('no read is stale in any run of three leaders that are elected at once and wait out the old lease, whichever waive theirs', () => {
   const { verdict, states, goals } = explore(failover(null));
-  assert.deepEqual([verdict, states], ['holds', 62_828]);
+  assert.deepEqual([verdict, states], ['holds', 165_782]);
   for (const [goal, witness] of Object.entries(goals)) assert.ok(witness !== null, `never: ${goal}`);
 });
+
+for (const oldAcceptors of [1, 2]) {
+  wideTest(`no read is stale if ${oldAcceptors} of the acceptors ignore the waiver`, {}, () => {
+    assert.equal(explore(failover(null, oldAcceptors)).verdict, 'holds');
+  });
+}
 
 for (const mistake of MISTAKES) {
   test(`the checker finds a stale read without rule ${mistake}`, () => {

@@ -270,6 +270,48 @@ test('a restarted acceptor reports the longest lease only until a later leader h
   assert.deepEqual([leftMs('a'), leftMs('b')], [250, 900]); // b may have granted c itself a long one
 });
 
+describe('a leader that waives its lease', () => {
+  const waiving = (names: string) =>
+    class extends Replica {
+      constructor(options) {
+        super({ ...options, waivesLease: names.includes(options.node) });
+      }
+    };
+
+  test('holds none, still polls for expired client leases, and is replaced without a wait', (t) => {
+    const group = new HandGroup('abc', {}, waiving('a'));
+    group.begin('a');
+    const due = t.mock.method(group.replica('a').learner.machine, 'due');
+    group.heartbeat('a', 'abc');
+    assert.equal(due.mock.callCount(), 1);
+    assert.equal(group.replica('a').holdsLease(group.nowMs), false);
+    failOver(group);
+    assert.equal(group.replica('c').leader.term.isWaiting, false);
+    assert.equal(readsStale(group), false);
+  });
+
+  test('waits out an earlier lease, and leaves it standing for its own successor', () => {
+    const group = leased(waiving('bc'));
+    failOver(group);
+    assert.ok(group.replica('c').leader.term.isWaiting);
+    depose(group);
+    group.give('b', { type: 'disconnected', node: 'c' });
+    group.settle('bc');
+    assert.ok(group.replica('b').leader.term.isWaiting);
+    assert.equal(readsStale(group), false);
+  });
+
+  test('is not deposed by a member that rejoins', () => {
+    const group = new HandGroup('abc', {}, waiving('abc'));
+    group.begin('a');
+    group.crash('c');
+    group.boot('c');
+    group.suspect('c');
+    group.settle('abc');
+    assert.ok(group.replica('a').isLeader);
+  });
+});
+
 test('members that know of no wait are granted a second, and are promised nothing during it', () => {
   const group = new HandGroup('abc');
   const ballot = { round: 1, node: 'a' };
@@ -326,6 +368,13 @@ describe('in virtual time', () => {
     assert.ok(isKept());
     group.run(25_000);
     assert.ok(failoverMs(group) < 500);
+  });
+
+  test('followers that stall together for seconds keep their leader', () => {
+    const { group, leader, isKept } = settled();
+    for (const node of group.others(leader)) group.sim.pause(node, 3_000);
+    group.run(4_000);
+    assert.ok(isKept());
   });
 
   test('a machine that holds up all members at once changes no leader', () => {

@@ -20,6 +20,8 @@ export class FailureDetector {
   heardAtMs: number = Number.NEGATIVE_INFINITY;
   /** Latest ballot whose failed election has been counted. Each ballot doubles the timeout only once. */
   failed: Ballot = NO_BALLOT;
+  /** Time until which an announced large proposal explains the leader's silence, or null if none is announced. */
+  busyUntilMs: number | null = null;
 
   constructor(timing: Timing) {
     this.timeoutMs = electionTimeoutMs(timing);
@@ -30,20 +32,39 @@ export class FailureDetector {
    * because the gap may have been an outage instead of slowness.
    */
   onHeartbeat(
-    { ballot, leaseMs = LEASE_MS_MAX }: Pick<Heartbeat, 'ballot' | 'leaseMs'>,
+    { ballot, leaseMs = LEASE_MS_MAX, busyMs }: Pick<Heartbeat, 'ballot' | 'leaseMs' | 'busyMs'>,
     isOwn: boolean,
     nowMs: number,
     timing: Timing,
   ): void {
     const gapMs = isSameBallot(ballot, this.ballot) ? nowMs - this.heardAtMs : 0;
     const narrowedMs = this.timeoutMs / (1 + gapMs / NARROWING_MS);
-    const widenedMs = isOwn ? 0 : Math.min(GAPS * gapMs, 2 * this.timeoutMs);
+    const widenedMs = isOwn ? 0 : this.widenedMs(gapMs);
     // A leader requests a longer lease when its round trips are slow. An election would be just as slow, so the minimum
     // election timeout grows by as much as the lease has.
     const leastMs = timing.electionMs + (isOwn ? 0 : Math.max(0, leaseMs - timing.leaseMs));
     this.limit(Math.max(narrowedMs, widenedMs, leastMs), timing);
     this.ballot = ballot;
     this.heardAtMs = nowMs;
+    this.busyUntilMs = busyMs === undefined || isOwn ? null : nowMs + busyMs;
+  }
+
+  /** A large proposal counts as a heartbeat. If it was announced, the gap before it was no outage, and counts in full. */
+  onLargeProposal(nowMs: number, timing: Timing): void {
+    const gapMs = nowMs - this.heardAtMs;
+    const widenedMs = this.busyMs(nowMs) > 0 ? GAPS * gapMs : this.widenedMs(gapMs);
+    this.limit(Math.max(this.timeoutMs, widenedMs), timing);
+    this.heardAtMs = nowMs;
+    this.busyUntilMs = null;
+  }
+
+  /** Returns for how much longer an announced large proposal explains the leader's silence. */
+  busyMs(nowMs: number): number {
+    return Math.max(0, (this.busyUntilMs ?? nowMs) - nowMs);
+  }
+
+  private widenedMs(gapMs: number): number {
+    return Math.min(GAPS * gapMs, 2 * this.timeoutMs);
   }
 
   /**

@@ -3,14 +3,18 @@ import { assert } from '../kernel/assert.ts';
 import { renewedOften } from '../kernel/data/renewed.ts';
 import { type Ballot, isSameBallot } from './ballot.ts';
 import { batchOf, CommandSet, commandsOf } from './batch.ts';
+import { DrainRate } from './drain-rate.ts';
 import type { Candidate } from './election.ts';
 import { commandBytes, NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
 import { everyone, isAcceptQuorum, type Membership } from './membership.ts';
 import type { Accept, Accepted, Command, Heartbeat, HeartbeatAck, Request, Value } from './messages.ts';
 import { untilBeatMs } from './node-heartbeat.ts';
 import { driftFactor, electionTimeoutMs, LEASE_MS_MAX, leaseGapMs } from './options.ts';
+import { QuorumContact, silenceLimitMs } from './quorum-contact.ts';
 import type { Replica } from './replica.ts';
+import { isLarge, RetryTimeout, type Transmission } from './retry-timeout.ts';
 import { EARLY, Role } from './role.ts';
+import { hasTimeFor } from './send-window.ts';
 import { acknowledgesItself } from './sessions.ts';
 
 /**
@@ -18,37 +22,22 @@ import { acknowledgesItself } from './sessions.ts';
  */
 const DIGITS = [...'123456789abcdef'];
 const ID_DIGITS = 15;
-/**
- * A proposal's retransmission timeout doubles with each resend, in case the link is just slow, up to this many times.
- */
-const DOUBLINGS_MAX = 4;
 /** A member that has missed all heartbeats for this long was cut off. */
 const OUTAGE_MS_MIN = 1_000;
-/** A pipeline up to this size costs little to resend, so it is resent without backoff if it seems lost. */
-const SMALL_PIPELINE_BYTES = 16 * 1024;
 /**
  * Delay before the leader sends an extra heartbeat to announce chosen slots. A client that writes sequentially triggers
  * the next proposal within this time, and that proposal carries the announcement instead.
  */
 const ANNOUNCE_DELAY_MS = 1;
-/**
- * Number of election timeouts after which the leader considers a member down. Followers detect a dead leader sooner.
- */
-const SILENT_TIMEOUTS = 4;
-/** Replaces `SILENT_TIMEOUTS` if the operator has chosen the election timeout, which then has its own margin. */
-const SILENT_TIMEOUTS_CHOSEN = 2;
 /** How long a leadership transfer waits for its transferee to respond. */
 const TRANSFEREE_TIMEOUT_MS = 1_000;
-/** Factors applied to the lease length at each heartbeat: it grows if the lease has lapsed, and shrinks otherwise. */
-const LEASE_WIDENING = 1.25;
-const LEASE_NARROWING = 0.99;
 
 /** A value that is proposed but not yet chosen. */
-export interface Proposal {
+export interface Proposal extends Transmission {
   readonly value: Value;
   readonly votes: Set<NodeId>;
-  readonly bytes: number;
-  sentAtMs: number;
+  /** Time of the latest vote for an earlier slot, or of the proposal. Votes come in slot order. */
+  waitingSinceMs: number;
   /** Number of times that the proposal was sent. */
   copies: number;
 }
@@ -113,6 +102,12 @@ export interface Term {
   /** Number of the last heartbeat sent. */
   beat: number;
   readonly progress: Map<NodeId, Progress>;
+  /** @internal */
+  readonly contact: QuorumContact;
+  /** Measures how long a quorum takes to vote for a large proposal. @internal */
+  readonly timeout: RetryTimeout;
+  /** @internal */
+  readonly drainRate: DrainRate;
   /** Slot of the membership change that added each member, for the members added during this term. */
   readonly addedAt: Map<NodeId, Slot>;
   /** Time of the election, by the leader's clock. */
@@ -148,11 +143,11 @@ export interface Term {
  *     acceptor         grants 250 ms      promises, "150 ms left"    │
  *     new leader                     prepare    elected, proposes ··· waits ┤ executes, answers
  *
- * docs/internals/replication.md lists all eight failover rules.
+ * docs/internals/replication.md lists all failover rules.
  */
 export class Leader extends Role {
   /** @internal */
-  static readonly laterClasses: readonly object[] = [CommandSet];
+  static readonly laterClasses: readonly object[] = [CommandSet, DrainRate, QuorumContact, RetryTimeout];
   /** Null unless this replica is the leader. @internal */
   term: Term | null = null;
 
@@ -185,6 +180,9 @@ export class Leader extends Role {
       proposedBytes: 0,
       beat: 0,
       progress: new Map(),
+      contact: new QuorumContact(),
+      timeout: new RetryTimeout(replica.timing.retryMs),
+      drainRate: new DrainRate(),
       addedAt: new Map(),
       sinceMs: this.now(),
       beatAtMs: this.now(),
@@ -260,20 +258,50 @@ export class Leader extends Role {
 
   // ----------------------------------------------------------------------------------------------- phase 2
 
-  onRequest({ command }: Request, { election, limits, node }: Replica): void {
+  onRequest(request: Request, replica: Replica): void {
+    const { command } = request;
+    const { election, limits, node } = replica;
     if (command.type === 'execute' && acknowledgesItself(command)) return this.refuse(command, 'acknowledged', false);
     const { term } = this;
     if (term === null) {
       const { leader } = election;
       if (leader === null || leader === node) return this.refuse(command, 'noLeader', true);
-      return this.send(this.peer(leader), { type: 'request', command });
+      return this.send(this.peer(leader), request);
     }
-    if (term.inFlight.has(command)) return;
-    if (term.queueBytes >= limits.queueBytesMax) return this.refuse(command, 'overloaded', true);
+    if (term.inFlight.has(command) || this.answerLateCopy(command, term, replica)) return;
+    if (term.queueBytes >= limits.queueBytesMax || wouldMissDeadline(request, term))
+      return this.refuse(command, 'overloaded', true);
     term.inFlight.add(command);
     term.queue.push(command);
     term.queueBytes += commandBytes(command);
     if (term.queue.length === 1) this.setTimer('propose', 0);
+  }
+
+  /** Answers a copy of an executed command from the session table, to keep it out of the log. Returns whether it did. */
+  private answerLateCopy(command: Command, term: Term, { learner }: Replica): boolean {
+    if (command.type !== 'execute' || term.isWaiting || learner.commandsExecuted !== null) return false;
+    const known = learner.sessions.recall(command, this.replicatedNowMs(term));
+    if (known !== null) learner.reply(command, known);
+    return known !== null;
+  }
+
+  /** Once the recovered slots are executed, answers the queued copies of their commands. @internal */
+  answerQueuedCopies(replica: Replica): void {
+    const { term } = this;
+    if (term === null || replica.learner.chosen !== term.recoveredThrough) return;
+    for (const command of term.queue.splice(0)) {
+      if (this.answerLateCopy(command, term, replica)) {
+        term.queueBytes -= commandBytes(command);
+        term.inFlight.delete(command);
+      } else {
+        term.queue.push(command);
+      }
+    }
+  }
+
+  /** Replicated time uses no wall clock, so that clock skew between leaders cannot expire sessions or leases. */
+  private replicatedNowMs({ reachedMs, sinceMs }: Term): number {
+    return reachedMs + Math.floor(this.now() - sinceMs);
   }
 
   /**
@@ -298,8 +326,18 @@ export class Leader extends Role {
       const bytes = sizeOf(value);
       term.proposedBytes += bytes;
       term.proposals = renewedOften(term.proposals, slot);
-      term.proposals.set(slot, { value, votes: new Set(), bytes, sentAtMs: this.now(), copies: 1 });
-      this.sendAccept(replica.participants(), slot, value, term.ballot, learner.chosen);
+      const proposal: Proposal = {
+        value,
+        votes: new Set(),
+        bytes,
+        sentAtMs: this.now(),
+        waitingSinceMs: this.now(),
+        copies: 1,
+        isResent: false,
+        doublings: term.timeout.inheritedDoublings(bytes),
+      };
+      term.proposals.set(slot, proposal);
+      this.sendAccept(replica.participants(), slot, proposal, term, replica);
     }
   }
 
@@ -340,14 +378,16 @@ export class Leader extends Role {
     const change = membership && reconfiguration.pending?.change;
     if (change && passiveLearners?.isPassiveChange(change, learner.membership)) return { type: 'listener', change };
     if (membership !== null) return { type: 'membership', membership };
-    // Replicated time uses no wall clock, so that clock skew between leaders cannot expire sessions or leases.
-    const timeMs = term.reachedMs + Math.floor(this.now() - term.sinceMs);
+    const timeMs = this.replicatedNowMs(term);
     if (term.due.length > 0) {
       const commands = term.due;
       term.due = [];
       return { type: 'due', timeMs, commands };
     }
-    if (term.queue.length > 0 && !learner.isFlushBehind(limits))
+    // Clients resend their commands to a new leader, so the queue may hold copies of large values that it has recovered.
+    const mayHoldCopies =
+      learner.chosen < term.recoveredThrough && isLarge(Math.min(term.proposedBytes, term.queueBytes));
+    if (term.queue.length > 0 && !mayHoldCopies && !learner.isFlushBehind(limits))
       return batchOf(
         takeBatch(term, limits.batchBytesMax),
         timeMs,
@@ -360,7 +400,12 @@ export class Leader extends Role {
     return null;
   }
 
-  private sendAccept(nodes: Iterable<NodeId>, slot: Slot, value: Value, ballot: Ballot, chosen: Slot): void {
+  /** Heartbeats queue behind a proposal, so the followers are warned of one that may take long to arrive. */
+  private sendAccept(nodes: readonly NodeId[], slot: Slot, proposal: Proposal, term: Term, replica: Replica): void {
+    const { value, bytes } = proposal;
+    const { ballot, timeout } = term;
+    const { chosen } = replica.learner;
+    if (timeout.isExpensive(bytes, this.now())) this.sendHeartbeat(nodes, replica, Math.ceil(timeout.lengthMs(bytes)));
     const accept: Accept = { type: 'accept', ballot, slot, value, chosen }; // one object for all members, so it is encoded once
     for (const node of nodes) this.send(this.peer(node), accept, EARLY);
   }
@@ -368,11 +413,26 @@ export class Leader extends Role {
   onAccepted(from: Address, { ballot, slot }: Accepted, replica: Replica): void {
     const { term } = this;
     if (term === null || !isSameBallot(term.ballot, ballot)) return;
-    term.proposals.get(slot)?.votes.add(nodeOf(from));
+    const voted = term.proposals.get(slot);
+    if (voted !== undefined) this.countVote(from, voted, term, replica);
     // This member is making progress and votes in slot order, so its votes for later proposals are probably waiting for
     // its disk, not lost. Delay the retransmission of those proposals.
-    for (const [later, proposal] of term.proposals) if (later > slot) proposal.sentAtMs = this.now();
+    for (const [later, proposal] of term.proposals) if (later > slot) proposal.waitingSinceMs = this.now();
     this.executeChosen(replica);
+  }
+
+  /** Only large proposals are measured. Copies of a small one are cheap, and its loss stalls the whole log. */
+  private countVote(from: Address, proposal: Proposal, { timeout }: Term, { learner: { membership } }: Replica): void {
+    const isMeasured = isLarge(proposal.bytes) && !this.isChosen(proposal, membership);
+    proposal.votes.add(nodeOf(from));
+    if (!isMeasured) return;
+    this.noteContact(from);
+    if (this.isChosen(proposal, membership)) timeout.onReply(proposal, 0, this.now());
+  }
+
+  /** Notes a sign of life from a member. Large messages count too, because acknowledgements queue behind them. @internal */
+  noteContact(from: Address): void {
+    if (this.term?.progress.has(nodeOf(from))) this.term.contact.heardAtMs.set(nodeOf(from), this.now());
   }
 
   /**
@@ -405,6 +465,7 @@ export class Leader extends Role {
     for (const node of [...oldMembers, ...newMembers]) {
       if (oldMembers.has(node) && newMembers.has(node)) continue;
       term.progress.delete(node);
+      term.contact.heardAtMs.delete(node);
       if (newMembers.has(node)) term.addedAt.set(node, slot);
       else term.addedAt.delete(node);
     }
@@ -418,6 +479,7 @@ export class Leader extends Role {
       if (slot > chosen) continue;
       term.proposals.delete(slot);
       term.proposedBytes -= bytes;
+      term.drainRate.onChosen(bytes, isLarge(term.queueBytes), this.now());
       for (const command of commandsOf(value)) term.inFlight.delete(command);
     }
     assert(
@@ -435,15 +497,16 @@ export class Leader extends Role {
     const { timing } = replica;
     if (this.now() - term.beatAtMs > electionTimeoutMs(timing)) term.awakeSinceMs = this.now();
     term.beatAtMs = this.now();
-    if (!this.hasActiveQuorum(replica)) return replica.resign('noQuorum');
+    if (this.isQuorumSilent(LEASE_MS_MAX, term, replica)) return replica.resign('noQuorum');
+    term.contact.isCutOff = this.isQuorumSilent(term.leaseMs, term, replica);
     if (replica.isLowOnSpace && this.hasTransfereeWithSpace(term, replica)) this.transferLeadership(replica);
     this.continueTransfer(replica);
     if (this.term === null) return;
     replica.reconfiguration.resume(replica);
     if (replica.quiescence?.tryQuiesce(term, replica)) return;
-    term.leaseMs = this.nextLeaseMs(term, replica);
+    term.leaseMs = term.contact.nextLeaseMs(term.leaseMs, this.hasLeaseLapsed(term, replica), this.now(), replica);
     this.sendHeartbeat(replica.participants(), replica);
-    this.resendProposals(term, replica);
+    if (!term.contact.isCutOff) this.resendProposals(term, replica);
     if (this.isRenewingOnTime(replica)) this.collectDue(term, replica);
     if (term.due.length > 0) this.propose(replica);
     if (replica.soleMember?.tryPause(term, replica)) return;
@@ -461,34 +524,35 @@ export class Leader extends Role {
    * Resends overdue proposals to the voters that have not voted. If one of those has acknowledged a later heartbeat, its
    * link is not congested and the proposal or the vote was probably lost. Backing off would then only stall the log.
    */
-  private resendProposals(term: Term, { learner, timing }: Replica): void {
-    for (const [slot, proposal] of term.proposals) {
-      const waitedMs = this.now() - proposal.sentAtMs;
-      if (waitedMs < timing.retryMs) continue;
-      const silent = learner.membership.voters.filter((voter) => !proposal.votes.has(voter));
+  private resendProposals(term: Term, replica: Replica): void {
+    const { proposals, proposedBytes, progress, timeout } = term;
+    const nowMs = this.now();
+    let aheadBytes = 0;
+    for (const [slot, proposal] of proposals) {
+      aheadBytes = Math.max(aheadBytes, proposal.bytes);
+      const sinceMs = Math.max(proposal.sentAtMs, proposal.waitingSinceMs);
+      if (nowMs - sinceMs < replica.timing.retryMs) continue;
+      const silent = replica.learner.membership.voters.filter((voter) => !proposal.votes.has(voter));
       const seemsLost =
-        term.proposedBytes <= SMALL_PIPELINE_BYTES &&
-        silent.some((voter) => (term.progress.get(voter)?.sentAtMs ?? Number.NEGATIVE_INFINITY) > proposal.sentAtMs);
-      if (!seemsLost && waitedMs < timing.retryMs * 2 ** Math.min(proposal.copies - 1, DOUBLINGS_MAX)) continue;
-      proposal.sentAtMs = this.now();
+        !isLarge(proposedBytes) &&
+        silent.some((voter) => (progress.get(voter)?.sentAtMs ?? Number.NEGATIVE_INFINITY) > sinceMs);
+      if (!seemsLost && !timeout.isOverdue({ ...proposal, sentAtMs: sinceMs }, nowMs, aheadBytes)) continue;
+      timeout.onTimeout(proposal);
+      timeout.onSent(proposal, true, nowMs);
       proposal.copies += 1;
-      this.sendAccept(silent, slot, proposal.value, term.ballot, learner.chosen);
+      this.sendAccept(silent, slot, proposal, term, replica);
     }
   }
 
-  /**
-   * Returns the length of leader lease to request next. It grows if the last lease expired before it was renewed, which
-   * means that it is too short for the current network or event loop delays. Otherwise it slowly shrinks.
-   */
-  private nextLeaseMs({ leaseMs, isWaiting }: Term, replica: Replica): number {
+  /** Returns whether the last lease expired before it was renewed. */
+  private hasLeaseLapsed({ isWaiting }: Term, replica: Replica): boolean {
     const wasGranted = !isWaiting && this.isAcknowledged(replica.learner.membership, () => true);
-    const factor = wasGranted && !this.isRenewingOnTime(replica) ? LEASE_WIDENING : LEASE_NARROWING;
-    return Math.floor(Math.min(LEASE_MS_MAX, Math.max(replica.timing.leaseMs, factor * leaseMs)));
+    return wasGranted && !this.isRenewingOnTime(replica);
   }
 
-  /** Returns whether the leader lease holds, or has lapsed only because the heartbeat interval is long. */
+  /** Returns whether acknowledgements arrive in time to keep up a lease, apart from a long heartbeat interval. */
   private isRenewingOnTime(replica: Replica): boolean {
-    return replica.holdsLease(this.now() - leaseGapMs(replica.timing));
+    return this.hasRecentQuorum(this.now() - leaseGapMs(replica.timing), replica);
   }
 
   /**
@@ -504,11 +568,12 @@ export class Leader extends Role {
     if (this.term?.proposals.size === 0) this.sendHeartbeat(replica.participants(), replica);
   }
 
-  sendHeartbeat(nodes: Iterable<NodeId>, replica: Replica): void {
+  sendHeartbeat(nodes: Iterable<NodeId>, replica: Replica, busyMs = 0): void {
     const { term } = this;
     if (term === null) return;
     term.beat += 1;
-    const { ballot, beat, leaseMs } = term;
+    const { ballot, beat } = term;
+    const { isCutOff } = term.contact;
     const { chosen, membership } = replica.learner;
     const isFull = !isAcceptQuorum(membership, { has: (voter) => !this.isLowOnSpace(voter, replica) });
     const heartbeat: Heartbeat = {
@@ -516,11 +581,14 @@ export class Leader extends Role {
       ballot,
       beat,
       sentAtMs: this.now(),
-      leaseMs,
+      leaseMs: isCutOff ? 0 : term.leaseMs,
       hasWaited: !term.isWaiting,
       chosen,
       isFull,
-      ...(replica.quiescence !== null && replica.quiescence.proposedFrom !== null && { rests: true }),
+      ...(replica.waivesLease && { waivesLease: true }),
+      ...(isCutOff && { isCutOff }),
+      ...(busyMs > 0 && { busyMs }),
+      ...(!isCutOff && replica.quiescence !== null && replica.quiescence.proposedFrom !== null && { rests: true }),
     };
     for (const node of nodes) this.send(this.peer(node), heartbeat, EARLY);
   }
@@ -534,9 +602,10 @@ export class Leader extends Role {
     const known = term.progress.get(nodeOf(from));
     if (known === undefined || known.beat < beat)
       term.progress.set(nodeOf(from), { beat, sentAtMs, leaseMs, chosen, isLowOnSpace });
+    this.noteContact(from);
     // A slow link delays heartbeats, but loses none. After an outage, the backoff would stall the log for as long again.
     if (known !== undefined && beat > known.beat + 1 && sentAtMs - known.sentAtMs > OUTAGE_MS_MIN)
-      for (const proposal of term.proposals.values()) proposal.copies = 1;
+      term.timeout.resetBackoff(term.proposals.values());
   }
 
   /**
@@ -550,26 +619,33 @@ export class Leader extends Role {
     return Math.min(through, ...executed) as Slot;
   }
 
+  /** Returns whether this replica holds the leader lease at `nowMs` of its own clock, and so may serve reads locally. */
+  holdsLease(nowMs: number, replica: Replica): boolean {
+    return !replica.waivesLease && this.hasRecentQuorum(nowMs, replica);
+  }
+
   /**
-   * Returns whether this replica holds the leader lease at `nowMs` of its own clock, and so may serve reads locally. A
-   * phase-2 quorum must have acknowledged heartbeats that satisfy `nowMs < sentAtMs + driftFactor * leaseMs`.
+   * Returns whether a phase-2 quorum has acknowledged heartbeats that satisfy `nowMs < sentAtMs + driftFactor * leaseMs`.
+   * That is a lease, unless the heartbeats waived it. @internal
    */
-  holdsLease(nowMs: number, { learner: { membership }, timing }: Replica): boolean {
+  hasRecentQuorum(nowMs: number, { learner: { membership }, timing }: Replica): boolean {
     if (this.term === null || this.term.isWaiting) return false;
     const share = driftFactor(timing);
     return this.isAcknowledged(membership, ({ sentAtMs, leaseMs }) => nowMs < sentAtMs + share * leaseMs);
   }
 
-  /**
-   * Raft's CheckQuorum. A leader that can send but not receive must step down, or its heartbeats would block every
-   * election.
-   */
-  private hasActiveQuorum(replica: Replica): boolean {
-    const afterMs = this.activityCutoffMs(replica);
-    return (
-      this.isInGracePeriod(replica) ||
-      this.isAcknowledged(replica.learner.membership, ({ sentAtMs }) => sentAtMs > afterMs)
-    );
+  /** Returns whether no quorum has responded for longer than a lease of `leaseMs`, or a large proposal, explains. */
+  private isQuorumSilent(
+    leaseMs: number,
+    { awakeSinceMs, contact, proposals, timeout }: Term,
+    replica: Replica,
+  ): boolean {
+    const limitMs = silenceLimitMs(leaseMs, replica);
+    const isSilentSince = (sinceMs: number) =>
+      awakeSinceMs <= sinceMs && !contact.hasHeardQuorumSince(sinceMs, replica);
+    if (!isSilentSince(this.now() - limitMs)) return false;
+    const bytes = Math.max(0, ...proposals.values().map((proposal) => proposal.bytes));
+    return isSilentSince(this.now() - limitMs - timeout.expectedMs(bytes));
   }
 
   /** Returns whether the leader was elected or woken so recently that members may not have had time to respond. */
@@ -589,9 +665,8 @@ export class Leader extends Role {
   }
 
   /** Returns the liveness cutoff: a member counts as alive if it has acknowledged a heartbeat sent after this time. */
-  private activityCutoffMs({ detector, timing }: Replica): number {
-    const timeouts = timing.toleratedStallMs === undefined ? SILENT_TIMEOUTS : SILENT_TIMEOUTS_CHOSEN;
-    return this.now() - timeouts * Math.max(detector.timeoutMs, this.term?.leaseMs ?? 0);
+  private activityCutoffMs(replica: Replica): number {
+    return this.now() - silenceLimitMs(this.term?.leaseMs ?? 0, replica);
   }
 
   /** Returns whether the latest acknowledgements of a phase-2 quorum satisfy `counts`. */
@@ -678,6 +753,10 @@ export class Leader extends Role {
       .filter((voter) => voter !== replica.node && (named === null || voter === named))
       .sort((a, b) => shortage(a) - shortage(b) || executed(b) - executed(a) || beat(b) - beat(a));
   }
+}
+
+function wouldMissDeadline({ timeoutMs }: Request, { drainRate, proposedBytes, queueBytes }: Term): boolean {
+  return timeoutMs !== undefined && !hasTimeFor(drainRate.drainMs(proposedBytes + queueBytes), timeoutMs);
 }
 
 function takeBatch(term: Term, bytesMax: number): readonly Command[] {

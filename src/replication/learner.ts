@@ -7,12 +7,12 @@ import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.t
 import { commandsOf } from './batch.ts';
 import { NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
 import { isSound, type Membership, membershipOf, quorumSizes } from './membership.ts';
-import type { Command, Flushed, PaxosMessage } from './messages.ts';
+import type { Command, Execute, Flushed, PaxosMessage } from './messages.ts';
 import type { Limits } from './options.ts';
 import type { Replica, ReplicaOptions } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 import { ballotV4, membershipV4, slotV4 } from './schema.ts';
-import { Sessions } from './sessions.ts';
+import { type FinishedExecution, Sessions } from './sessions.ts';
 import type { Consequences, Moment, Outcome, StateMachine } from './state-machine.ts';
 
 /** Key of the row that records the last slot whose effects are in the storage, like etcd's consistent index. */
@@ -397,21 +397,24 @@ export class Learner extends Role {
         if (isLeader) this.send(command.client, { type: 'opened', nonce: command.nonce, session }, EARLY);
         continue;
       }
-      const { client, session, sequence, principal } = command;
+      const { principal } = command;
       if (principal !== moment.principal) moment = { ...at, principal };
       const isResumed = this.isResumed(index);
       if (!isResumed && this.yieldsBeforeCommand()) return index;
       const run = () => this.step(command.body, isResumed, moment, isLeader);
       const result = isResumed ? this.sessions.resume(command, run) : this.sessions.execute(command, at.timeMs, run);
       if (result.type === 'unfinished') return index;
-      if (!isLeader) continue;
-      if (result.type === 'refused') this.refuse(command, result.reason, result.reason === 'sessionExpired');
-      else {
-        const reply = this.machine.answer(command.body, result.outcome, principal);
-        this.send(client, { type: 'reply', session, sequence, reply }, EARLY);
-      }
+      if (isLeader) this.reply(command, result);
     }
     return null;
+  }
+
+  /** @internal */
+  reply(command: Execute, result: FinishedExecution): void {
+    if (result.type === 'refused') return this.refuse(command, result.reason, result.reason === 'sessionExpired');
+    const { client, session, sequence, principal, body } = command;
+    const reply = this.machine.answer(body, result.outcome, principal);
+    this.send(client, { type: 'reply', session, sequence, reply }, EARLY);
   }
 
   private emitConsequences({ messages, damaged }: Consequences, isLeader: boolean): void {

@@ -136,6 +136,10 @@ export function sizeOf(value: Value): number {
   return bytes;
 }
 
+export function sizeOfVotes(votes: readonly Vote[]): number {
+  return votes.reduce((sum, { value }) => sum + sizeOf(value), 0);
+}
+
 /** Estimates the encoded size of a command in bytes. */
 export function commandBytes(command: Command): number {
   return 64 + (command.type === 'execute' ? command.body.length : 0);

@@ -58,7 +58,12 @@ export type Execute = {
 // Pre-vote asks whether an acceptor would promise. It changes no state, so a node that returns from a partition cannot
 // depose the leader.
 export type PreVote = { readonly type: 'preVote'; readonly ballot: Ballot; readonly chosen: Slot };
-export type PreVoteGranted = { readonly type: 'preVoteGranted'; readonly ballot: Ballot };
+export type PreVoteGranted = {
+  readonly type: 'preVoteGranted';
+  readonly ballot: Ballot;
+  /** Size of the first page of votes with which the acceptor would answer a `prepare`, if that is large. @internal */
+  readonly pageBytes?: number;
+};
 
 // Phase 1 runs once per election and covers every slot from `from` on. Long replies are paged.
 export type Prepare = {
@@ -72,6 +77,8 @@ export type Prepare = {
    * versions do not, so an acceptor ignores their `prepare` while a lease that it granted is running.
    */
   readonly waits?: boolean;
+  /** Set on the first request for a large or a further page: how long the candidate will wait for it. @internal */
+  readonly pageTimeoutMs?: number;
 };
 export type Promised = {
   readonly type: 'promised'; //                                                                                   1b
@@ -108,6 +115,12 @@ export type Heartbeat = {
   readonly leaseMs?: number;
   /** True once this leader has waited until the leases of all earlier leaders expired. */
   readonly hasWaited?: boolean;
+  /** The leader never relies on a lease, so the acceptor need not grant one. `leaseMs` then only paces timeouts. @internal */
+  readonly waivesLease?: boolean;
+  /** The leader hears no quorum, so this heartbeat must not prevent an election. See `quorum-contact.ts`. @internal */
+  readonly isCutOff?: boolean;
+  /** A large proposal follows, and may hold up the leader's next message for this long. @internal */
+  readonly busyMs?: number;
   readonly chosen: Slot;
   /** No quorum has enough free disk space, so commands that need space must be refused. */
   readonly isFull: boolean;
@@ -220,7 +233,12 @@ export type SnapshotRows = {
 };
 export type Entry = readonly [key: string, value: Uint8Array];
 
-export type Request = { readonly type: 'request'; readonly command: Command };
+export type Request = {
+  readonly type: 'request';
+  readonly command: Command;
+  /** For a large command, the time left until its client gives up. An overloaded leader sheds by it. @internal */
+  readonly timeoutMs?: number;
+};
 export type Reply = {
   readonly type: 'reply';
   readonly session: number;

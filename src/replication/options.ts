@@ -14,7 +14,7 @@ export interface Timing {
    * closes. Default: none, so a closed connection starts an election at once.
    */
   readonly toleratedStallMs?: number;
-  /** Time after which an unanswered message is resent. Default: 250. */
+  /** Minimum time after which an unanswered message is resent. It grows on slow links. Default: 250. */
   readonly retryMs: number;
   /**
    * Maximum drift rate of any node's clock, as a fraction of real time. Reads under the leader lease are linearizable

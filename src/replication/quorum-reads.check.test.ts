@@ -110,6 +110,8 @@ interface Scenario {
   readonly inputs: readonly Input[];
   /** The members whose mode is `quorum`. */
   readonly quorum: string;
+  /** The members that waive their lease. */
+  readonly waiving?: string;
   readonly membership?: Membership;
 }
 
@@ -135,13 +137,21 @@ const SCENARIOS = {
     quorum: 'abce',
     membership: membershipOf([...'abce'], { prepare: 3, accept: 2 }),
   },
+  'a deposed leader that has waived its lease, among members with lease reads': {
+    inputs: [read('a', 1), TAKE_OVER, write('c'), read('d', 2)],
+    quorum: '',
+    waiving: 'a',
+  },
   'a voter of a new leader': { inputs: [write('a'), TAKE_OVER, read('b', 1)], quorum: 'abcd' },
   'a new leader': { inputs: [write('a'), TAKE_OVER, read('c', 1)], quorum: 'abcd' },
 } satisfies Record<string, Scenario>;
 
 type Roles = Parameters<typeof replicaWith>[0];
 
-function check({ inputs, quorum, membership = THREE_VOTERS }: Scenario, mutant: Roles = {}): Result<unknown, unknown> {
+function check(
+  { inputs, quorum, waiving = '', membership = THREE_VOTERS }: Scenario,
+  mutant: Roles = {},
+): Result<unknown, unknown> {
   const Base = replicaWith(
     { acceptor: HastyAcceptor, election: ModelElection, leader: FrozenLeader, reader: ModelReader, ...mutant },
     Synod,
@@ -165,7 +175,9 @@ function check({ inputs, quorum, membership = THREE_VOTERS }: Scenario, mutant: 
     const storage = storageOf('replica');
     const reads: ReadMode = quorum.includes(node) ? 'quorum' : 'lease';
     const options = { node, life, timing: DEFAULT_TIMING, limits: DEFAULT_LIMITS, initial, reads, storage };
-    return new Map([['replica', new Started({ ...options, machine: new Journal(storage) })]]);
+    return new Map([
+      ['replica', new Started({ ...options, waivesLease: waiving.includes(node), machine: new Journal(storage) })],
+    ]);
   };
   const model = processModel({
     nodes: new Map(everyone(membership).map((node) => [node, define])),

@@ -6,8 +6,8 @@
  * arrived.
  *
  * With quorum reads (`ReadMode`), only the second way counts, so no clock is trusted. One round of heartbeats confirms
- * all reads that arrived before it was sent. Reads that arrive during a round share the next one. Leases are still
- * granted and waited out, so the members of a group may differ in mode and in version.
+ * all reads that arrived before it was sent. Reads that arrive during a round share the next one. Earlier leaders'
+ * leases are still waited out, so the members of a group may differ in mode and in version.
  *
  * A follower batches its reads:
  *   1. It sends one `readIndex` for all reads that have arrived.
@@ -102,12 +102,13 @@ export class Reader extends Role {
 
   /** Returns whether the leader may answer a read now, without a round of heartbeats. */
   isConfirmedByLease(replica: Replica): boolean {
-    return this.trustsLease(replica) && replica.holdsLease(this.now());
+    if (!this.trustsLease(replica)) return false;
+    return replica.waivesLease ? replica.leader.hasRecentQuorum(this.now(), replica) : replica.holdsLease(this.now());
   }
 
-  /** A sole voter is a quorum by itself, so its lease is safe with any clock. */
-  protected trustsLease({ learner: { membership }, node }: Replica): boolean {
-    if (this.mode === 'lease' && !this.isQuorumRequested) return true;
+  /** A sole voter is a quorum by itself, so it can rely on its own acknowledgement with any clock, and without a grant. */
+  protected trustsLease({ learner: { membership }, node, waivesLease }: Replica): boolean {
+    if (this.mode === 'lease' && !waivesLease && !this.isQuorumRequested) return true;
     return membership.voters.length === 1 && membership.voters[0] === node;
   }
 

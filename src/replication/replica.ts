@@ -11,7 +11,7 @@ import { FailureDetector } from './failure-detector.ts';
 import { assertStep } from './invariants.ts';
 import { Leader } from './leader.ts';
 import { Learner } from './learner.ts';
-import type { Slot } from './log.ts';
+import { commandBytes, type Slot, sizeOf } from './log.ts';
 import { everyone, isVoter, type Membership } from './membership.ts';
 import type {
   Accept,
@@ -37,6 +37,7 @@ import { PassiveLearners } from './passive-learners.ts';
 import { Quiescence } from './quiescence.ts';
 import { Reader } from './reader.ts';
 import { Reconfiguration } from './reconfiguration.ts';
+import { isLarge } from './retry-timeout.ts';
 import { EARLY } from './role.ts';
 import { RowRepair } from './row-repair.ts';
 import { replicaRecordV4 } from './schema.ts';
@@ -48,6 +49,11 @@ export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
   readonly limits: Limits;
   /** How linearizable reads are confirmed. Default: `lease`. */
   readonly reads?: ReadMode | undefined;
+  /**
+   * As the leader, asks for no leader lease, so that a successor has none to wait out. It then confirms reads with a
+   * quorum, and `holdsLease` is always false. The replicas of a group may differ in this. Default: false.
+   */
+  readonly waivesLease?: boolean;
   /** Membership of a new group, or null for a node that joins an existing group. */
   readonly initial: Membership | null;
   /**
@@ -111,6 +117,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
 
   /** @internal */
   readonly forcesNewCluster: boolean;
+  /** @internal */
+  readonly waivesLease: boolean;
   /** Whether this node is low on disk space. @internal */
   isLowOnSpace = false;
   /** Whether no quorum has disk space, according to the leader. Commands that need space are then refused. @internal */
@@ -122,6 +130,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.timing = options.timing;
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
     this.forcesNewCluster = options.forceNewCluster ?? false;
+    this.waivesLease = options.waivesLease ?? false;
     this.learner = new Learner(options);
     this.reader = new Reader(options);
     this.detector = new FailureDetector(options.timing);
@@ -163,7 +172,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
       case 'promised':
         return this.onPromised(from, message);
       case 'request':
-        return this.onRequest(message);
+        return this.onRequest(from, message);
       case 'accept':
         return this.onAccept(from, message);
       case 'accepted':
@@ -351,9 +360,14 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     const before = acceptor.promised;
     acceptor.onPrepare(from, prepare, this);
     this.yieldTo(acceptor.promised);
-    if (acceptor.promised === before) return;
-    election.withdraw();
-    election.awaitLeader(this);
+    if (acceptor.promised !== before) {
+      election.withdraw();
+      election.awaitLeader(this);
+    }
+    const { ballot, pageTimeoutMs } = prepare;
+    const isCampaigning = isSameBallot(ballot, acceptor.promised) && !isSameBallot(ballot, this.detector.ballot);
+    if (pageTimeoutMs !== undefined && isCampaigning && ballot.node !== this.node)
+      election.awaitPage(ballot.node, pageTimeoutMs, this);
   }
 
   private onPromised(from: Address, promised: Promised): void {
@@ -383,8 +397,9 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
    * A forwarded command has already passed this check on the node that forwarded it, and its client could not be sure
    * from a remote refusal that no duplicate is executed.
    */
-  private onRequest(request: Request): void {
+  private onRequest(from: Address, request: Request): void {
     const { command } = request;
+    if (isLarge(commandBytes(command))) this.leader.noteContact(from);
     const { machine } = this.learner;
     const isOwn = nodeOf(command.client) === this.node;
     if (this.isFull && isOwn && command.type === 'execute' && machine.takesRoom(command.body))
@@ -396,6 +411,10 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     if (this.catchUp.isOverfull(this)) return; // the leader will resend it
     if (!this.acceptor.onAccept(from, accept, this)) return;
     this.follow(nodeOf(from));
+    if (!this.isLeader && isSameBallot(accept.ballot, this.detector.ballot) && isLarge(sizeOf(accept.value))) {
+      this.detector.onLargeProposal(this.now(), this.timing);
+      this.election.awaitLeader(this);
+    }
     this.learnThrough(accept.ballot, accept.chosen, nodeOf(from));
   }
 
@@ -403,10 +422,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     if (!this.acceptor.onHeartbeat(from, heartbeat)) return;
     const { ballot, beat, sentAtMs, leaseMs = LEASE_MS_MAX, chosen } = heartbeat;
     if (ballot.node !== this.node) this.quiescence?.wake(this, true);
-    this.detector.onHeartbeat(heartbeat, ballot.node === this.node, this.now(), this.timing);
-    this.isFull = heartbeat.isFull;
-    this.follow(nodeOf(from));
-    if (this.election.leader === nodeOf(from) && !this.isLeader) this.election.awaitLeader(this);
+    if (heartbeat.isCutOff) this.yieldTo(ballot);
+    else this.noteActiveLeader(nodeOf(from), heartbeat);
     this.learnThrough(ballot, chosen, nodeOf(from));
     this.learner.recordVoters(this);
     const isPromiseDurable = isSameBallot(this.acceptor.durablePromise, ballot);
@@ -423,6 +440,13 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     };
     this.send(from, ack, { early: isPromiseDurable });
     if (!isPromiseDurable) this.send(this.self, { type: 'promiseKept', ballot, chosen: learner.recordedChosen });
+  }
+
+  private noteActiveLeader(leader: NodeId, heartbeat: Heartbeat): void {
+    this.detector.onHeartbeat(heartbeat, heartbeat.ballot.node === this.node, this.now(), this.timing);
+    this.isFull = heartbeat.isFull;
+    this.follow(leader);
+    if (this.election.leader === leader && !this.isLeader) this.election.awaitLeader(this);
   }
 
   private onNews(from: Address, news: News): void {
@@ -463,6 +487,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.reader.answerExecuted(this);
     if (!this.isLeader) return;
     this.leader.releaseChosenProposals(chosen);
+    this.leader.answerQueuedCopies(this);
     // Send a heartbeat now, so that a new member finds the leader and a removed member learns of its removal.
     if (hasChanged) this.leader.sendHeartbeat(this.affectedMembers(before, membership), this);
     this.leader.propose(this);
@@ -561,7 +586,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   /** Becomes a follower of `leader`, whose ballot the acceptor has just accepted. */
   private follow(leader: NodeId): void {
     const { election } = this;
-    if (leader === this.node || (election.leader === leader && !this.isLeader && election.candidacy === null)) return;
+    const isElecting = election.candidacy !== null || election.paging !== null;
+    if (leader === this.node || (election.leader === leader && !this.isLeader && !isElecting)) return;
     this.standDown();
     election.setLeader(leader, this);
     election.awaitLeader(this);

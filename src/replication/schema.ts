@@ -148,12 +148,13 @@ const nonceOrSequence = scalar<string | number>(
 
 const messageV4 = union<PeerMessage>({
   preVote: { ballot: ['ballot', ballotV4], chosen: ['chosen', slotV4] },
-  preVoteGranted: { ballot: ['ballot', ballotV4] },
+  preVoteGranted: { ballot: ['ballot', ballotV4], pageBytes: ['pageBytes', optional(count)] },
   prepare: {
     ballot: ['ballot', ballotV4],
     from: ['from', slotV4],
     released: ['released', nullable(ballotV4)],
     waits: ['waits', optional(flag)],
+    pageTimeoutMs: ['pageTimeoutMs', optional(count)],
   },
   promised: {
     ballot: ['ballot', ballotV4],
@@ -176,6 +177,9 @@ const messageV4 = union<PeerMessage>({
     sentAtMs: ['sentAtMs', finite],
     leaseMs: ['leaseMs', optional(count)],
     hasWaited: ['hasWaited', optional(flag)],
+    waivesLease: ['waivesLease', optional(flag)],
+    isCutOff: ['isCutOff', optional(flag)],
+    busyMs: ['busyMs', optional(count)],
     chosen: ['chosen', slotV4],
     isFull: ['isFull', flag],
     rests: ['rests', optional(flag)],
@@ -216,7 +220,7 @@ const messageV4 = union<PeerMessage>({
     removed: ['removed', list(text)],
     more: ['more', flag],
   },
-  request: { command: ['command', commandV4] },
+  request: { command: ['command', commandV4], timeoutMs: ['timeoutMs', optional(count)] },
   reply: { session: ['session', count], sequence: ['sequence', count], reply: ['reply', anything] },
   opened: { nonce: ['nonce', text], session: ['session', count] },
   refused: {

@@ -53,7 +53,7 @@ function check(Kind: typeof Client): Result<unknown, unknown> {
 
 test('in every run of a failover, a command of a native client is executed once', () => {
   const result = check(Client);
-  assert.deepEqual([result.verdict, result.states], ['holds', 64_425]);
+  assert.deepEqual([result.verdict, result.states], ['holds', 57_911]);
   for (const [goal, witness] of Object.entries(result.goals)) assert.ok(witness !== null, `never: ${goal}`);
 });
 

@@ -1,10 +1,14 @@
 import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
 import { renewed } from '../kernel/data/renewed.ts';
 import { type Boot, Process } from '../kernel/process.ts';
+import { isBytes } from '../kernel/realms.ts';
 import type { Opened, PaxosMessage, ReadReply, Refused, Reply } from './messages.ts';
 import { DEFAULT_LIMITS } from './options.ts';
 import { requestIdBase } from './request-ids.ts';
+import { isLarge, RetryTimeout, type Transmission } from './retry-timeout.ts';
+import { SendWindow } from './send-window.ts';
 import { NO_SESSION } from './sessions.ts';
+import { PROBE_ID, TargetProbe } from './target-probe.ts';
 
 /** Asks a `SessionClient` to execute a command within `timeoutMs`. */
 export type Call = {
@@ -68,9 +72,13 @@ export type SessionClientMessage =
   | Reachable
   | LeaderFound;
 
-interface Sent {
+interface Sent extends Transmission {
   readonly deadlineMs: number;
-  sentAtMs: number;
+  /**
+   * `held`: it waits for the send window. `unsent`: it waits for a session or a replica. `refused`: the target has no
+   * leader, so the last copy is no longer in flight.
+   */
+  phase: 'held' | 'unsent' | 'sent' | 'refused';
   /** Whether a replica has reported the request as `blocked`. It is then resent less often. */
   isBlocked?: true;
 }
@@ -93,7 +101,7 @@ interface OutstandingQuery extends Sent {
  * Maximum number of requests that are resent while no replica responds. The group is probably electing a leader, and
  * thousands of retries would delay that.
  */
-const PROBES_MAX = 8;
+const TRIALS_MAX = 8;
 /** A blocked command is resent after this many retry intervals. */
 const BLOCKED_RETRY_INTERVALS = 4;
 /** While requests are blocked, the client stays with each replica for this many retry intervals. */
@@ -117,7 +125,10 @@ export interface SessionClientOptions extends Pick<Boot, 'node' | 'life'> {
    * the refused message will not be executed. Default: false.
    */
   readonly isNeverDuplicated?: boolean;
+  /** Minimum time after which a request is resent. The time grows with the measured delay and the request's size. */
   readonly retryMs: number;
+  /** A query that every replica answers at once with a small reply. Default: none, so no probes are sent. @internal */
+  readonly probe?: unknown;
   /** Idle time after which the client opens a new session. Default: half of the default `sessionTtlMs`. */
   readonly idleMsMax?: number;
 }
@@ -132,6 +143,9 @@ export interface SessionClientOptions extends Pick<Boot, 'node' | 'life'> {
  *
  * Every replica forwards to the leader. A member's gateway uses its local replica. The native client prefers the
  * leader, and moves on to the next replica after a refusal, a timeout or a disconnect.
+ *
+ * `send-window.ts` decides when a command is first sent, `retry-timeout.ts` when a request is resent, and
+ * `target-probe.ts` detects a silent replica meanwhile.
  */
 export class SessionClient extends Process<SessionClientMessage, 'retry', never, CallOutcome> {
   /** @internal */
@@ -172,12 +186,18 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
    */
   overtakenAtMs = 0;
   /**
-   * Time at which the last retry was limited to `PROBES_MAX` requests, or null if it was not limited. The remaining
+   * Time at which the last retry was limited to `TRIALS_MAX` requests, or null if it was not limited. The remaining
    * requests are resent once one of those is answered. @internal
    */
-  probedAtMs: number | null = null;
+  triedAtMs: number | null = null;
   /** Time at which a blocked request last made the client change its target, or null if none has. @internal */
   divertedAtMs: number | null = null;
+  /** Null without the `probe` option. @internal */
+  readonly probe: TargetProbe | null;
+  /** @internal */
+  readonly timeout: RetryTimeout;
+  /** @internal */
+  readonly window: SendWindow = new SendWindow();
 
   /** @internal */
   readonly options: SessionClientOptions;
@@ -185,11 +205,18 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   constructor(options: SessionClientOptions) {
     super();
     this.options = options;
+    this.probe = options.probe === undefined ? null : new TargetProbe(options.probe);
+    this.timeout = new RetryTimeout(options.retryMs);
     this.replicas = [options.replica].flat();
     this.target = this.replicas[0] ?? null;
   }
 
   override onMessage(from: Address, message: SessionClientMessage): void {
+    this.dispatch(from, message);
+    this.admitHeldCalls();
+  }
+
+  private dispatch(from: Address, message: SessionClientMessage): void {
     switch (message.type) {
       case 'call':
         return this.onCall(message);
@@ -201,14 +228,16 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
       case 'giveUp':
         return this.endOverdue(Number.POSITIVE_INFINITY);
       case 'opened':
-        return this.onOpened(message);
+        return this.onOpened(from, message);
       case 'reply':
-        return this.onReply(message);
+        return this.onReply(from, message);
       case 'readReply':
-        return this.onReadReply(message);
+        return this.probe !== null && message.id === PROBE_ID
+          ? this.onProbeReply(from)
+          : this.onReadReply(from, message);
       case 'refused':
         this.onRefused(message, nodeOf(from));
-        return message.reason === 'noLeader' ? this.onLeaderless(from) : undefined;
+        return message.reason === 'noLeader' ? this.onLeaderless(from, message) : undefined;
       case 'blocked':
         return this.onBlocked(from, message);
       case 'reachable':
@@ -225,10 +254,48 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (this.isIdle()) this.session = { type: 'none' };
     const sequence = this.nextSequence;
     this.nextSequence += 1;
-    const outstanding = { call, deadlineMs: this.now() + call.timeoutMs, sentAtMs: this.now(), copies: 0 };
-    this.calls = renewed(this.calls, sequence).set(sequence, outstanding);
-    if (this.session.type === 'open') this.sendCopy(this.session.session, sequence, outstanding);
-    else if (this.session.type === 'none' || this.isOpenOverdue()) this.open();
+    this.calls = renewed(this.calls, sequence).set(sequence, {
+      call,
+      phase: 'held',
+      bytes: call.body.length,
+      deadlineMs: this.now() + call.timeoutMs,
+      sentAtMs: this.now(),
+      copies: 0,
+      isResent: false,
+      doublings: 0,
+    });
+    if (this.session.type === 'none' || this.isOpenOverdue()) this.open();
+  }
+
+  /** Sends the calls for which the window has room, in order, and sheds those that would miss their deadlines. */
+  private admitHeldCalls(): void {
+    const { window, timeout, session } = this;
+    for (; window.next < this.nextSequence; window.next += 1) {
+      const outstanding = this.calls.get(window.next);
+      if (outstanding === undefined) continue;
+      const { bytes, deadlineMs } = outstanding;
+      const expectedMs = timeout.expectedMs(bytes);
+      if (window.isTooLate(bytes, deadlineMs - this.now(), expectedMs) && this.isCongested(bytes)) {
+        this.fail(window.next, outstanding, 'overloaded');
+        continue;
+      }
+      if (!window.hasRoom(bytes, expectedMs)) return;
+      outstanding.phase = 'unsent';
+      window.bytes += bytes;
+      if (session.type === 'open') this.sendCopy(session.session, window.next, outstanding);
+    }
+  }
+
+  /** Returns whether replies keep arriving, but commands of this size have been measured to be slow. */
+  private isCongested(bytes: number): boolean {
+    const { timeout, options } = this;
+    const expectedMs = timeout.expectedMs(isLarge(bytes) ? (timeout.large?.bytes ?? 0) : bytes);
+    return expectedMs > options.retryMs && this.now() - this.heardAtMs < expectedMs;
+  }
+
+  private endCall(sequence: number, outstanding: Outstanding): void {
+    this.calls.delete(sequence);
+    this.window.bytes -= windowBytesOf(outstanding);
   }
 
   /** The retry timer resends `open` only for a call that has waited long enough, which a call with a short timeout never has. */
@@ -263,23 +330,33 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (this.target !== null) this.send(this.target, { type: 'request', command });
   }
 
-  private onOpened({ nonce, session }: Opened): void {
+  private onOpened(from: Address, { nonce, session }: Opened): void {
     if (this.session.type !== 'opening' || this.session.nonce !== nonce) return;
     this.session = { type: 'open', session };
+    this.returnIfLeader(from);
     this.usedAtMs = this.now();
     for (const [sequence, outstanding] of this.calls) this.sendCopy(session, sequence, outstanding);
   }
 
   private sendCopy(session: number, sequence: number, outstanding: Outstanding): void {
-    if (this.target === null) return;
+    if (this.target === null || outstanding.phase === 'held') return;
     // After a pause, a message can come before the timer that ends the call. Its first copy may be forgotten by now.
     if (outstanding.copies > 0 && this.now() > outstanding.deadlineMs) return;
     outstanding.copies += 1;
-    outstanding.sentAtMs = this.now();
+    this.noteSent(outstanding, this.target);
     const { principal = '', body } = outstanding.call;
     const acknowledged = this.acknowledged();
     const command = { type: 'execute', client: this.self, session, sequence, acknowledged, principal, body } as const;
-    this.send(this.target, { type: 'request', command });
+    if (!isLarge(body.length)) return this.send(this.target, { type: 'request', command });
+    const timeoutMs = Math.floor(Math.min(Math.max(0, outstanding.deadlineMs - this.now()), Number.MAX_SAFE_INTEGER));
+    this.send(this.target, { type: 'request', command, timeoutMs });
+  }
+
+  private noteSent(sent: Sent, to: Address): void {
+    const isSlowToTimeOut = sent.doublings > 0 || this.timeout.isExpensive(sent.bytes, this.now());
+    if (isSlowToTimeOut && to === this.target) this.startProbe(to, sent);
+    this.timeout.onSent(sent, sent.phase !== 'unsent', this.now());
+    sent.phase = 'sent';
   }
 
   /** Returns the highest sequence number up to which all calls are answered or abandoned. */
@@ -288,26 +365,43 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     return this.oldest - 1;
   }
 
-  private onReply({ session, sequence, reply }: Reply): void {
+  private onReply(from: Address, { session, sequence, reply }: Reply): void {
     if (this.session.type !== 'open' || this.session.session !== session) return;
     const outstanding = this.calls.get(sequence);
     if (outstanding === undefined) return;
-    this.calls.delete(sequence);
+    this.endCall(sequence, outstanding);
     this.usedAtMs = this.now();
-    this.noteReply(outstanding);
+    this.measure(outstanding, reply);
+    this.noteReply(from, outstanding);
     this.output({ type: 'answered', id: outstanding.call.id, reply });
   }
 
-  private noteReply({ sentAtMs }: Sent): void {
+  private measure(sent: Sent, reply: unknown): void {
+    if (!sent.isBlocked) this.timeout.onReply(sent, isBytes(reply) ? reply.length : 0, this.now());
+  }
+
+  private noteReply(from: Address, { sentAtMs, isResent }: Sent): void {
+    if (isResent) this.returnIfLeader(from);
     this.heardAtMs = this.now();
     this.overtakenAtMs = Math.max(this.overtakenAtMs, sentAtMs);
-    const { probedAtMs } = this;
-    if (probedAtMs !== null && sentAtMs >= probedAtMs) this.sendAgain((other) => other.sentAtMs < probedAtMs);
+    const { triedAtMs } = this;
+    if (triedAtMs === null || sentAtMs < triedAtMs) return;
+    this.sendAgain((other) => other.sentAtMs < triedAtMs && (other.phase === 'refused' || this.isCheap(other)));
   }
 
   private onQuery(query: Query | Question): void {
     this.scheduleRetry(query.timeoutMs);
-    const outstanding = { query, deadlineMs: this.now() + query.timeoutMs, sentAtMs: this.now(), copies: 0 };
+    const content = query.type === 'query' ? query.query : query.question;
+    const outstanding: OutstandingQuery = {
+      query,
+      phase: 'unsent',
+      bytes: isBytes(content) ? content.length : 0,
+      deadlineMs: this.now() + query.timeoutMs,
+      sentAtMs: this.now(),
+      copies: 0,
+      isResent: false,
+      doublings: 0,
+    };
     this.queries = renewed(this.queries, query.id).set(this.wireId(query.id), outstanding);
     this.sendQuery(outstanding);
   }
@@ -324,23 +418,25 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     const to = isStale(query) ? (this.replicas[copies % this.replicas.length] ?? null) : this.target;
     if (to === null) return;
     outstanding.copies += 1;
-    outstanding.sentAtMs = this.now();
+    this.noteSent(outstanding, to);
     const id = this.wireId(query.id);
     if (query.type === 'question') this.send(to, { type: 'consult', client: this.self, id, question: query.question });
     else this.send(to, { type: 'read', id, query: query.query, consistency: query.consistency });
   }
 
-  private onReadReply({ id, reply }: ReadReply): void {
+  private onReadReply(from: Address, { id, reply }: ReadReply): void {
     const outstanding = this.queries.get(id);
     if (outstanding === undefined) return;
     this.queries.delete(id);
-    if (!isStale(outstanding.query)) this.noteReply(outstanding);
+    this.measure(outstanding, reply);
+    if (!isStale(outstanding.query)) this.noteReply(from, outstanding);
     this.output({ type: 'answered', id: outstanding.query.id, reply });
   }
 
   private onCancel({ id }: Cancel): void {
     this.queries.delete(this.wireId(id));
-    for (const [sequence, { call }] of this.calls) if (call.id === id) this.calls.delete(sequence);
+    for (const [sequence, outstanding] of this.calls)
+      if (outstanding.call.id === id) this.endCall(sequence, outstanding);
   }
 
   /**
@@ -381,6 +477,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     } else {
       const outstanding = this.calls.get(of);
       if (outstanding === undefined || this.session.type !== 'open' || this.session.session !== session) return;
+      this.window.bytes -= windowBytesOf(outstanding);
       outstanding.isBlocked = true;
       if (definite && isNeverDuplicated) outstanding.copies -= 1;
       if (outstanding.copies === 0) this.fail(of, outstanding, 'noLeader');
@@ -396,9 +493,10 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     this.output({ type: 'unavailable', id, reason: 'noLeader' });
   }
 
-  private fail(sequence: number, { call: { id }, copies }: Outstanding, reason: Unavailability): void {
-    this.calls.delete(sequence);
-    this.output(copies > 0 ? { type: 'unknownOutcome', id } : { type: 'unavailable', id, reason });
+  private fail(sequence: number, outstanding: Outstanding, reason: Unavailability): void {
+    const { id } = outstanding.call;
+    this.endCall(sequence, outstanding);
+    this.output(outstanding.copies > 0 ? { type: 'unknownOutcome', id } : { type: 'unavailable', id, reason });
   }
 
   // ------------------------------------------------------------------------------------ choice of replica and retries
@@ -407,7 +505,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     this.replicas = replicas;
     if (this.target !== null && replicas.includes(this.target)) return;
     this.target = replicas[0] ?? null;
-    this.sendAgain();
+    this.startOver();
   }
 
   /**
@@ -420,14 +518,30 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (!isNewLeader && from !== leader) return;
     this.leader = { leader, round };
     this.target = [leader, from].find((replica) => this.replicas.includes(replica)) ?? this.target;
-    if (isNewLeader) this.sendAgain();
+    if (isNewLeader) this.startOver();
   }
 
-  private onLeaderless(replica: Address): void {
-    if (replica !== this.target || this.refusals >= this.replicas.length - 1) return;
+  /** Resends everything at once, because the earlier copies went to a replica that has failed or no longer leads. */
+  private startOver(): void {
+    this.probe?.cancel();
+    this.timeout.resetBackoff(this.listSent());
+    this.sendAgain();
+  }
+
+  /** Tries the next replica. An expensive request follows only once, and then waits for a leader or for its timeout. */
+  private onLeaderless(replica: Address, { of, session }: Refused): void {
+    if (replica !== this.target) return;
+    const refused = typeof of === 'number' ? (session === NO_SESSION ? this.queries : this.calls).get(of) : undefined;
+    if (refused?.phase === 'sent') refused.phase = 'refused';
+    if (this.refusals >= this.replicas.length - 1) return;
     this.refusals += 1;
     this.nextTarget();
-    this.sendAgain(() => true, PROBES_MAX);
+    this.sendAgain((sent) => this.isCheap(sent) || !sent.isResent, TRIALS_MAX);
+  }
+
+  /** The client may have left the leader after a timeout. A reply shows that the leader was only slow. */
+  private returnIfLeader(responder: Address): void {
+    if (responder === this.leader?.leader && this.replicas.includes(responder)) this.target = responder;
   }
 
   private nextTarget(): void {
@@ -440,16 +554,22 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     this.isTimerSet = false;
     this.refusals = 0;
     this.endOverdue(nowMs);
+    this.admitHeldCalls();
     const waiting = [...this.calls.values(), ...this.queries.values()];
     if (waiting.length === 0) return;
-    this.retry(waiting);
+    this.probe?.onRetryTimer(this.target, this.replicas, this.timeout);
+    this.retry();
     this.scheduleRetry(
       waiting.reduce((ms, { deadlineMs }) => Math.min(ms, deadlineMs), Number.POSITIVE_INFINITY) - nowMs,
     );
   }
 
   private endOverdue(nowMs: number): void {
-    for (const [sequence, call] of this.calls) if (nowMs >= call.deadlineMs) this.fail(sequence, call, 'noLeader');
+    for (const [sequence, call] of this.calls) {
+      if (nowMs < call.deadlineMs) continue;
+      const isCrowdedOut = call.phase === 'held' && this.heardAtMs > call.sentAtMs;
+      this.fail(sequence, call, isCrowdedOut ? 'overloaded' : 'noLeader');
+    }
     for (const query of this.queries.values()) if (nowMs >= query.deadlineMs) this.failQuery(query);
   }
 
@@ -460,28 +580,79 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
    * Nothing is resent just before its deadline. A refusal could not arrive in time, so the caller would get
    * `unknownOutcome` instead of a definite failure.
    */
-  private retry(waiting: readonly Sent[]): void {
+  private retry(): void {
     const [nowMs, { retryMs }] = [this.now(), this.options];
     const isSilent = nowMs - this.heardAtMs >= retryMs;
-    const isDue = ({ sentAtMs, deadlineMs, isBlocked }: Sent): boolean =>
-      nowMs - sentAtMs >= retryMs * (isBlocked ? BLOCKED_RETRY_INTERVALS : 1) &&
-      (isSilent || sentAtMs < this.overtakenAtMs) &&
-      deadlineMs - nowMs > retryMs / 2;
-    if (!waiting.some(isDue)) return;
-    if (isSilent) this.nextTarget();
-    this.sendAgain(isDue, isSilent ? PROBES_MAX : Number.POSITIVE_INFINITY);
+    const due = new Set<Sent>();
+    let aheadBytes = 0;
+    for (const sent of this.listSent()) {
+      const seemsLost = isSilent || sent.sentAtMs < this.overtakenAtMs;
+      if (seemsLost && sent.deadlineMs - nowMs > retryMs / 2 && this.isOverdue(sent, aheadBytes)) {
+        due.add(sent);
+        if (sent.phase === 'sent' && !sent.isBlocked) this.timeout.onTimeout(sent);
+      }
+      if (sent.phase === 'sent') aheadBytes = Math.max(aheadBytes, windowBytesOf(sent));
+    }
+    if (due.size === 0) return;
+    if (isSilent && !due.values().every((sent) => this.isJustSlow(sent))) this.nextTarget();
+    this.sendAgain((sent) => due.has(sent), isSilent ? TRIALS_MAX : Number.POSITIVE_INFINITY);
+  }
+
+  private isOverdue(sent: Sent, aheadBytes: number): boolean {
+    const { node, probe, retryMs } = this.options;
+    const waitedMs = this.now() - sent.sentAtMs;
+    if (waitedMs < retryMs * (sent.isBlocked ? BLOCKED_RETRY_INTERVALS : 1)) return false;
+    const isLocal = this.target !== null && nodeOf(this.target) === node;
+    if (sent.phase === 'unsent' || (sent.phase === 'refused' && (isLocal || this.isCheap(sent)))) return true;
+    // Without probes, the small requests must find out when an outage has ended, and so they do not back off.
+    const servesAsProbe = probe === undefined && !isLarge(sent.bytes) && this.isCheap(sent);
+    return this.timeout.isOverdue(servesAsProbe ? { ...sent, doublings: 0 } : sent, this.now(), aheadBytes);
+  }
+
+  /** Returns whether a request's first copy went to a leader that answered its probe. Others would only forward to it. */
+  private isJustSlow(sent: Sent): boolean {
+    const isLeaderAlive = this.probe?.pending === null && this.target === this.leader?.leader;
+    return isLeaderAlive && sent.phase === 'sent' && !sent.isResent && !this.isCheap(sent);
+  }
+
+  private isCheap({ bytes }: Sent): boolean {
+    return !this.timeout.isExpensive(bytes, this.now());
+  }
+
+  /** Returns the requests that are not held back by the window: first the calls, in order, and then the queries. */
+  private listSent(): Sent[] {
+    return [...this.calls.values().filter(({ phase }) => phase !== 'held'), ...this.queries.values()];
   }
 
   private sendAgain(isDue: (sent: Sent) => boolean = () => true, countMax = Number.POSITIVE_INFINITY): void {
     const { session } = this;
-    const calls = [...this.calls].filter(([, call]) => isDue(call));
+    const calls = [...this.calls].filter(([, call]) => call.phase !== 'held' && isDue(call));
     const queries = [...this.queries.values()].filter(isDue);
-    this.probedAtMs = Math.max(calls.length, queries.length) > countMax ? this.now() : null;
+    this.triedAtMs = Math.max(calls.length, queries.length) > countMax ? this.now() : null;
     if (session.type === 'open') {
       for (const [sequence, call] of calls.slice(0, countMax)) this.sendCopy(session.session, sequence, call);
     } else if (this.calls.size > 0) this.open();
     for (const [index, one] of queries.entries()) if (index < countMax || isStale(one.query)) this.sendQuery(one);
   }
+
+  /** Sends a probe ahead of `request`, unless one is in flight. */
+  private startProbe(to: Address, request: Sent): void {
+    if (this.probe === null || this.probe.pending?.to === to) return;
+    const ahead = this.calls.values().filter((call) => call !== request && call.phase === 'sent');
+    const aheadBytes = ahead.reduce((largest, call) => Math.max(largest, windowBytesOf(call)), 0);
+    this.probe.start(to, aheadBytes);
+  }
+
+  private onProbeReply(from: Address): void {
+    if (!this.replicas.includes(from) || !this.probe?.onReply(from, this.target)) return;
+    this.target = from;
+    this.sendAgain();
+  }
+}
+
+/** A blocked call leaves the window, so that it does not hold up the calls for other shards. */
+function windowBytesOf({ phase, isBlocked, bytes }: Sent): number {
+  return phase === 'held' || isBlocked ? 0 : bytes;
 }
 
 function isStale(query: Query | Question): boolean {

@@ -14,6 +14,8 @@ export type Execution =
   | { readonly type: 'unfinished' }
   | { readonly type: 'refused'; readonly reason: 'sessionExpired' | 'acknowledged' };
 
+export type FinishedExecution = Exclude<Execution, { readonly type: 'unfinished' }>;
+
 /**
  * Lowest id of a secret session, whose id is a hash that other clients cannot guess. Lower ids are sequential, and are
  * used by the session clients inside the members themselves.
@@ -118,6 +120,18 @@ export class Sessions {
     this.bytes += outcomeBytes(outcome);
     while (this.bytes > this.limits.outcomeBytesMax) this.evictIdlest();
     return { type: 'executed', outcome };
+  }
+
+  /**
+   * Returns what executing a copy of an executed or acknowledged command would return, and null for any other command.
+   * Also returns null if the session has been idle, because its client takes a reply as a renewal. @internal
+   */
+  recall({ session: id, sequence }: Numbering, timeMs: number): FinishedExecution | null {
+    const session = this.sessions.get(id);
+    if (session === undefined || timeMs - session.activeAtMs > this.limits.sessionTtlMs / 4) return null;
+    const outcome = session.outcomes.get(sequence);
+    if (outcome !== undefined) return { type: 'executed', outcome };
+    return sequence <= session.acknowledged ? { type: 'refused', reason: 'acknowledged' } : null;
   }
 
   private acknowledge(session: Session, through: number): void {

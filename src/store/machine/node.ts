@@ -46,7 +46,7 @@ export function storeNode({
   return ({ node, life, storage: storageOf }: Boot): ReadonlyMap<string, AnyProcess> => {
     const storage = storageOf(REPLICA);
     const machine = new Machine(storage, { ...options, limits });
-    const common = { node, life, timing: time, limits: limit, domain, leaderDomain };
+    const common = { node, life, timing: time, limits: limit, domain, leaderDomain, waivesLease: reads === 'quorum' };
     const replica = new ReplicaClass({ ...common, reads, initial, forceNewCluster, storage, machine });
     const gateway = new SessionClient({
       node,

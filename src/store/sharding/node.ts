@@ -69,6 +69,7 @@ export function shardableNode(options: ShardableNodeOptions): NodeDefinition {
       reads: options.reads,
       domain,
       leaderDomain,
+      waivesLease: options.reads === 'quorum',
       limits,
       initial,
       predecessor,

@@ -68,14 +68,10 @@ export class Channel<Sent extends readonly unknown[]> {
     return this.#socket.bytesRead;
   }
 
-  /**
-   * Queues a message, which is a tuple. If it contains a large byte array, make that the last element: only the last
-   * element is counted when deciding whether the frame is full.
-   */
+  /** Queues a message, which is a tuple. Only its byte arrays are counted when deciding whether the frame is full. */
   send(message: Sent): void {
     if (this.#queue.push(message) === 1) process.nextTick(() => this.flush());
-    const last = message[message.length - 1];
-    if (isBytes(last)) this.#queuedBytes += last.length;
+    for (const part of message) if (typeof part === 'object' && isBytes(part)) this.#queuedBytes += part.length;
     if (this.#queue.length >= FRAME_MESSAGES_MAX || this.#queuedBytes >= FRAME_BYTES) this.flush();
   }
 

@@ -16,7 +16,15 @@ import type { Blocker } from '../shard.ts';
 export type ToMember =
   | readonly [type: 'logIn', token: string]
   | readonly [type: 'open', nonce: string]
-  | readonly [type: 'execute', session: number, sequence: number, acknowledged: number, request: Uint8Array]
+  /** A large request has `timeoutMs`, the time left until the client gives up. Members before 0.6 ignore it. */
+  | readonly [
+      type: 'execute',
+      session: number,
+      sequence: number,
+      acknowledged: number,
+      request: Uint8Array,
+      timeoutMs?: number,
+    ]
   | readonly [type: 'read', id: number, request: Uint8Array]
   /** Measures the round trip. A member before format 10 would close the connection. */
   | readonly [type: 'echo', sentAtMs: number]
@@ -105,7 +113,13 @@ export function isToMember(message: unknown): message is ToMember {
     case 'open':
       return typeof message[1] === 'string' && message[1].length <= NONCE_LENGTH_MAX;
     case 'execute':
-      return isCount(message[1]) && isCount(message[2]) && isCount(message[3]) && isBytes(message[4]);
+      return (
+        isCount(message[1]) &&
+        isCount(message[2]) &&
+        isCount(message[3]) &&
+        isBytes(message[4]) &&
+        (message[5] === undefined || isCount(message[5]))
+      );
     case 'read':
       return isCount(message[1]) && isBytes(message[2]);
     case 'echo':

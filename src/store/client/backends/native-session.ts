@@ -16,13 +16,16 @@ import {
   type View,
 } from '../../api/calls/native-messages.ts';
 import type { RandomSource } from '../../api/calls/pending-calls.ts';
-import { type StoreErrorCode, StoreResponse } from '../../api/command_pb.ts';
+import { type StoreErrorCode, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
+import { CompactRequest } from '../../api/kv_pb.ts';
 import type { Blocker } from '../../api/shard.ts';
 import type { Clock } from '../kv/clock.ts';
 import type { Links } from './links.ts';
 
 const SELF = address('client');
 const SECRET_BYTES = 16;
+/** Members of every version answer a `read` that holds a command at once, with an empty reply, and execute nothing. */
+const PROBE = StoreRequest.encode(CompactRequest.of({ revision: -1 }));
 /**
  * Members before 0.4 reply with these errors without consulting the log, because of their own limits or format. Such a
  * reply says nothing about the copies of the command that other members have received.
@@ -94,7 +97,7 @@ export class NativeSession {
     });
     const { retryMs } = DEFAULT_TIMING;
     const secret = random.randomBytes(SECRET_BYTES).toString('hex');
-    const options = { node: SELF, life: 1, replica: [], retryMs, secret, isNeverDuplicated: true };
+    const options = { node: SELF, life: 1, replica: [], retryMs, secret, probe: PROBE, isNeverDuplicated: true };
     const client = new SessionClient(this.#hasRandomId ? { ...options, idleMsMax: Number.POSITIVE_INFINITY } : options);
     const session = RANDOM_SESSION_MIN + Number(random.randomBytes(8).readBigUInt64BE() % BigInt(RANDOM_SESSION_MIN));
     if (this.#hasRandomId) client.session = { type: 'open', session };
@@ -204,7 +207,8 @@ function transmit(links: Links, to: Address, message: PaxosMessage): void {
   const { command } = message;
   if (command.type === 'open') return links.send(to, ['open', command.nonce]);
   const { session, sequence, acknowledged, body } = command;
-  links.send(to, ['execute', session, sequence, acknowledged, body]);
+  const execute = ['execute', session, sequence, acknowledged, body] as const;
+  links.send(to, message.timeoutMs === undefined ? execute : [...execute, message.timeoutMs]);
 }
 
 function noDisk(): never {

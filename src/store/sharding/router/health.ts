@@ -4,8 +4,13 @@ import { isRetired } from '../map.ts';
 import type { QueryReplies } from '../messages.ts';
 import type { Router } from './router.ts';
 
-/** A group counts as down once a probe has been unanswered for this many heartbeat intervals. */
+/** On a fast network, a group counts as down once a probe has been unanswered for this many heartbeat intervals. */
 const DOWN_HEARTBEATS = 4;
+/** On a slow one, a probe may take this multiple of the time of a recent probe, or of a large call ahead of it. */
+const RESPONSE_TIMES = 2;
+const DOWN_MS_MAX = 4_000;
+/** A slow probe is remembered for this time. */
+const SLOW_PROBE_MEMORY_MS = 10_000;
 /**
  * A group that answers after it has counted as down needs no further probe for this time. Otherwise a group whose round
  * trip is merely slow would be found down again by every retry of a request.
@@ -20,6 +25,8 @@ interface GroupStatus {
   graceUntilMs: number;
   neededAtMs: number;
   probedAtMs: number;
+  /** Response time of the slowest recent probe, and when it was answered. */
+  slowestProbe: { readonly ms: number; readonly atMs: number };
   /** Id of the probe in flight, or null if there is none. */
   probe: number | null;
   /** The other participants of the transactions that held locks in the group at the last probe. */
@@ -42,8 +49,18 @@ export class GroupHealth extends Part<never> {
     return status !== undefined && (this.now() - status.heardAtMs <= ms || this.now() < status.graceUntilMs);
   }
 
-  isDown(group: GroupId, { timing }: Router): boolean {
-    return this.silenceMs(group) >= DOWN_HEARTBEATS * timing.heartbeatMs;
+  isDown(group: GroupId, router: Router): boolean {
+    const silenceMs = this.silenceMs(group);
+    return silenceMs > 0 && silenceMs >= this.downAfterMs(group, router);
+  }
+
+  private downAfterMs(group: GroupId, { links, timing }: Router): number {
+    const expectedMs = Math.max(this.slowestProbeMs(this.statusOf(group)), links.expectedDelayMs(group));
+    return Math.max(DOWN_HEARTBEATS * timing.heartbeatMs, Math.min(RESPONSE_TIMES * expectedMs, DOWN_MS_MAX));
+  }
+
+  private slowestProbeMs({ slowestProbe: { ms, atMs } }: GroupStatus): number {
+    return this.now() - atMs < SLOW_PROBE_MEMORY_MS ? ms : 0;
   }
 
   /** For how long the group has sent no reply although it is being probed. */
@@ -70,8 +87,11 @@ export class GroupHealth extends Part<never> {
   }
 
   onProbeReply(id: number, group: GroupId, reply: QueryReplies['released'], router: Router): void {
-    this.onHeard(group, router);
     const status = this.statusOf(group);
+    // The delay may have been an outage, so one probe can at most double the limit.
+    const ms = Math.min(this.now() - status.probedAtMs, this.downAfterMs(group, router));
+    this.onHeard(group, router);
+    if (ms >= this.slowestProbeMs(status)) status.slowestProbe = { ms, atMs: this.now() };
     this.probes.delete(id);
     status.probe = null;
     status.lockedWith = reply === true ? [] : reply;
@@ -135,7 +155,7 @@ export class GroupHealth extends Part<never> {
     if (status === undefined) {
       const never = Number.NEGATIVE_INFINITY;
       const times = { heardAtMs: never, graceUntilMs: never, neededAtMs: never, probedAtMs: never };
-      status = { ...times, probe: null, lockedWith: [], waiters: [] };
+      status = { ...times, slowestProbe: { ms: 0, atMs: never }, probe: null, lockedWith: [], waiters: [] };
       this.groups.set(group, status);
     }
     return status;

@@ -1,9 +1,12 @@
 import { type Address, address, type NodeId, nodeOf } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
+import { encode } from '../../../kernel/data/encode.ts';
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { Part } from '../../../kernel/process.ts';
+import { commandBytes } from '../../../replication/log.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { readModeFields } from '../../../replication/reader.ts';
+import { isLarge, RetryTimeout, type Transmission } from '../../../replication/retry-timeout.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { NO_BYTES } from '../../api/wire.ts';
@@ -17,13 +20,14 @@ import { encodeEnvelope } from '../messages.ts';
 import type { Router } from './router.ts';
 import type { GroupCall } from './task.ts';
 
-const BACKOFF_DOUBLINGS_MAX = 2;
 /** Credit queries that are resent per tick. Those of many small writes would otherwise crowd out the copy that they wait for. */
 const CREDIT_RETRIES_MAX = 16;
 /** A batch is full once the client requests in it have this size. */
 const BATCH_BYTES = 128 << 10;
 
-interface PendingCall {
+interface PendingCall extends Transmission {
+  /** Size of the message in which the call was last sent. */
+  bytes: number;
   readonly group: GroupId;
   readonly content: GroupCall;
   /** The message that carries only this call. Null until it is needed, which it never is for a batched command. */
@@ -38,7 +42,6 @@ interface PendingCall {
   readonly retiredReply: ReturnType<typeof replyOfRetiredGroup>;
   /** Node to which the message was last sent, or null if it is due to be sent or resent. */
   sentTo: NodeId | null;
-  sentAtMs: number;
   sendCount: number;
 }
 
@@ -55,10 +58,13 @@ interface Link {
   lastResponder: NodeId | null;
   heardAtMs: number;
   probedAtMs: number;
+  readonly timeout: RetryTimeout;
+  /** Id of the latest large command, or 0 if there has been none. */
+  lastLargeCall: number;
 }
 
 /**
- * Tracks the leader of each group, and resends unanswered calls with exponential backoff. While a group's leader is
+ * Tracks the leader of each group, and resends unanswered calls by the rule of `retry-timeout.ts`. While a group's leader is
  * unknown, calls for it wait and all its replicas are probed. A probe is an empty query with the group's id as its id,
  * and only a confirmed leader answers it.
  *
@@ -67,11 +73,18 @@ interface Link {
  * the calls has ended.
  */
 export class GroupLinks extends Part<PaxosMessage, 'batch'> {
+  static readonly laterClasses: readonly object[] = [RetryTimeout];
   calls: Map<number, PendingCall> = new Map();
   readonly links: Map<GroupId, Link> = new Map();
   /** Ids of the commands that wait for the `batch` timer, by group. */
   unbatched: Map<GroupId, number[]> = new Map();
   readonly batches: Map<number, SentBatch> = new Map();
+  readonly retryMs: number;
+
+  constructor(retryMs: number) {
+    super();
+    this.retryMs = retryMs;
+  }
 
   begin(id: number, groupCall: GroupCall, router: Router): void {
     const isStale = groupCall.type === 'question' && groupCall.isStale;
@@ -88,8 +101,14 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
       sentTo: null,
       sentAtMs: 0,
       sendCount: 0,
+      bytes: 0,
+      isResent: false,
+      doublings: 0,
     };
     this.calls.set(id, call);
+    const command = batchedCommand(call);
+    if (command !== null && 'body' in command && isLarge(command.body.length))
+      this.linkTo(call.group).lastLargeCall = id;
     this.transmit(id, call, router);
   }
 
@@ -131,10 +150,10 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
       assert(command !== null, 'only commands that a batch can hold may wait for one');
       commands.push(command);
       call.batch = router.lastId + 1;
-      this.markSent(call, leader);
     }
     router.lastId += 1;
     batch.message = this.commandMessage(router.lastId, encodeBatch(commands));
+    for (const call of calls.values()) this.markSent(call, leader, batch.message);
     this.batches.set(router.lastId, batch);
     this.send(address(leader, replicaName(group)), batch.message);
   }
@@ -177,12 +196,42 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
   /**
    * Completes a call. The sender of a reply to a probe, or to a call that needs the leader, is taken to be the leader.
    */
-  onReply(id: number, from: Address, router: Router): void {
+  onReply(id: number, from: Address, reply: unknown, router: Router): void {
     const call = this.calls.get(id);
+    if (call !== undefined) this.measure(call, reply);
     this.calls.delete(id);
     if (call !== undefined) this.linkTo(call.group).lastResponder = nodeOf(from);
     if (this.links.has(id)) this.onLeader(id, nodeOf(from), router);
     else if (call?.isStale === false) this.onLeader(call.group, nodeOf(from), router);
+  }
+
+  /**
+   * A query may have waited at its group for a lock, a change or credit, so it counts only for a large reply. The size
+   * of a reply takes time to compute, which is spent only on slow links.
+   */
+  private measure(call: PendingCall, reply: unknown): void {
+    const { timeout } = this.linkTo(call.group);
+    const isSlow = call.isResent || this.now() - call.sentAtMs > this.retryMs / 2 || timeout.isExpensive(0, this.now());
+    const replyBytes = isSlow ? encode(reply).length : 0;
+    if (call.content.type === 'order' || isLarge(replyBytes)) timeout.onReply(call, replyBytes, this.now());
+  }
+
+  /** Returns the time that large calls to a group have recently taken, or 0 if there were none. */
+  measuredTransferMs(group: GroupId): number {
+    return this.links.get(group)?.timeout.recentLargeMs(this.now()) ?? 0;
+  }
+
+  /** Returns for how long large calls may hold up a probe to a group. */
+  expectedDelayMs(group: GroupId): number {
+    const link = this.links.get(group);
+    const call = link === undefined ? undefined : this.calls.get(link.lastLargeCall);
+    const inFlightMs = link === undefined || call === undefined ? 0 : link.timeout.expectedMs(call.bytes);
+    return Math.max(inFlightMs, this.measuredTransferMs(group));
+  }
+
+  /** Returns whether a command of this size may occupy the links to a group for a noticeable time. */
+  isSlowToSend(group: GroupId, bytes: number): boolean {
+    return isLarge(bytes) && this.linkTo(group).timeout.isExpensive(bytes, this.now());
   }
 
   onLeader(group: GroupId, leader: NodeId, router: Router): void {
@@ -191,10 +240,7 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
     if (link.leader === leader) return;
     link.leader = leader;
     for (const [id, call] of this.calls)
-      if (
-        call.group === group &&
-        (call.sentTo !== leader || (call.replyType !== 'credit' && this.isOverdue(call, router)))
-      )
+      if (call.group === group && (call.sentTo !== leader || (call.replyType !== 'credit' && this.isOverdue(call))))
         this.transmit(id, call, router);
   }
 
@@ -233,7 +279,7 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
       const isSilent = nowMs - Math.max(link.heardAtMs, call.sentAtMs) >= router.timing.retryMs;
       if (isSilent && call.sentTo !== null && !call.isStale) link.leader = null;
       const isUnsent = call.sentTo === null || (link.leader === null && !call.isStale);
-      if (!isUnsent && !this.isOverdue(call, router)) continue;
+      if (!isUnsent && !this.isOverdue(call)) continue;
       if (call.replyType === 'credit') creditRetries += 1;
       if (call.replyType !== 'credit' || creditRetries <= CREDIT_RETRIES_MAX) this.transmit(id, call, router);
     }
@@ -249,8 +295,8 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
     this.send(address(call.sentTo, replicaName(call.group)), this.messageOf(id, call, router));
   }
 
-  private isOverdue({ sentAtMs, sendCount }: PendingCall, { timing }: Router): boolean {
-    return this.now() - sentAtMs >= timing.retryMs * 2 ** Math.min(sendCount - 1, BACKOFF_DOUBLINGS_MAX);
+  private isOverdue(call: PendingCall): boolean {
+    return this.linkTo(call.group).timeout.isOverdue(call, this.now());
   }
 
   private transmit(id: number, call: PendingCall, router: Router): void {
@@ -262,7 +308,7 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
       if (!this.resendBatch(call, to)) this.queue(id, call);
       return;
     }
-    this.markSent(call, to);
+    this.markSent(call, to, this.messageOf(id, call, router));
     const isBroadcast = call.content.type === 'question' && call.content.isBroadcast;
     for (const node of isBroadcast ? this.replicasOf(group, router) : [to])
       this.send(address(node, replicaName(group)), this.messageOf(id, call, router));
@@ -277,14 +323,18 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
       batch.message = null;
       return false;
     }
-    for (const call of calls) this.markSent(call, to);
+    for (const call of calls) this.markSent(call, to, batch.message);
     this.send(address(to, replicaName(group)), batch.message);
     return true;
   }
 
-  private markSent(call: PendingCall, to: NodeId): void {
+  private markSent(call: PendingCall, to: NodeId, message: PaxosMessage): void {
+    const { timeout } = this.linkTo(call.group);
+    const hasTimedOut = call.sentTo === to || (call.isStale && call.sentTo !== null);
+    if (hasTimedOut) timeout.onTimeout(call);
+    call.bytes = sizeOfMessage(message);
+    timeout.onSent(call, call.sendCount > 0, this.now());
     call.sentTo = to;
-    call.sentAtMs = this.now();
     call.sendCount += 1;
   }
 
@@ -319,11 +369,24 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
   private linkTo(group: GroupId): Link {
     let link = this.links.get(group);
     if (link === undefined) {
-      link = { leader: null, lastResponder: null, heardAtMs: 0, probedAtMs: Number.NEGATIVE_INFINITY };
+      const timeout = new RetryTimeout(this.retryMs);
+      link = {
+        timeout,
+        lastLargeCall: 0,
+        leader: null,
+        lastResponder: null,
+        heardAtMs: 0,
+        probedAtMs: Number.NEGATIVE_INFINITY,
+      };
       this.links.set(group, link);
     }
     return link;
   }
+}
+
+function sizeOfMessage(message: PaxosMessage): number {
+  if (message.type === 'request') return commandBytes(message.command);
+  return message.type === 'consult' ? message.question.length : 0;
 }
 
 function batchedCommand({ content }: PendingCall): BatchedCommand | null {

@@ -159,7 +159,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   voters: readonly NodeId[] = [];
   knownRevision = 0;
 
-  readonly links: GroupLinks = new GroupLinks();
+  readonly links: GroupLinks;
   readonly leaseExpiry: LeaseExpiry = new LeaseExpiry();
   readonly leaseNarrowing: LeaseNarrowing = new LeaseNarrowing();
   readonly health: GroupHealth = new GroupHealth();
@@ -208,6 +208,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     this.node = node;
     this.ageFraction = ((hash(node).low >>> 0) % AGE_FRACTIONS) / AGE_FRACTIONS;
     this.timing = timing;
+    this.links = new GroupLinks(timing.retryMs);
     this.reads = reads;
     this.limits = resolveShardingLimits({ limits });
     this.leavesLongAnswers = leavesLongAnswers;
@@ -508,7 +509,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     if (this.links.isMalformed(id, reply)) return;
     const isPending = this.links.calls.has(id); // false for a duplicate, and for the reply to a probe
     if (reply === 'outdated') this.noteOutdated(id, this.links.calls.get(id)?.group);
-    this.links.onReply(id, from, this);
+    this.links.onReply(id, from, reply, this);
     if (!isPending) return;
     const probed = this.health.probes.get(id);
     if (probed !== undefined) this.health.onProbeReply(id, probed, reply as QueryReplies['released'], this);
@@ -541,7 +542,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
       const group = links.calls.get(id)?.group;
       if (group === undefined) continue;
       if (isFirst) {
-        links.onReply(id, from, this);
+        links.onReply(id, from, results, this);
         this.health.onHeard(group, this);
         isFirst = false;
       } else links.calls.delete(id);
@@ -665,9 +666,9 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
 
   /** Gives up the writes that have waited too long for credit or for their turn, and that no group has seen. */
   private failThrottledWrites(): void {
-    const waiting = this.backlog.listWaiting();
-    for (const [id, { replyType }] of this.links.calls) if (replyType === 'credit') waiting.push(id);
-    for (const id of waiting) {
+    const waiting = this.backlog.listWaiting(this);
+    for (const [id, { replyType }] of this.links.calls) if (replyType === 'credit') waiting.set(id, 0);
+    for (const [id, transferMs] of waiting) {
       const frame = this.findWaiter(id)?.frame;
       if (frame === undefined) continue;
       const root = this.rootTask(frame.root);
@@ -680,7 +681,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
       if (root.admitByMs === null && this.now() - frame.sinceMs < this.timing.heartbeatMs) continue;
       root.admitByMs ??=
         frame.sinceMs + Math.min(CREDIT_WAIT_MAX.ms, CREDIT_WAIT_MAX.fraction * (deadlineMs - frame.sinceMs));
-      if (this.now() < root.admitByMs) continue;
+      if (this.now() + transferMs < root.admitByMs) continue;
       this.stop(name);
       this.output({ type: 'unavailable', reason: 'overloaded', id: name });
     }

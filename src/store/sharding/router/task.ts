@@ -32,8 +32,9 @@ export interface TaskContext {
   readonly responseBytesMax: number;
   /** Size of the writes that each group which is being copied has admitted in advance; see `write-credits.ts`. */
   readonly credits: Map<GroupId, number>;
-  /** The writes that wait for their turn after a copy has held them back; see `write-backlog.ts`. */
+  /** The writes that wait for their turn because of a copy or a slow link; see `write-backlog.ts`. */
   readonly backlog: { hasWaiting(group: GroupId): boolean };
+  readonly links: { isSlowToSend(group: GroupId, bytes: number): boolean };
   /** Returns a name that is unique across all routers and restarts. */
   uniqueName(): string;
   /**

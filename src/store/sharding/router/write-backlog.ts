@@ -1,17 +1,20 @@
 /**
  * Paces the writes that a copy has held back (`write-credits.ts`). They have used up part of their timeout. If they were
  * all sent when the copy ends, they would time out in the group's queue, with an unknown outcome. Here they can still be
- * refused as not executed.
+ * refused as not executed. Large writes on slow links are paced too, for the reason given in `send-window.ts`.
  *
  * A router has a window of such writes in flight per group. While any wait, new writes queue behind them. Only
  * single-shard writes take part, because a transaction could occupy the window while it waits for another group.
  */
 import { Part } from '../../../kernel/process.ts';
+import { isLarge } from '../../../replication/retry-timeout.ts';
 import type { GroupId } from '../../api/shard.ts';
 import type { Router } from './router.ts';
 
 /** Size of the window, in pages. By default that is as much as a leader replicates at once. */
 const WINDOW_PAGES = 4;
+/** If replies take longer than this, other routers share the group's capacity, and the window shrinks in proportion. */
+const SLOW_REPLY_MS = 1_250;
 
 interface QueuedWrite {
   readonly root: number;
@@ -34,9 +37,10 @@ export class WriteBacklog extends Part<never, 'admit'> {
     return (this.queues.get(group)?.waiting.size ?? 0) > 0;
   }
 
-  /** Returns the ids of the effects that wait. */
-  listWaiting(): number[] {
-    return [...this.queues.values()].flatMap(({ waiting }) => [...waiting.keys()]);
+  /** Maps the id of each effect that waits to the time that its write will then take, or to 0 if it is small. */
+  listWaiting({ links }: Router): Map<number, number> {
+    const writes = [...this.queues.values()].flatMap(({ waiting }) => [...waiting]);
+    return new Map(writes.map(([id, { group, bytes }]) => [id, isLarge(bytes) ? links.measuredTransferMs(group) : 0]));
   }
 
   add(id: number, write: QueuedWrite): void {
@@ -58,8 +62,9 @@ export class WriteBacklog extends Part<never, 'admit'> {
 
   /** The writes for a group that is down go on to wait for its leader, so that their errors name the group. */
   admit(router: Router): void {
-    const windowBytes = WINDOW_PAGES * router.limits.historyPageBytesMax;
     for (const [group, queue] of this.queues) {
+      const slowdown = Math.max(1, router.links.measuredTransferMs(group) / SLOW_REPLY_MS);
+      const windowBytes = (WINDOW_PAGES * router.limits.historyPageBytesMax) / slowdown;
       const admitted: number[] = [];
       for (const [id, write] of queue.waiting) {
         if (router.findWaiter(id) !== null) {

@@ -153,7 +153,8 @@ export class WriteTask extends Task<RouterReply> {
     this.hasAwaitedLeader = leader !== undefined;
     if (leader !== undefined) return this.after(leader, 'begin');
     this.encoded ??= StoreRequest.encode(request);
-    if (this.turn === 'required' || (this.turn === 'optional' && context.backlog.hasWaiting(group))) {
+    const isPaced = context.backlog.hasWaiting(group) || context.links.isSlowToSend(group, this.encoded.length);
+    if (this.turn === 'required' || (this.turn === 'optional' && isPaced)) {
       this.turn = 'taken';
       return this.after({ type: 'turn', group, bytes: this.encoded.length + rowCostBytes(context.limits) }, 'onTurn');
     }

@@ -181,7 +181,7 @@ class NativeClient {
           command: { type: 'open', client, nonce: message[1], isSecret: true },
         });
       case 'execute':
-        return this.#onExecute(message[1], message[2], message[3], message[4]);
+        return this.#onExecute(message[1], message[2], message[3], message[4], message[5]);
       case 'read':
         return this.#onRead(message[1], message[2]);
       case 'echo':
@@ -194,7 +194,7 @@ class NativeClient {
     }
   }
 
-  #onExecute(session: number, sequence: number, acknowledged: number, body: Uint8Array): void {
+  #onExecute(session: number, sequence: number, acknowledged: number, body: Uint8Array, timeoutMs?: number): void {
     if (session < RANDOM_SESSION_MIN)
       throw new Error(
         `native client used session id ${session}, but ids below ${RANDOM_SESSION_MIN} are reserved for members`,
@@ -218,11 +218,11 @@ class NativeClient {
     this.writes.begin(session, sequence, request, body.length, this.login.principal);
     const command = { request, encoded: body, principal: this.login.principal, session, sequence, acknowledged };
     const verdict = this.#gate.check(command);
-    if (verdict instanceof Promise) void verdict.then((settled) => this.#onVerdict(command, settled));
-    else this.#onVerdict(command, verdict);
+    if (verdict instanceof Promise) void verdict.then((settled) => this.#onVerdict(command, settled, timeoutMs));
+    else this.#onVerdict(command, verdict, timeoutMs);
   }
 
-  #onVerdict(command: RoutedRequest, verdict: Verdict): void {
+  #onVerdict(command: RoutedRequest, verdict: Verdict, timeoutMs: number | undefined): void {
     const { encoded: body, principal, session, sequence, acknowledged } = command;
     const client = this.#replicaLink.address;
     switch (verdict.type) {
@@ -231,6 +231,7 @@ class NativeClient {
         return this.#replicaLink.send({
           type: 'request',
           command: { type: 'execute', client, session, sequence, acknowledged, principal, body },
+          ...(timeoutMs !== undefined && { timeoutMs }),
         });
       case 'refuseCommand':
         return this.onReplica({ type: 'reply', session, sequence, reply: verdict.refusal }, client);

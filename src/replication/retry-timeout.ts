@@ -1,0 +1,159 @@
+/**
+ * The rule by which session clients, candidates, leaders and routers resend a request. It is TCP's (RFC 6298), extended
+ * to messages of any size:
+ *
+ *     timeout = max(retryMs, 2 × expected response time) × 2^doublings
+ *
+ * - Small and large exchanges are measured separately. The size of an exchange is that of its request and its reply.
+ * - Until a large exchange has been measured, the link is assumed to be slow.
+ * - Each timeout doubles the next. A resent request gives no sample, because its reply may answer either copy. Later
+ *   requests inherit the backoff until there is a sample, or a link that has become slow would never be measured (Karn).
+ *
+ * On a fast network `retryMs` dominates, so a first retry is no later than with a fixed timer.
+ */
+
+/** From this size on, the response time is assumed to depend on the bandwidth. */
+const LARGE_BYTES = 16 * 1024;
+/** The speed of an unmeasured link: 8 Mbit/s. */
+const SLOW_MS_PER_BYTE = 0.001;
+/** The timeout is this multiple of the expected response time. */
+const RESPONSE_TIMES = 2;
+/** Factor by which the longest response time of small exchanges fades with each new sample. */
+const FADING = 0.9;
+/** Weight of a new sample in the averages of large exchanges. */
+const GAIN = 0.5;
+const DOUBLINGS_MAX = { small: 2, large: 4 };
+/** For this long after a large exchange, more are expected. */
+const MEMORY_MS = 10_000;
+
+/** What the rule needs to know of a request that has been sent and not answered. */
+export interface Transmission {
+  /** Size of the request, and of its reply if that is known in advance. */
+  readonly bytes: number;
+  /** Send time of the latest copy. */
+  sentAtMs: number;
+  isResent: boolean;
+  /** Number of times that the request's timeout has been doubled. */
+  doublings: number;
+}
+
+export function isLarge(bytes: number): boolean {
+  return bytes >= LARGE_BYTES;
+}
+
+function sizeClassOf(bytes: number): 'small' | 'large' {
+  return isLarge(bytes) ? 'large' : 'small';
+}
+
+/** The measurements of one sender, for one peer or group. */
+export class RetryTimeout {
+  /** Longest recent response time of a small exchange. */
+  smallMs = 0;
+  /** Average size and response time of recent large exchanges, or null until one is measured. */
+  large: { readonly bytes: number; readonly ms: number } | null = null;
+  /** The backoff that requests inherit until the next sample. */
+  readonly doublings = { small: 0, large: 0 };
+  /** The largest recent reply, or null if none has been large. */
+  largeReply: { readonly bytes: number; readonly atMs: number } | null = null;
+  /** The large exchange that ended last. Requests that were sent after it may have waited for it. */
+  progress: { readonly sentAtMs: number; readonly answeredAtMs: number } | null = null;
+  readonly retryMs: number;
+
+  constructor(retryMs: number) {
+    this.retryMs = retryMs;
+  }
+
+  /** Returns the expected response time of an exchange of this size. */
+  expectedMs(bytes: number): number {
+    const { large, smallMs } = this;
+    if (!isLarge(bytes)) return smallMs;
+    if (large === null) return smallMs + bytes * SLOW_MS_PER_BYTE;
+    // The measured time includes the latency, so it overstates what further bytes cost on a long link.
+    const msPerByte = Math.min(large.ms / large.bytes, SLOW_MS_PER_BYTE);
+    return large.ms + Math.max(0, bytes - large.bytes) * msPerByte;
+  }
+
+  /** Returns the measured response time of large exchanges, or 0 if none has ended recently. */
+  recentLargeMs(nowMs: number): number {
+    const { large, progress } = this;
+    return large !== null && progress !== null && nowMs - progress.answeredAtMs < MEMORY_MS ? large.ms : 0;
+  }
+
+  /** Returns the timeout of an exchange of this size, with at least the backoff that it inherits. */
+  lengthMs(bytes: number, doublings = 0): number {
+    const baseMs = Math.max(this.retryMs, RESPONSE_TIMES * Math.max(this.smallMs, this.expectedMs(bytes)));
+    return baseMs * 2 ** Math.max(doublings, this.inheritedDoublings(bytes));
+  }
+
+  inheritedDoublings(bytes: number): number {
+    return this.doublings[sizeClassOf(bytes)];
+  }
+
+  /** Returns whether a needless copy of a request of this size would hold up its link noticeably. */
+  isExpensive(bytes: number, nowMs: number): boolean {
+    const exchangeBytes = this.withReply(bytes, nowMs);
+    return isLarge(exchangeBytes) && this.lengthMs(exchangeBytes) > this.retryMs;
+  }
+
+  /**
+   * Returns whether a request is due to be resent. A request that queues behind large ones gets as much time as they do,
+   * and its timer restarts when one of them is answered.
+   *
+   * @param aheadBytes  size of the largest unanswered request that was sent before it
+   */
+  isOverdue({ bytes, sentAtMs, doublings }: Transmission, nowMs: number, aheadBytes = 0): boolean {
+    const { progress } = this;
+    const restartedAtMs = progress !== null && progress.sentAtMs <= sentAtMs ? progress.answeredAtMs : sentAtMs;
+    const timeoutMs = this.lengthMs(this.withReply(Math.max(bytes, aheadBytes), nowMs), doublings);
+    return nowMs - Math.max(sentAtMs, restartedAtMs) >= timeoutMs;
+  }
+
+  /** Records that a copy of the request has been sent. */
+  onSent(transmission: Transmission, isResent: boolean, nowMs: number): void {
+    transmission.sentAtMs = nowMs;
+    transmission.isResent = isResent;
+    if (!isResent) transmission.doublings = this.inheritedDoublings(transmission.bytes);
+  }
+
+  /** Backs off. Other large requests do so at once, because their copies would add to a congestion. */
+  onTimeout(transmission: Transmission): void {
+    const sizeClass = sizeClassOf(transmission.bytes);
+    transmission.doublings = Math.min(transmission.doublings + 1, DOUBLINGS_MAX[sizeClass]);
+    if (sizeClass === 'large') this.doublings.large = Math.max(this.doublings.large, transmission.doublings);
+  }
+
+  onReply(transmission: Transmission, replyBytes: number, nowMs: number): void {
+    const { sentAtMs, isResent, doublings } = transmission;
+    const bytes = transmission.bytes + replyBytes;
+    if (isLarge(replyBytes) && replyBytes >= this.withReply(0, nowMs))
+      this.largeReply = { bytes: replyBytes, atMs: nowMs };
+    if (isLarge(bytes)) this.progress = { sentAtMs, answeredAtMs: nowMs };
+    if (!isResent) this.addSample(bytes, nowMs - sentAtMs);
+    else if (doublings > this.inheritedDoublings(bytes)) this.doublings[sizeClassOf(bytes)] += 1;
+  }
+
+  /** Ends the backoff, because an outage or a change of leader has explained the timeouts. */
+  resetBackoff(transmissions: Iterable<Transmission>): void {
+    this.doublings.small = 0;
+    this.doublings.large = 0;
+    for (const transmission of transmissions) transmission.doublings = 0;
+  }
+
+  private addSample(bytes: number, waitedMs: number): void {
+    // The sender itself may have been paused, so one sample can at most double the timeout.
+    const ms = Math.min(waitedMs, this.lengthMs(bytes));
+    this.doublings[sizeClassOf(bytes)] = 0;
+    if (isLarge(bytes)) {
+      const before = this.large ?? { bytes, ms };
+      this.large = { bytes: before.bytes + GAIN * (bytes - before.bytes), ms: before.ms + GAIN * (ms - before.ms) };
+    } else {
+      this.smallMs = Math.max(ms, FADING * this.smallMs);
+    }
+  }
+
+  /** Adds the expected size of the reply, which is that of the largest recent one, to the size of a request. */
+  private withReply(bytes: number, nowMs: number): number {
+    const { largeReply } = this;
+    return largeReply !== null && nowMs - largeReply.atMs < MEMORY_MS ? bytes + largeReply.bytes : bytes;
+  }
+}
