@@ -1,6 +1,6 @@
 /**
  * Real members and clients on the simulated machines of `simulate`, with what an operator can do to them. Sizes and
- * bandwidths are scaled down, and times are not.
+ * bandwidths are scaled down unless `isFullSize`, and times are not.
  */
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
@@ -13,6 +13,7 @@ import type { Store } from '../../src/store/client/store.ts';
 import { ConsistencyCheck } from '../../src/store/server/consistency/check.ts';
 import type { RunningMember } from '../../src/store/server/member/member.ts';
 import { defineMemberNode } from '../../src/store/server/member/node-definition.ts';
+import type { MemberOptions } from '../../src/store/server/member/options.ts';
 import type { StoreMap } from '../../src/store/sharding/map.ts';
 import type { AdminRequest } from '../../src/store/sharding/placement/messages.ts';
 import { connectFrom } from '../../src/store/simulated/client.ts';
@@ -36,7 +37,7 @@ const LIMITS = {
   flushBytes: 8 * MIB,
   retainedBytes: 16 * MIB,
 };
-const GIGABIT = { fifo: true, bytesPerSecond: 120 * MIB, queueBytesMax: 64 * MIB };
+const gigabit = (mib: number) => ({ fifo: true, bytesPerSecond: 120 * mib, queueBytesMax: 64 * mib });
 const FOUNDERS = ['a', 'b', 'c'];
 /** The names of all members that may ever exist. */
 const NAMES = [...'abcdefghij'];
@@ -50,15 +51,22 @@ export interface Instance {
   /** The client that `connect()` returns. */
   readonly store: Store;
   /** Returns a new gRPC client, like etcd's. Unlike `store`, it tells the member when it gives a request up. */
-  connectOverGrpc(timeoutMs: number): Store;
+  connectOverGrpc(timeoutMs: number, onlyMember?: NodeId): Store;
   /** Steps the wall clock, and leaves the monotonic clock alone. */
   stepWallClock(byMs: number): void;
+}
+
+export interface DeploymentOptions {
+  /** Whether members have their real limits, and links their real bandwidth. */
+  readonly isFullSize?: boolean;
+  readonly reads?: MemberOptions['reads'];
 }
 
 export class Deployment {
   readonly topology: Topology;
   readonly simulation: Simulation;
   readonly meter = new Meter(NAMES, (at) => this.simulation.process(at));
+  readonly #options: DeploymentOptions;
   readonly #running = new Map<NodeId, { member: RunningMember; incarnation: Incarnation }>();
   readonly #unusedNames = NAMES.slice(FOUNDERS.length);
   /** Null until `startHashChecks`. */
@@ -67,8 +75,13 @@ export class Deployment {
   #isWoken = false;
 
   /** Starts a store of three members, and advances virtual time until `body` has ended. */
-  static async run<R>(topology: Topology, seed: number, body: (deployment: Deployment) => Promise<R>): Promise<R> {
-    const deployment = new Deployment(topology, seed);
+  static async run<R>(
+    topology: Topology,
+    seed: number,
+    body: (deployment: Deployment) => Promise<R>,
+    options: DeploymentOptions = {},
+  ): Promise<R> {
+    const deployment = new Deployment(topology, seed, options);
     const result = deployment.#start().then(() => body(deployment));
     let isOver = false;
     void Promise.allSettled([result]).then(() => {
@@ -83,13 +96,14 @@ export class Deployment {
     return result;
   }
 
-  private constructor(topology: Topology, seed: number) {
+  private constructor(topology: Topology, seed: number, options: DeploymentOptions) {
     this.topology = topology;
+    this.#options = options;
     this.simulation = new Simulation({
       seed,
       machine: HostingMachine,
       nodes: new Map(FOUNDERS.map((name) => [name, this.#defineMember(name)])),
-      network: GIGABIT,
+      network: gigabit(options.isFullSize ? 2 ** 20 : MIB),
       observer: this.meter,
       paranoid: false,
       checkDeterminism: false, // members and clients run outside the handlers
@@ -156,8 +170,16 @@ export class Deployment {
         offsetMs += byMs;
       },
       store: connectFrom(incarnation, NAMES, { addresses: addresses(), discover: true, timeoutMs: 5_000, user: null }),
-      connectOverGrpc: (timeoutMs) =>
-        new BackedStore(new RemoteBackend(addresses(), dial, timeoutMs, incarnation.clock, null)),
+      connectOverGrpc: (timeoutMs, onlyMember) =>
+        new BackedStore(
+          new RemoteBackend(
+            onlyMember ? [clientAddress(onlyMember)] : addresses(),
+            dial,
+            timeoutMs,
+            incarnation.clock,
+            null,
+          ),
+        ),
     };
   }
 
@@ -185,6 +207,7 @@ export class Deployment {
     await this.sleep(1);
     this.simulation.crash(member.name);
     this.#running.delete(member.name);
+    this.simulation.disconnect(this.members.map((peer) => [member.name, peer.name])); // no message follows the close
     for (const peer of this.members) peer.onDisconnected(member.name);
   }
 
@@ -220,13 +243,14 @@ export class Deployment {
 
   #defineMember(name: NodeId) {
     const joins = !FOUNDERS.includes(name);
+    const { isFullSize, reads } = this.#options;
+    const overrides = isFullSize ? {} : { limits: LIMITS, groupLimits: {} };
     return simulatedMember({
       name,
       members: joins ? [name] : FOUNDERS,
       wake: this.#wake,
       createIncarnation: (count) => new Incarnation(name, count, this.simulation, this.#wake),
-      define: (options) =>
-        defineMemberNode({ ...options, announces: !joins }, joins, { limits: LIMITS, groupLimits: {} }),
+      define: (options) => defineMemberNode({ ...options, reads, announces: !joins }, joins, overrides),
       onStart: (member, incarnation) => {
         this.#running.set(name, { member, incarnation });
         this.#checks?.push(this.#attachCheck(member, incarnation));

@@ -37,6 +37,8 @@ export interface Cost {
 export class Meter implements RunObserver {
   /** The safeguards that have fired since this was last cleared. */
   readonly fired = new Set<string>();
+  /** Elections that have been won, in any group. */
+  elections = 0;
   readonly #total: Cost = { requests: 0, writes: 0, bytes: 0 };
   readonly #members: readonly NodeId[];
   readonly #processAt: (at: Address) => AnyProcess | undefined;
@@ -59,8 +61,10 @@ export class Meter implements RunObserver {
   onStep(at: Address, effects: readonly Effect[]): void {
     const process = this.#processAt(at);
     for (const [name, hasFired] of DETECTORS) if (hasFired(process, effects)) this.fired.add(name);
-    for (const effect of effects)
+    for (const effect of effects) {
       if (effect.type === 'persist' && effect.record.type === 'accepted') this.#total.writes += 1;
+      if (effect.type === 'output' && effect.output.type === 'leading') this.elections += 1;
+    }
   }
 
   onSend(sent: SentMessage): void {

@@ -1,0 +1,79 @@
+/** How long a write waits when a member fails. The limits are those of docs/operations/timing.md. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { seedCount } from '../../seeds.ts';
+import { MEGABYTE } from './loads.ts';
+import { Regions, type Setting } from './regions.ts';
+
+/** Returns the time until a put of the instance in region b succeeds. */
+async function timeUntilPut(regions: Regions, value: string | Uint8Array = 'x'): Promise<number> {
+  const { nowMs } = regions;
+  while ((await regions.time(() => regions.stores.b.put('a/next', value))).error !== null);
+  return regions.nowMs - nowMs;
+}
+
+function assertWithin(ms: number, limitMs: number): void {
+  assert(ms <= limitMs, `took ${Math.round(ms)} ms, but may take ${limitMs}`);
+}
+
+for (let seed = 1; seed <= seedCount(1, 10); seed += 1) {
+  const fast: Setting = { topology: 'single group', protocol: 'native', seed, links: null, leader: 'a' };
+
+  describe(`on a fast network, seed ${seed}`, () => {
+    for (const protocol of ['native', 'grpc'] as const) {
+      test(`with quorum reads, a put over ${protocol} succeeds within 100 ms of a kill`, () =>
+        Regions.run({ ...fast, protocol, reads: 'quorum' }, async (regions) => {
+          await regions.deployment.kill(regions.deployment.leader);
+          assertWithin(await timeUntilPut(regions), 100);
+        }));
+
+      test(`a leader that can send but not receive is replaced within 1.5 s, over ${protocol}`, () =>
+        Regions.run({ ...fast, protocol }, async (regions) => {
+          regions.deployment.simulation.partition([...'bc'].map((follower) => [follower, 'a'] as const));
+          assertWithin(await timeUntilPut(regions), 1_500);
+        }));
+
+      test(`a first large put over ${protocol} follows a new leader at once`, () =>
+        Regions.run({ ...fast, protocol }, async (regions) => {
+          regions.deployment.simulation.crash('a');
+          assertWithin(await timeUntilPut(regions, MEGABYTE), 500);
+        }));
+    }
+
+    test('a first large put leaves a leader that only its client cannot reach', () =>
+      Regions.run(fast, async (regions) => {
+        regions.deployment.simulation.partition([[regions.instanceIn('b'), 'a']]);
+        assertWithin(await timeUntilPut(regions, MEGABYTE), 600);
+      }));
+
+    test("with quorum reads, a client's lease neither ends early nor stays after a kill", () =>
+      Regions.run({ ...fast, reads: 'quorum' }, async ({ deployment, stores }) => {
+        await stores.b.put('a/leased', 'x', { ttlMs: 3_000 });
+        await deployment.kill(deployment.leader);
+        await deployment.sleep(2_900);
+        assert(await stores.b.get('a/leased'));
+        await deployment.sleep(4_000);
+        assert(!(await stores.b.get('a/leased')));
+      }));
+  });
+
+  for (const holders of ['b', 'c', 'bc']) {
+    test(`one election ends on a slow link if ${holders} voted for 5 MB, seed ${seed}`, () =>
+      Regions.run(fast, async (regions) => {
+        const { deployment } = regions;
+        const { simulation, meter } = deployment;
+        const others = [...'bc'].filter((member) => !holders.includes(member));
+        simulation.partition([...[...'bc'].map((from) => [from, 'a']), ...others.map((to) => ['a', to])]);
+        for (let put = 0; put < 5; put += 1) void regions.time(() => regions.stores.a.put('a/large', MEGABYTE));
+        await deployment.sleep(150);
+        await regions.stores.a.close();
+        simulation.crash('a');
+        regions.slowDown({ roundTripsMs: [80, 150, 220], megabits: 10 });
+        const { elections } = meter;
+        // The votes cross the link twice, in 4 s each time: to the candidate, and back as its proposals.
+        const { bytes } = await meter.count(async () => assertWithin(await timeUntilPut(regions), 12_000));
+        assert(bytes < 18e6, `sent ${bytes} bytes, including 5 MB to the dead member`);
+        assert.equal(meter.elections - elections, 1);
+      }));
+  }
+}

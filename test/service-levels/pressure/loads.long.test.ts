@@ -1,0 +1,58 @@
+/** Pressure must not multiply work, successes must stay near the capacity, and afterwards all must be as before. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { sample } from '../../seeds.ts';
+import { TOPOLOGIES } from '../deployment.ts';
+import { LOADS, measure, type PressureLoad } from './loads.ts';
+import type { Setting } from './regions.ts';
+
+const NETWORKS = {
+  'three continents': { links: { roundTripsMs: [80, 150, 220], megabits: 25 }, leader: 'c' },
+  'two sites': { links: { roundTripsMs: [2, 70, 70], megabits: 25 }, leader: 'a' },
+} satisfies Record<string, Pick<Setting, 'links' | 'leader'>>;
+
+/** Limits on the cost of a success, as multiples of the calm run's. In an overload, refused requests travel too. */
+const COST_FACTORS = { withinCapacity: { bytes: 2, writes: 2 }, overload: { bytes: 4, writes: 2.5 } };
+/** The part of the capacity that must succeed in an overload. Shards share their links with the sequencer. */
+const CAPACITY_SHARES = { 'single group': 0.9, sharded: 0.5 };
+/** A small write after the pressure may wake an idle group, which takes this many more round trips. */
+const WAKE_ROUND_TRIPS = 4;
+
+const CASES = TOPOLOGIES.flatMap((topology) =>
+  (['native', 'grpc'] as const).flatMap((protocol) =>
+    Object.keys(NETWORKS).flatMap((network) =>
+      Object.keys(LOADS).map((load) => ({ topology, protocol, network, load })),
+    ),
+  ),
+);
+
+function isUsual({ topology, protocol, network, load }: (typeof CASES)[number]): boolean {
+  if (load === 'a 1 MB put a second') return true;
+  if (protocol === 'grpc' || network === 'two sites') return false;
+  return !load.includes('puts from') || topology === 'single group';
+}
+
+for (const { topology, protocol, network, load: name } of sample(CASES, isUsual)) {
+  test(`${name}: ${topology}, ${protocol}, ${network}`, async () => {
+    const load: PressureLoad = LOADS[name];
+    const setting: Setting = { topology, protocol, seed: 1, ...NETWORKS[network] };
+    const calm = await measure({ ...setting, links: null }, load);
+    const pressed = await measure(setting, load);
+    const figures = JSON.stringify({ calm, pressed }, (_, value) => (Array.isArray(value) ? value.length : value));
+    assert.deepEqual([...calm.errors, ...calm.bystanderErrors], []);
+
+    if (load.capacity === undefined) {
+      assert.deepEqual([...pressed.errors, ...pressed.bystanderErrors], []);
+      assert.equal(pressed.elections, 0);
+    } else {
+      assert(pressed.successes >= CAPACITY_SHARES[topology] * load.capacity, `too few successes: ${figures}`);
+    }
+    const factors = load.capacity === undefined ? COST_FACTORS.withinCapacity : COST_FACTORS.overload;
+    assert(pressed.bytesPerSuccess <= factors.bytes * calm.bytesPerSuccess, `too many bytes: ${figures}`);
+    // A load of reads has only the bystander's writes, so the floor is one log entry on each member.
+    const writesMax = factors.writes * Math.max(calm.writesPerSuccess, 3);
+    assert(pressed.writesPerSuccess <= writesMax, `too many log entries: ${figures}`);
+    const { before, after } = pressed.slowestMs;
+    assert(after <= before + WAKE_ROUND_TRIPS * Math.max(...setting.links.roundTripsMs), `still slow: ${figures}`);
+  });
+}
