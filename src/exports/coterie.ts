@@ -127,7 +127,7 @@ export type { QueueInTransaction } from '../store/client/recipes/queue/producer/
 export type { JobHandler, Queue, QueueOptions, WorkOptions } from '../store/client/recipes/queue/queue.ts';
 export type { JobState } from '../store/client/recipes/queue/records/job-keys.ts';
 export type { FailedJob } from '../store/client/recipes/queue/records/job-record.ts';
-export type { Job } from '../store/client/recipes/queue/worker/held-job.ts';
+export type { Job } from '../store/client/recipes/queue/worker/job.ts';
 export type { WorkerEvents } from '../store/client/recipes/queue/worker/job-events.ts';
 export type { CloseOptions, Worker } from '../store/client/recipes/queue/worker/worker.ts';
 export type { RateLimit } from '../store/client/recipes/rate-limiter/permits.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaseLostError } from '../../../src/exports/coterie.ts';
-import { HeldJob } from '../../../src/store/client/recipes/queue/worker/held-job.ts';
-import { Endings } from '../../../src/store/client/recipes/queue/worker/job-endings.ts';
-import { QueuePolicy } from '../../../src/store/client/recipes/queue/worker/queue-policy.ts';
+import { HeldJob } from '../../../src/store/client/recipes/queue/worker/attempt/held-job.ts';
+import { Endings } from '../../../src/store/client/recipes/queue/worker/attempt/job-endings.ts';
+import { QueuePolicy } from '../../../src/store/client/recipes/queue/worker/attempt/queue-policy.ts';
 import { seedCount } from '../../seeds.ts';
 import type { Plan } from './plan.ts';
 import { planOf, simulateQueue } from './run.ts';
@@ -25,10 +25,8 @@ const MORE_SEEDS = seedCount(2, 8);
 test(`a queue keeps every property under faults, in ${MORE_SEEDS} more seeds`, () => simulateSeeds(MORE_SEEDS));
 
 test('simulation catches a worker that completes a job that it should hand back', async (t) => {
-  const { interrupt } = HeldJob.prototype;
-  t.mock.method(HeldJob.prototype, 'interrupt', function (reason) {
-    if (reason.code === 'workerClosed') this.done().catch(() => {});
-    else interrupt.call(this, reason);
+  t.mock.method(HeldJob.prototype, 'abandon', function () {
+    this.done().catch(() => {});
   });
   const search = simulateSeeds(SEARCH_SEEDS, (plan) => plan.closesWorkers && plan.handlerMs > 100);
   await assert.rejects(search, /completed after nothing|taken from a live worker|done\(\) wrote at/);

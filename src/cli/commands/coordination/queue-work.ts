@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { JobError, NonRetryableError } from '../../../store/client/kv/errors.ts';
 import type { QueueOptions } from '../../../store/client/recipes/queue/queue.ts';
 import { RESULT_BYTES_MAX } from '../../../store/client/recipes/queue/records/job-outcomes.ts';
-import type { Job } from '../../../store/client/recipes/queue/worker/held-job.ts';
+import type { Job } from '../../../store/client/recipes/queue/worker/job.ts';
 import { describeFailure } from '../../../store/client/recipes/queue/worker/job-failure.ts';
 import { isFatal } from '../../../store/client/recipes/queue/worker/worker-errors.ts';
 import { type Arguments, wholeNumber } from '../../arguments.ts';

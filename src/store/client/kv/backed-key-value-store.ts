@@ -63,6 +63,7 @@ import {
 } from './options/call-options.ts';
 import { warnOfUnknownOptions } from './options/unknown-options.ts';
 import { checkWriteOptions } from './options/unsafe-options.ts';
+import { asOutageOf, isUnanswered } from './outage-errors.ts';
 import { type DeleteResult, type PutResult, type TxnResult, toKeyValue, toKeyValues, toTxnResult } from './results.ts';
 import { type Selection, toKeyRange } from './selection.ts';
 import { traced } from './traces.ts';
@@ -98,6 +99,7 @@ export class BackedKeyValueStore implements KeyValueStore {
     this.clock = backend.clock;
     this.#counters = new Counters(this, (request, options) => this.#call(request, options));
     this.#sharedLeases = new SharedLeases(this.clock, {
+      store: this,
       grant: async (ttlSeconds) => (await this.#send(LeaseGrantRequest.of({ ttlSeconds }), {})).id,
       renew: async (id) => (await this.#send(LeaseKeepAliveRequest.of({ id }), {})).ttlSeconds > 0,
       secondsLeft: (id) => this.secondsLeft(id),
@@ -232,6 +234,7 @@ export class BackedKeyValueStore implements KeyValueStore {
     const requestedAtMs = this.clock.now();
     const granted = await this.#call(LeaseGrantRequest.of({ ttlSeconds }), options);
     const calls: LeaseCalls = {
+      store: this,
       // Renewals are not traced: they would add child spans to the caller's trace for as long as the lease lives.
       keepAlive: async (id) => (await this.#send(LeaseKeepAliveRequest.of({ id }), {})).ttlSeconds,
       revoke: async (id) => void (await this.#call(LeaseRevokeRequest.of({ id }), {})),
@@ -380,7 +383,7 @@ export class BackedKeyValueStore implements KeyValueStore {
         },
         (error) => {
           this.#end(id, stopListening);
-          fail(error);
+          fail(isUnanswered(error) && error !== signal?.reason ? asOutageOf(this, error) : error);
         },
       );
     });

@@ -1,8 +1,10 @@
 import { DEFAULT_TIMING, driftFactor } from '../../../replication/options.ts';
 import type { Clock } from './clock.ts';
 import { LeaseLostError } from './errors.ts';
+import { EventLoopDelay } from './event-loop-delay.ts';
 import type { CallOptions } from './options/call-options.ts';
 import type { OptionNames } from './options/unknown-options.ts';
+import { asOutageOf } from './outage-errors.ts';
 import { StoppedError } from './stopped.ts';
 import { inBackground } from './traces.ts';
 
@@ -36,6 +38,8 @@ export const LEASE_OPTIONS: OptionNames<LeaseOptions> = { keepAlive: true, signa
 
 /** The store requests that a lease needs. */
 export interface LeaseCalls {
+  /** The store that gets the requests. */
+  readonly store: object;
   /** Renews the lease. Resolves with its new TTL in seconds, or 0 if the lease no longer exists. */
   keepAlive(id: bigint): Promise<number>;
   revoke(id: bigint): Promise<void>;
@@ -50,10 +54,11 @@ const RETRIES_PER_TTL = 20;
 export class ClientLease implements Lease {
   readonly id: bigint;
   readonly ttlSeconds: number;
-  #hasTimedOut = false;
   readonly #clock: Clock;
   readonly #calls: LeaseCalls;
   readonly #lost: AbortController = new AbortController();
+  /** Null if the lease is not kept alive. */
+  readonly #loopDelay: EventLoopDelay | null;
   /** These two functions cancel the timer for the next renewal and the timer that marks the lease as expired. */
   #cancelRenewal: () => void;
   #cancelExpiry: () => void;
@@ -72,6 +77,7 @@ export class ClientLease implements Lease {
     this.ttlSeconds = ttlSeconds;
     this.#clock = clock;
     this.#calls = calls;
+    this.#loopDelay = keepAlive ? new EventLoopDelay(clock, 1_000 * ttlSeconds) : null;
     this.#cancelExpiry = this.#scheduleExpiry(ttlSeconds, requestedAtMs);
     this.#cancelRenewal = keepAlive ? this.#scheduleRenewal(RENEWALS_PER_TTL, requestedAtMs) : () => {};
   }
@@ -80,9 +86,9 @@ export class ClientLease implements Lease {
     return this.#lost.signal;
   }
 
-  /** Whether the lease was lost because no renewal was answered in time. */
-  static hasTimedOut(lease: Lease): boolean {
-    return #hasTimedOut in lease && lease.#hasTimedOut;
+  /** Whether this process has lately done its part: it keeps the lease alive, and its event loop kept running. */
+  static couldRenew(lease: Lease): boolean {
+    return #loopDelay in lease && lease.#loopDelay !== null && !lease.#loopDelay.wasBlocked;
   }
 
   close(): Promise<void> {
@@ -129,14 +135,16 @@ export class ClientLease implements Lease {
   #scheduleExpiry(seconds: number, fromMs: number): () => void {
     const leftMs = fromMs + Math.floor(seconds * 1000 * driftFactor(DEFAULT_TIMING)) - this.#clock.now();
     return this.#clock.after(leftMs, () => {
-      this.#hasTimedOut = true;
-      this.#lose('it was not renewed within its TTL');
+      this.#lose('it was not renewed within its TTL', { isOutage: ClientLease.couldRenew(this) });
     });
   }
 
-  #lose(why: string): void {
+  #lose(why: string, { isOutage = false } = {}): void {
     this.#cancelRenewal();
     this.#cancelExpiry();
-    if (!this.signal.aborted) this.#lost.abort(new LeaseLostError(this.id, why));
+    this.#loopDelay?.stop();
+    if (this.signal.aborted) return;
+    const error = new LeaseLostError(this.id, why);
+    this.#lost.abort(isOutage ? asOutageOf(this.#calls.store, error) : error);
   }
 }

@@ -28,6 +28,7 @@ import {
   UnavailableError,
   UnknownOutcomeError,
 } from './errors.ts';
+import { asOutageOf } from './outage-errors.ts';
 import { untilAborted } from './until-aborted.ts';
 
 /** 100 years. The store rejects leases of over 285 years. */
@@ -63,6 +64,8 @@ export interface ExpiringPut extends PutRequest {
 
 /** The store requests that TTLs need. */
 export interface TtlCalls {
+  /** The store that gets the requests. */
+  readonly store: object;
   grant(ttlSeconds: number): Promise<bigint>;
   /** Restarts the TTL of a lease. Resolves with false if the lease no longer exists. */
   renew(id: bigint): Promise<boolean>;
@@ -162,7 +165,8 @@ export class SharedLeases {
       await untilAborted(this.#renewIfShort(assignment, addTtls(new Map(), request, response)), signal);
       return response;
     }
-    throw new UnavailableError(`not executed, the lease for ttlMs ended before the write ${ATTEMPTS_MAX} times: retry`);
+    const message = `not executed, the lease for ttlMs ended before the write ${ATTEMPTS_MAX} times: retry`;
+    throw asOutageOf(this.#calls.store, new UnavailableError(message));
   }
 
   async #assign(ttls: PutsByTtl): Promise<Assignment> {
@@ -214,7 +218,7 @@ export class SharedLeases {
     const requestedAt = { monotonicMs: nowMs, wallMs: this.#clock.date().getTime() };
     const id = this.#calls.grant(ttlSeconds).catch((error: unknown) => {
       this.#drop(lease);
-      throw grantFailure(error);
+      throw grantFailure(this.#calls.store, error);
     });
     const ttlMs = ttlSeconds * 1_000;
     this.#further = this.#further.filter((each) => this.#covers(each, 0));
@@ -243,7 +247,8 @@ export class SharedLeases {
       this.#drop(lease);
       if (await this.#calls.renew(id).catch(() => false)) continue;
       if (wasInTime && !this.#covers(lease, ttlMs)) continue; // only the query was slow
-      throw new UnknownOutcomeError(`the write was so slow that its key may expire before its ttlMs of ${ttlMs}`);
+      const message = `the write was so slow that its key may expire before its ttlMs of ${ttlMs}`;
+      throw asOutageOf(this.#calls.store, new UnknownOutcomeError(message));
     }
   }
 
@@ -289,9 +294,10 @@ function capacity(ttlMs: number, further: readonly SharedLease[]): number {
 }
 
 /** Whatever became of the grant, the write that needed it was not sent. */
-function grantFailure(error: unknown): unknown {
+function grantFailure(store: object, error: unknown): unknown {
   if (!(error instanceof UnknownOutcomeError || error instanceof AnswerGoneError)) return error;
-  return new UnavailableError('not executed, the store did not grant a lease for ttlMs in time: retry');
+  const message = 'not executed, the store did not grant a lease for ttlMs in time: retry';
+  return asOutageOf(store, new UnavailableError(message));
 }
 
 function isExpiring(request: Operation): request is ExpiringPut {

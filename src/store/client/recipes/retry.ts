@@ -1,5 +1,6 @@
 import type { Clock } from '../kv/clock.ts';
-import { AnswerGoneError, RefusedError, UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
+import { RefusedError } from '../kv/errors.ts';
+import { isUnanswered } from '../kv/outage-errors.ts';
 import { StoppedError } from '../kv/stopped.ts';
 
 const RETRY_MS = 100;
@@ -28,5 +29,5 @@ export async function retryTransient<T>(
 export function isTransient(error: unknown): boolean {
   if (error instanceof StoppedError) return false;
   if (error instanceof RefusedError) return error.code === 'noSpace';
-  return error instanceof UnavailableError || error instanceof UnknownOutcomeError || error instanceof AnswerGoneError;
+  return isUnanswered(error);
 }

@@ -3,6 +3,7 @@ import { onAbort } from '../../../api/calls/abort.ts';
 import type { SavedBackup } from '../../backends/backend.ts';
 import type { Clock } from '../clock.ts';
 import { UnavailableError } from '../errors.ts';
+import { asOutageOf } from '../outage-errors.ts';
 import type { Sink } from './sinks.ts';
 
 /** A member releases a snapshot that is not read for as long, so a longer wait would be in vain. */
@@ -44,7 +45,8 @@ async function waitForSink(
   const cancelTimer = clock.after(STALL_MS, () => {
     if (!isStalled()) return;
     const remedy = 'read the stream while the backup runs, or save the backup to a file first';
-    stopped.reject(new UnavailableError(`the stream has accepted no data for a minute: ${remedy}`));
+    const error = new UnavailableError(`the stream has accepted no data for a minute: ${remedy}`);
+    stopped.reject(asOutageOf(step, error)); // the store is not at fault
   });
   try {
     await Promise.race([step(), stopped.promise]);

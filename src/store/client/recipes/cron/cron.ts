@@ -4,7 +4,7 @@ import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown
 import { inBackground } from '../../kv/traces.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
 import { warn } from '../../kv/warnings.ts';
-import type { Job } from '../queue/worker/held-job.ts';
+import type { Job } from '../queue/worker/job.ts';
 import { QueueWorker, type Worker } from '../queue/worker/worker.ts';
 import { CronSchedule } from './cron-schedule.ts';
 

@@ -17,6 +17,7 @@ import type { Lease } from '../../kv/lease.ts';
 import { op } from '../../kv/operations.ts';
 import type { CallOptions } from '../../kv/options/call-options.ts';
 import type { OptionNames } from '../../kv/options/unknown-options.ts';
+import { asOutageOf, isOutageOf } from '../../kv/outage-errors.ts';
 import { keysRead, type TxnResult } from '../../kv/results.ts';
 import { inBackground } from '../../kv/traces.ts';
 import { retryTransient } from '../retry.ts';
@@ -186,7 +187,8 @@ class HeldLock implements Term {
     const { succeeded } = await this.#store.txn().if(this.holds).then(put).commit();
     if (succeeded) return;
     await this.release();
-    throw new LeaseLostError(this.#lease.id, 'this client is no longer the leader');
+    const error = new LeaseLostError(this.#lease.id, 'this client is no longer the leader');
+    throw isOutageOf(this.#store, this.signal.reason) ? asOutageOf(this.#store, error) : error;
   }
 
   release(): Promise<void> {

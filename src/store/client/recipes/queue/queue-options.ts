@@ -7,7 +7,7 @@ import { type RateLimit, validRateLimit } from '../rate-limiter/permits.ts';
 import { validDelay } from './producer/new-jobs.ts';
 import { BACKOFF_MS_MAX } from './records/job-keys.ts';
 import { DEFAULT_KEEP_MS } from './records/job-outcomes.ts';
-import type { Job } from './worker/held-job.ts';
+import type { Job } from './worker/job.ts';
 
 /** Give every process the same options. Workers apply their own, except that a job carries its `keepResultsMs` and `deadLetter`. */
 export interface QueueOptions {

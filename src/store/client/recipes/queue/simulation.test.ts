@@ -6,8 +6,8 @@ import { compare } from '../../../../exports/coterie.ts';
 import { simulate } from '../../../../exports/testing.ts';
 import { Permits } from '../rate-limiter/permits.ts';
 import { retryTransient } from '../retry.ts';
-import { JobChooser } from './worker/job-chooser.ts';
-import { WorkerTurns } from './worker/worker-turns.ts';
+import { JobChooser } from './worker/claim/job-chooser.ts';
+import { Peers } from './worker/claim/peers.ts';
 
 const SEEDS = seedCount(2, 10);
 /** The search for a planted bug ends at the first seed that catches it. */
@@ -65,7 +65,7 @@ async function firstViolation(check, seeds = SEARCH_SEEDS) {
 function raceForPermits(t) {
   const { choose } = JobChooser.prototype;
   let calls = 0;
-  t.mock.method(WorkerTurns.prototype, 'setWorkers', () => {});
+  t.mock.method(Peers.prototype, 'setWorkers', () => {});
   t.mock.method(JobChooser.prototype, 'limit', () => JOBS);
   t.mock.method(JobChooser.prototype, 'choose', function (head, ...rest) {
     return choose.call(this, calls++ % 2 === 0 ? head : { ...head, waiting: head.waiting.toReversed() }, ...rest);

@@ -2,10 +2,11 @@ import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { distinctMicros, wallMicros } from '../../names.ts';
 import { appendToGroup } from '../groups.ts';
 import { type JobKeys, move, type StateKey, waitingPosition } from '../records/job-keys.ts';
+import { withAllAttempts } from '../records/job-record.ts';
 
 /** Puts a failed job at the end of its queue or group. Resolves with false if it has changed. */
 export async function retryJob(store: KeyValueStore, keys: JobKeys, job: StateKey): Promise<boolean> {
-  const progress = { ...job.progress, attempts: 0, uncharged: undefined };
+  const progress = withAllAttempts(job.progress);
   const writes =
     progress.group === undefined
       ? keys.putIndexed('waiting', waitingPosition(wallMicros(store.clock), progress.priority), job.id, progress)

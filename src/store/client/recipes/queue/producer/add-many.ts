@@ -4,6 +4,7 @@ import { RefusedError, UnavailableError } from '../../../kv/errors.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { compare, op } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
+import { asOutageOf } from '../../../kv/outage-errors.ts';
 import { bytesOf, countFitting, isTooLarge } from '../batches.ts';
 import type { JobKeys } from '../records/job-keys.ts';
 import { isOutcomeUnknown } from '../worker/worker-errors.ts';
@@ -71,7 +72,8 @@ async function checkLargest(
   try {
     await store.commit({ compares: [compare.version(keys.paused).lessThan(0)], success: [largest.operation] }, options);
   } catch (error) {
-    if (isOutcomeUnknown(error)) throw new UnavailableError('not executed: no response arrived, and no job was added');
+    if (isOutcomeUnknown(error))
+      throw asOutageOf(store, new UnavailableError('not executed: no response arrived, and no job was added'));
     if (!(error instanceof RefusedError) || !isTooLarge(error)) throw error;
     const message = `${error.message}: jobs[${largest.index}] has about ${largest.bytes} bytes, and no job was added`;
     throw Object.assign(new RefusedError(error.code, message), { jobIndex: largest.index });

@@ -1,9 +1,10 @@
 import type { Compare, Operation, PutRequest, TxnRequest } from '../../../../api/kv_pb.ts';
 import { type JobState, type ParsedStateKey, QueueKeys } from '../../../../api/queue-keys.ts';
 import { type Bytes, toText } from '../../../kv/bytes.ts';
+import type { Clock } from '../../../kv/clock.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import { compare, op } from '../../../kv/operations.ts';
-import { sortableTimestamp } from '../../names.ts';
+import { sortableTimestamp, wallMicros } from '../../names.ts';
 import { describeFailure } from '../worker/job-failure.ts';
 import { chargedAttempts, type JobProgress, progressFormat } from './job-record.ts';
 
@@ -153,6 +154,18 @@ export function waitingPosition(micros: number, priority: number = 0): string {
 /** Like `waitingPosition`, but ahead of all jobs of the same priority that have not run or been delayed. */
 export function frontPosition(timestamp: string, priority: number = 0): string {
   return `${priority === 0 ? '0' : `${rank(priority)}!`}_${timestamp}`;
+}
+
+/** Returns the priority that a waiting job's position encodes, which is cheaper than reading the key's value. */
+export function priorityAt(position: string): number {
+  if (position.startsWith('!')) return PRIORITY_MAX + 1 - (Number.parseInt(position.slice(1), 10) || 0);
+  return position.startsWith('~') ? -(Number.parseInt(position.slice(1), 10) || 0) : 0;
+}
+
+/** Returns the writes that put a job that was claimed ahead of the jobs that were not. */
+export function putBack(clock: Clock, keys: JobKeys, id: string, progress: JobProgress): Operation[] {
+  const time = sortableTimestamp(progress.addedMicros ?? wallMicros(clock));
+  return keys.putIndexed('waiting', frontPosition(time, progress.priority), id, progress);
 }
 
 function rank(priority: number): string {

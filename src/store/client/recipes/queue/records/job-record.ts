@@ -56,6 +56,8 @@ interface NewerProgress extends JobHistory {
   /** Number of attempts that do not count against the limit, because an outage or another job may have ended them. */
   readonly uncharged?: number | undefined;
   readonly lastStall?: Stall | undefined;
+  /** Set if the latest attempts have failed because the store did not answer their handler. */
+  readonly outage?: OutageStreak | undefined;
   /** Set during what may be the last attempt: how long its worker has to report an outage once its lease has ended. */
   readonly graceMs?: number | undefined;
   /** Set by `retryAfter`: when the job is due, it goes to the end of the queue. */
@@ -66,6 +68,12 @@ interface Stall {
   readonly worker: string;
   /** Number of attempts that the stall has used up. */
   readonly charged: number;
+}
+
+export interface OutageStreak {
+  /** The wall-clock time at which the first of the attempts failed. */
+  readonly sinceMs: number;
+  readonly attempts: number;
 }
 
 interface OlderProgress {
@@ -141,6 +149,7 @@ export const progressFormat: Format<JobProgress> = format(
     stalls: ['stalls', optional(count)],
     uncharged: ['uncharged', optional(count)],
     lastStall: ['stall', optional(record<Stall>({ worker: ['worker', text], charged: ['charged', count] }))],
+    outage: ['outage', optional(record<OutageStreak>({ sinceMs: ['since', count], attempts: ['attempts', count] }))],
     graceMs: ['grace', optional(count)],
     isPostponed: ['postponed', optional(oneOf(true))],
   }),
@@ -193,4 +202,14 @@ export function hasCrashedForGood(waiting: JobProgress, attemptsMax: number): bo
 /** Returns the number of attempts that count against the limit. */
 export function chargedAttempts({ attempts, uncharged = 0 }: JobProgress): number {
   return attempts - uncharged;
+}
+
+/** Does not count the latest attempt against the limit. */
+export function withoutCharge(progress: JobProgress): JobProgress {
+  return { ...progress, uncharged: (progress.uncharged ?? 0) + 1 };
+}
+
+/** Lets a job start over. */
+export function withAllAttempts(progress: JobProgress): JobProgress {
+  return { ...progress, attempts: 0, uncharged: undefined, outage: undefined };
 }

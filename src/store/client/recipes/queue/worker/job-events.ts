@@ -3,7 +3,7 @@ import { describe } from '../../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../../kv/errors.ts';
 import { inNewTrace } from '../../../kv/traces.ts';
 import { warn } from '../../../kv/warnings.ts';
-import type { Job } from './held-job.ts';
+import type { Job } from './job.ts';
 import { describeFailure } from './job-failure.ts';
 
 /** The events of a worker, with their listeners' arguments. Each concerns only the jobs of that worker. */

@@ -27,7 +27,7 @@ export function describeFailure(thrown: unknown): JobFailure {
   }
 }
 
-export function causeChain(thrown: unknown): unknown[] {
+function causeChain(thrown: unknown): unknown[] {
   const chain = [thrown];
   for (let last = thrown; chain.length <= CAUSES_MAX && isError(last); last = last.cause) {
     if (last.cause === undefined || chain.includes(last.cause)) break;

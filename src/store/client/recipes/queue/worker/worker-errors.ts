@@ -30,3 +30,8 @@ export function isOutcomeUnknown(error: unknown): boolean {
 export function isStoreFull(error: unknown): boolean {
   return error instanceof RefusedError && error.code === 'noSpace';
 }
+
+/** Whether the program called `store.close()`, which is no failure. A store that stopped after a failure sets `cause`. */
+export function isClosedByCaller(error: unknown): boolean {
+  return error instanceof ClosedError && error.cause === undefined;
+}

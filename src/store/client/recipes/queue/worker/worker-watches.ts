@@ -9,7 +9,8 @@ import type { Selection } from '../../../kv/selection.ts';
 import { firstKeys } from '../batches.ts';
 import { LIMITS } from '../limits.ts';
 import type { JobKeys } from '../records/job-keys.ts';
-import type { WorkerTurns } from './worker-turns.ts';
+import type { Peers } from './claim/peers.ts';
+import type { WorkerTurns } from './claim/worker-turns.ts';
 
 const RETRY_DELAY_MS = 1_000;
 /** The kinds of keys that can give an idle worker a job. */
@@ -19,7 +20,8 @@ const FIRST_PAGES = 2;
 const ADDED_PAGES_MAX = 10;
 
 /** What may have happened. */
-type Wake = (reason: 'workerDied' | 'groupsUnchecked' | 'jobCancelled' | 'turnsChanged' | 'queueUnknown') => void;
+export type WakeReason = 'workerDied' | 'groupsUnchecked' | 'jobCancelled' | 'turnsChanged' | 'queueUnknown';
+type Wake = (reason: WakeReason) => void;
 
 interface Follower {
   readonly range: Selection;
@@ -33,15 +35,17 @@ interface Follower {
 export class WorkerWatches {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
+  readonly #peers: Peers;
   readonly #turns: WorkerTurns;
   readonly #wake: Wake;
   readonly #closed: AbortController = new AbortController();
   #queueWatch: AbortController | null = null;
   #isPaused = false;
 
-  constructor(store: KeyValueStore, keys: JobKeys, turns: WorkerTurns, wake: Wake) {
+  constructor(store: KeyValueStore, keys: JobKeys, peers: Peers, turns: WorkerTurns, wake: Wake) {
     this.#store = store;
     this.#keys = keys;
+    this.#peers = peers;
     this.#turns = turns;
     this.#wake = wake;
   }
@@ -70,7 +74,7 @@ export class WorkerWatches {
       onRead: ([workers = []]) => {
         peers.clear();
         for (const kv of workers) update(kv.keyText, kv);
-        this.#turns.setWorkers(peers);
+        this.#peers.setWorkers(peers);
         if (keys.isQueue) wake('groupsUnchecked');
         wake('workerDied');
       },
@@ -79,7 +83,7 @@ export class WorkerWatches {
         if (keys.isQueue && (kv === null || kv.valueText === worker)) wake('groupsUnchecked');
         if (keyText === keys.groupsChecked) return;
         update(keyText, kv);
-        this.#turns.setWorkers(peers);
+        this.#peers.setWorkers(peers);
         if (kv === null) wake('workerDied');
       },
       onError: () => wake('workerDied'), // the loop's own requests meet an error that lasts

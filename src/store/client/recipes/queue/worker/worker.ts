@@ -1,17 +1,24 @@
+/**
+ * A worker of a queue or a cron. It takes a lease, runs a `WorkerSession` until the lease is lost, and takes another.
+ *
+ * - A claim: `claim/claimer.ts`
+ * - An attempt, and its completion or failure: `attempt/job-runner.ts`
+ * - A crash: `recovery/stalled-jobs.ts`
+ */
 import { onAbort } from '../../../../api/calls/abort.ts';
-import { ClosedError, JobError, NonRetryableError, UnavailableError } from '../../../kv/errors.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { wholeNumber } from '../../../kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../../kv/options/unknown-options.ts';
-import { inBackground, inNewTrace } from '../../../kv/traces.ts';
+import { isUnanswered } from '../../../kv/outage-errors.ts';
+import { inBackground } from '../../../kv/traces.ts';
 import { retryTransient } from '../../retry.ts';
 import type { JobKeys } from '../records/job-keys.ts';
-import type { CompletionPolicy, HeldJob, Job } from './held-job.ts';
+import type { HeldJob } from './attempt/held-job.ts';
+import { JobRunner, type RunnerConfig } from './attempt/job-runner.ts';
 import { callListener, JobEvents, type WorkerEvents, warnOfFailure } from './job-events.ts';
-import { causeChain, describeFailure } from './job-failure.ts';
-import { reportOutage } from './outages.ts';
-import type { QueueLimiter } from './queue-limiter.ts';
-import { isFatal, isLeaseGone, isOutcomeUnknown } from './worker-errors.ts';
+import { describeFailure } from './job-failure.ts';
+import { reportOutage } from './recovery/outages.ts';
+import { isClosedByCaller, isFatal, isLeaseGone } from './worker-errors.ts';
 import { WorkerSession } from './worker-session.ts';
 
 export interface CloseOptions {
@@ -46,18 +53,10 @@ export interface Worker<T = unknown, Result = unknown> extends AsyncDisposable {
   ): this;
 }
 
-export interface WorkerConfig<T> {
-  /** Names the queue or cron in warnings, such as `queue "mail"`. */
-  readonly label: string;
-  readonly handler: (job: HeldJob<T>) => unknown;
-  readonly onError: ((error: unknown, job: Job<T> | undefined) => unknown) | undefined;
+export interface WorkerConfig<T> extends RunnerConfig<T> {
   readonly concurrency: number;
   readonly ttlSeconds: number;
-  readonly completion: CompletionPolicy;
   readonly groupConcurrency?: number;
-  /** Time limit for the attempts of jobs that have none of their own. */
-  readonly timeoutMs?: number | undefined;
-  readonly limiter?: QueueLimiter | undefined;
   /**
    * The id of the one job that this worker is meant to run, such as its own cron schedule. By default it takes any job.
    */
@@ -85,6 +84,7 @@ export class QueueWorker<T> implements Worker<T> {
   /** Resolves when no job is running. Null unless the worker waits for that. */
   #whenIdle: PromiseWithResolvers<void> | null = null;
   readonly #events: JobEvents<T>;
+  readonly #runner: JobRunner<T>;
   readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
   /** When each error that the worker survived was last reported, by its message. */
   readonly #reportedAtMs: Map<string, number> = new Map();
@@ -96,6 +96,13 @@ export class QueueWorker<T> implements Worker<T> {
     this.#keys = keys;
     this.#config = work;
     this.#events = new JobEvents(work.label);
+    this.#runner = new JobRunner(store, work, {
+      events: this.#events,
+      closing: this.#stopping.signal,
+      stopped: this.signal,
+      isPastDeadline: () => this.#isPastDeadline,
+      onStoreError: (error) => this.#onStoreError(error),
+    });
     void this.#ended.promise.then(store.clock.keepProcess());
     void inBackground(() => this.#run()).finally(this.#ended.resolve);
   }
@@ -160,21 +167,21 @@ export class QueueWorker<T> implements Worker<T> {
   /** Stops the worker or reports the error. An outage is not reported: the store's client is there to ride it out. */
   #onStoreError(error: unknown): void {
     if (isFatal(error)) return this.#fail(error);
-    if (error instanceof UnavailableError || isOutcomeUnknown(error) || isLeaseGone(error)) return;
+    if (isUnanswered(error) || isLeaseGone(error)) return;
     const nowMs = this.#store.clock.now();
     for (const [message, atMs] of this.#reportedAtMs)
       if (nowMs - atMs > REPORT_INTERVAL_MS) this.#reportedAtMs.delete(message);
     const message = describeFailure(error).error;
     if (this.#reportedAtMs.has(message)) return;
     this.#reportedAtMs.set(message, nowMs);
-    this.#report(error, undefined);
+    this.#report(error);
   }
 
   /** Interrupts the running jobs. If the store does not take them back in time, the end of the lease returns them. */
   #abandonJobs(): void {
     if (this.#isPastDeadline) return;
     this.#isPastDeadline = true;
-    for (const job of this.#running.values()) job.interrupt(workerClosed(job));
+    for (const job of this.#running.values()) job.abandon();
     const stopTimer = this.#store.clock.after(HAND_BACK_MS, () => {
       void this.#session?.endLease();
       this.#stopped.abort();
@@ -188,7 +195,7 @@ export class QueueWorker<T> implements Worker<T> {
     this.#stopping.abort();
     this.#stopped.abort(error);
     void this.#session?.endLease();
-    if (!isClosedByCaller(error)) this.#report(error, undefined);
+    if (!isClosedByCaller(error)) this.#report(error);
   }
 
   async #idle(): Promise<void> {
@@ -217,7 +224,7 @@ export class QueueWorker<T> implements Worker<T> {
       closing,
       running: this.#running,
       isAfterOutage: this.#session?.hadOutage ?? false,
-      start: (job, needsPermit) => void this.#process(job, session, needsPermit),
+      start: (job, needsPermit) => void this.#runInSlot(job, session, needsPermit),
       onError: (error) => this.#onStoreError(error),
     });
     this.#session = session;
@@ -234,25 +241,12 @@ export class QueueWorker<T> implements Worker<T> {
     }
   }
 
-  async #process(job: HeldJob<T>, session: WorkerSession<T>, needsPermit: boolean): Promise<void> {
+  /** Keeps one of the worker's slots for the job until its attempt is over. */
+  async #runInSlot(job: HeldJob<T>, session: WorkerSession<T>, needsPermit: boolean): Promise<void> {
     this.#running.set(job.id, job);
-    if (job.stalls > 0) this.#events.emit('stalled', job);
     try {
-      if (!job.hasValue) {
-        await job.drop();
-        throw new JobError('jobNotFound', job.id, 'was removed from the queue, because its value has been deleted');
-      }
-      if (job.hasCrashedForGood) await job.reviewStall();
-      if (job.hasCrashedForGood) throw new Error("the job's worker died during its last attempt");
-      if (this.#isPastDeadline || (needsPermit && !(await this.#acquirePermit(job)))) job.interrupt(workerClosed(job));
-      const result = await this.#runHandler(job);
-      if (job.hasWritten) await job.settled();
-      if (!job.isFinished) await job.finish(result);
-    } catch (error) {
-      await job.settled();
-      await this.#handleError(job, job.fence ?? error, session);
+      await this.#runner.run(job, session, needsPermit);
     } finally {
-      if (job.completed !== null) this.#events.emit('completed', job, job.completed.result);
       // The loop frees the slot itself if it has stored the outcome, and may have claimed the job again.
       if (this.#running.get(job.id) === job) {
         this.#running.delete(job.id);
@@ -262,112 +256,11 @@ export class QueueWorker<T> implements Worker<T> {
     }
   }
 
-  /** Resolves with false if the worker stops first. */
-  async #acquirePermit(job: HeldJob<T>): Promise<boolean> {
-    try {
-      await this.#config.limiter?.acquire(AbortSignal.any([job.signal, this.#stopping.signal]));
-      return true;
-    } catch (error) {
-      if (this.#stopping.signal.aborted) return false;
-      throw error;
-    }
-  }
-
-  #runHandler(job: HeldJob<T>): Promise<unknown> {
-    const { timeoutMs = this.#config.timeoutMs } = job;
-    const stopTimer = timeoutMs === undefined ? undefined : job.limitTime(timeoutMs);
-    const handled = job.run(() => inNewTrace(() => this.#config.handler(job)));
-    return stopTimer === undefined ? handled : handled.finally(stopTimer);
-  }
-
-  async #handleError(job: HeldJob<T>, error: unknown, session: WorkerSession<T>): Promise<void> {
-    if (job.isCancelled || (job.isFinished && isAbortOf(job.signal, error))) return;
-    const isHandedBack = job.fence?.code === 'workerClosed';
-    // Handlers wrap the reason of an abort in many ways, so any later error is taken for its effect.
-    const mayBeOutage = job.fence === null && !isNonRetryable(error) && (job.hasLostLease || isUnanswered(error));
-    const isInterrupted = mayBeOutage && (job.hasLostLease || session.isCutOff);
-    const isStoreClosed = isClosedByCaller(error) || (isInterrupted && isClosedByCaller(this.signal.reason));
-    if (!isHandedBack && !isStoreClosed) this.#report(error, job, isInterrupted);
-    if (job.isFinished) return;
-    try {
-      if (isHandedBack) return await job.handBack();
-      if (isInterrupted) return await (job.hasLostLease ? session.endLease() : job.retryUncharged());
-      if (!mayBeOutage) session.failedIds.add(job.id);
-      if (job.stalls > 0 && !job.hasCrashedForGood) await job.reviewStall();
-      const isFinal = job.chargedAttempt >= this.#config.completion.attempts || isNonRetryable(error);
-      const failure = describeFailure(error);
-      await job.failed(job.hasCrashedForGood ? { ...failure, stack: undefined } : failure, isFinal);
-      session.failedIds.delete(job.id);
-      this.#events.emit('failed', job, error, { willRetry: !isFinal });
-    } catch (unrecorded) {
-      if (job.isCancelled) session.failedIds.delete(job.id);
-      if (job.isCancelled || unrecorded instanceof ClosedError) return;
-      // The job's next state could not be stored. Revoke the lease, or the job would stay active for as long as the
-      // lease is renewed.
-      this.#onStoreError(unrecorded);
-      await session.endLease();
-    }
-  }
-
-  /** Reports an error to `onError`, or as a process warning. */
-  #report(error: unknown, job: HeldJob<T> | undefined, isInterrupted: boolean = false): void {
-    const { onError, label, completion } = this.#config;
-    if (onError !== undefined) {
-      callListener(`onError of ${label}`, () => onError(error, job));
-    } else if (job === undefined) {
-      const state = this.signal.aborted ? 'has stopped' : 'keeps trying after an error';
-      warnOfFailure('workerFailed', `the worker of ${label} ${state}`, error);
-    } else if (isInterrupted) {
-      warnOfFailure(
-        'jobFailed',
-        `job "${job.id}" of ${label} was interrupted, because its worker lost contact with the store`,
-        error,
-      );
-    } else {
-      const attempt = `attempt ${Math.min(job.chargedAttempt, completion.attempts)} of ${completion.attempts}`;
-      warnOfFailure('jobFailed', `job "${job.id}" of ${label} failed at ${attempt}`, error);
-    }
-  }
-}
-
-/** Whether a handler threw only because its signal had aborted. */
-function isAbortOf({ aborted, reason }: AbortSignal, error: unknown): boolean {
-  try {
-    return aborted && (error === reason || (error instanceof Error && error.cause === reason));
-  } catch {
-    return false; // a revoked Proxy
-  }
-}
-
-function workerClosed({ id }: Job<unknown>): JobError {
-  return new JobError('workerClosed', id, 'returns to the queue, because its worker is closing');
-}
-
-/** Whether the error, or one of its causes, is a call that the store did not answer. */
-function isUnanswered(error: unknown): boolean {
-  try {
-    return causeChain(error).some((each) => each instanceof UnavailableError || isOutcomeUnknown(each));
-  } catch {
-    return false; // a revoked Proxy
-  }
-}
-
-function isNonRetryable(error: unknown): boolean {
-  try {
-    return error instanceof NonRetryableError;
-  } catch {
-    return false; // a revoked Proxy
-  }
-}
-
-/**
- * True if the program called `store.close()`, which is not a failure. A store that stopped after a failure sets
- * `cause`.
- */
-function isClosedByCaller(error: unknown): boolean {
-  try {
-    return error instanceof ClosedError && error.cause === undefined;
-  } catch {
-    return false; // `instanceof` itself throws if the handler threw a revoked Proxy
+  /** Reports an error of the worker itself to `onError`, or as a process warning. */
+  #report(error: unknown): void {
+    const { onError, label } = this.#config;
+    const state = this.signal.aborted ? 'has stopped' : 'keeps trying after an error';
+    if (onError === undefined) warnOfFailure('workerFailed', `the worker of ${label} ${state}`, error);
+    else callListener(`onError of ${label}`, () => onError(error, undefined));
   }
 }

@@ -11,18 +11,18 @@
  * The store refuses the ending of `job.transact` after a conflict. A copy that was left without an answer could still
  * commit later, if a key that the body found missing is deleted again. So that copy is revoked before the body runs again.
  */
-import type { Compare, Operation, TxnRequest } from '../../../../api/kv_pb.ts';
-import { LeaseLostError, RefusedError, UnknownOutcomeError } from '../../../kv/errors.ts';
-import type { KeyValueStore } from '../../../kv/key-value-store.ts';
-import type { Lease } from '../../../kv/lease.ts';
-import { compare, op } from '../../../kv/operations.ts';
-import { keysRead, type TxnResult } from '../../../kv/results.ts';
-import { isGuardFailure } from '../../../kv/transact/commit-if.ts';
-import { isTransient } from '../../retry.ts';
-import { bytesOf, countFitting, inChunks } from '../batches.ts';
-import type { JobKeys } from '../records/job-keys.ts';
-import { ThroughputCounter } from '../records/throughput.ts';
-import { isOutcomeUnknown } from './worker-errors.ts';
+import type { Compare, Operation, TxnRequest } from '../../../../../api/kv_pb.ts';
+import { LeaseLostError, RefusedError, UnknownOutcomeError } from '../../../../kv/errors.ts';
+import type { KeyValueStore } from '../../../../kv/key-value-store.ts';
+import type { Lease } from '../../../../kv/lease.ts';
+import { compare, op } from '../../../../kv/operations.ts';
+import { keysRead, type TxnResult } from '../../../../kv/results.ts';
+import { isGuardFailure } from '../../../../kv/transact/commit-if.ts';
+import { isTransient } from '../../../retry.ts';
+import { bytesOf, countFitting, inChunks } from '../../batches.ts';
+import type { JobKeys } from '../../records/job-keys.ts';
+import { ThroughputCounter } from '../../records/throughput.ts';
+import { isOutcomeUnknown } from '../worker-errors.ts';
 
 const RETRY_DELAY_MS = 100;
 

@@ -1,8 +1,8 @@
 /** The order and the cost of claims. test/service-levels has the cost with up to 50 workers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { open } from '../../../../../exports/coterie.ts';
-import { simulate } from '../../../../../exports/testing.ts';
+import { open } from '../../../../../../exports/coterie.ts';
+import { simulate } from '../../../../../../exports/testing.ts';
 
 const calm = (program) => simulate({ seed: 1, members: 1, faults: [] }, program);
 const numbers = (length) => Array.from({ length }, (_, value) => value);

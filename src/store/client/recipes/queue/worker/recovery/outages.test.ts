@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulate } from '../../../../../exports/testing.ts';
-import { startFault } from '../../../../../runtimes/sim/faults.ts';
-import { UnavailableError, UnknownOutcomeError } from '../../../kv/errors.ts';
-import { LIMITS } from '../limits.ts';
+import { simulate } from '../../../../../../exports/testing.ts';
+import { startFault } from '../../../../../../runtimes/sim/faults.ts';
+import { UnavailableError, UnknownOutcomeError } from '../../../../kv/errors.ts';
+import { LIMITS } from '../../limits.ts';
 
 const QUIET = { onError() {} };
 const run = (faults, program) => simulate({ seed: 1, members: 1, faults, shrink: false, withinMs: 1e6 }, program);

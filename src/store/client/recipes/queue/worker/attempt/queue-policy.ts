@@ -1,15 +1,15 @@
 /** What a queue writes when an attempt ends. */
-import type { Operation } from '../../../../api/kv_pb.ts';
-import type { Clock } from '../../../kv/clock.ts';
-import { keyPrefix, sortableTimestamp, wallMicros } from '../../names.ts';
-import { leaveGroup } from '../groups.ts';
-import { NewJobs } from '../producer/new-jobs.ts';
-import type { QueueSettings } from '../queue-options.ts';
-import { jsonIn } from '../records/job-body.ts';
-import { backoff, JobKeys, type StateKey } from '../records/job-keys.ts';
-import { JobOutcomes } from '../records/job-outcomes.ts';
-import type { CompletionPolicy } from './held-job.ts';
-import type { JobFailure } from './job-failure.ts';
+import type { Operation } from '../../../../../api/kv_pb.ts';
+import type { Clock } from '../../../../kv/clock.ts';
+import { keyPrefix, sortableTimestamp, wallMicros } from '../../../names.ts';
+import { leaveGroup } from '../../groups.ts';
+import { NewJobs } from '../../producer/new-jobs.ts';
+import type { QueueSettings } from '../../queue-options.ts';
+import { jsonIn } from '../../records/job-body.ts';
+import { backoff, JobKeys, type StateKey } from '../../records/job-keys.ts';
+import { JobOutcomes } from '../../records/job-outcomes.ts';
+import type { JobFailure } from '../job-failure.ts';
+import type { CompletionPolicy } from './attempt-outcome.ts';
 
 export class QueuePolicy implements CompletionPolicy {
   readonly attempts: number;

@@ -1,0 +1,47 @@
+/** Sends the writes of one job one at a time, so that each knows what became of the earlier ones. */
+export class WriteQueue {
+  /** Resolves when the last write has succeeded or failed. Null before the first. */
+  #last: Promise<unknown> | null = null;
+  /** Resolves when all the work that was passed to `expect` has settled. Null before the first. */
+  #expected: Promise<unknown> | null = null;
+  #endings = 0;
+
+  /** Whether a write that would end the attempt is queued or in flight. */
+  get isEnding(): boolean {
+    return this.#endings > 0;
+  }
+
+  /** Never calls `write` synchronously. */
+  add(write: () => Promise<void>): Promise<void> {
+    const written = (this.#last ?? Promise.resolve()).then(write);
+    this.#last = written.catch(() => {});
+    return written;
+  }
+
+  /** @param write  is called at once if it is the first, and must not throw synchronously */
+  addEnding(write: () => Promise<void>): Promise<void> {
+    this.#endings += 1;
+    const written = this.#last === null ? write() : this.#last.then(write);
+    const onSettled = (): void => {
+      this.#endings -= 1;
+    };
+    this.#last = written.then(onSettled, onSettled);
+    return written;
+  }
+
+  /** Calls `call` as soon as `isEnding` is false. */
+  afterEndings(call: () => void): void {
+    if (this.isEnding) void this.#last?.then(() => this.afterEndings(call));
+    else call();
+  }
+
+  /** Has `settled` also wait for work that may yet add a write. */
+  expect(work: Promise<unknown>): void {
+    this.#expected = Promise.allSettled([this.#expected, work]);
+  }
+
+  /** Resolves when the writes have succeeded or failed. Null if there is nothing to wait for. */
+  settled(): Promise<unknown> | null {
+    return this.#expected === null ? this.#last : this.#expected.then(() => this.#last);
+  }
+}

@@ -1,0 +1,116 @@
+/**
+ * Keeps the busy workers of a queue from racing for the first jobs of a backlog, without making them wait.
+ *
+ * A busy worker takes the first jobs until it loses a race. For a short period it then looks elsewhere:
+ *
+ * 1. In its **share**: the jobs whose id hashes to it. Shares do not overlap, and the store leaves out the other jobs.
+ * 2. Once its share cannot fill its slots, at a **random** place among the first jobs. Those may belong to full workers,
+ *    which would never claim them.
+ *
+ * The winner of the race goes on with the first jobs, so no job starves. If there is nowhere else to look, as with a
+ * single job of the highest priority, the loser waits for its turns like an idle worker.
+ */
+import type { Clock } from '../../../../kv/clock.ts';
+import type { KeyValue } from '../../../../kv/key-value.ts';
+import { type JobKeys, priorityAt } from '../../records/job-keys.ts';
+import type { Peers } from './peers.ts';
+import type { QueueHead, Share } from './queue-head.ts';
+import type { WorkerTurns } from './worker-turns.ts';
+
+/** The period grows with the number of workers, so that the rate of lost races does not. */
+const PERIOD_STEPS_PER_WORKER = 2;
+const PERIOD_MS_MAX = 2_000;
+/** A random place is one of this many for each worker, as far as `WINDOW_JOBS_MAX` allows. */
+const PLACES_PER_WORKER = 2;
+const WINDOW_JOBS_MAX = 400;
+
+/** Where a worker looks after a lost race. */
+export type Spreading = 'share' | 'random' | 'none';
+
+export class Contention {
+  readonly #clock: Clock;
+  readonly #keys: JobKeys;
+  readonly #peers: Peers;
+  readonly #turns: WorkerTurns;
+  /** How each period begins. */
+  readonly #firstSpreading: Spreading;
+  #period: { readonly untilMs: number; spreading: Spreading; hasJustLost: boolean } | null = null;
+
+  constructor(clock: Clock, keys: JobKeys, peers: Peers, turns: WorkerTurns, firstSpreading: Spreading) {
+    this.#clock = clock;
+    this.#keys = keys;
+    this.#peers = peers;
+    this.#turns = turns;
+    this.#firstSpreading = firstSpreading;
+  }
+
+  /** Whether the worker has recently lost a race. */
+  get isActive(): boolean {
+    return this.#period !== null;
+  }
+
+  /** Whether it has also claimed nothing since. */
+  get hasJustLost(): boolean {
+    return this.#period?.hasJustLost ?? false;
+  }
+
+  /** The share to read now, or after the next lost race. Null if the worker would not look there. */
+  get share(): Share | null {
+    return (this.#period?.spreading ?? this.#firstSpreading) === 'share' ? this.#peers.share : null;
+  }
+
+  /** Ends a period whose time is up. Called only between claims, so that a read and the choice from it agree. */
+  expire(): void {
+    if (this.#period !== null && this.#clock.now() >= this.#period.untilMs) this.#period = null;
+  }
+
+  onLostRace(): void {
+    const { count } = this.#peers;
+    if (count === 1) return;
+    const untilMs = this.#clock.now() + Math.min(PERIOD_STEPS_PER_WORKER * count * this.#turns.stepMs, PERIOD_MS_MAX);
+    this.#period = { untilMs, spreading: this.#firstSpreading, ...this.#period, hasJustLost: true };
+    this.#turns.restart();
+  }
+
+  onClaimed(): void {
+    if (this.#period !== null) this.#period.hasJustLost = false;
+  }
+
+  giveUpShare(): void {
+    if (this.#period?.spreading === 'share') this.#period.spreading = 'random';
+  }
+
+  /** Returns the number of jobs among which the worker chooses up to `count`. */
+  window(count: number): number {
+    if (this.#period?.spreading !== 'random') return count;
+    return Math.min(PLACES_PER_WORKER * this.#peers.count * count, WINDOW_JOBS_MAX);
+  }
+
+  /** Returns the keys of the jobs to try instead of the first ones, or null. All have the highest waiting priority. */
+  choosePart(head: QueueHead, count: number): ReadonlySet<string> | null {
+    if (this.#period === null || this.#period.spreading === 'none') return null;
+    const keys = this.#mostUrgent(head);
+    if (this.#period.spreading === 'share') {
+      // etcd does not filter a read by share.
+      const own = keys.filter((key) => this.#peers.rank(key) === 0);
+      if (own.length < count) this.giveUpShare();
+      return new Set(own);
+    }
+    const places = Math.ceil(Math.min(keys.length, this.window(count)) / count);
+    return places > 1 ? new Set(keys.slice(count * Math.floor(places * this.#clock.random()))) : null;
+  }
+
+  /**
+   * Whether this worker should act on a key now. A key that it does not watch has no turns, so it is left to its first
+   * worker only under contention.
+   */
+  isOwnTurn(key: string, firstWorker?: string): boolean {
+    return this.#turns.hasCome(key) ?? (!this.isActive || this.#peers.rank(key, firstWorker) === 0);
+  }
+
+  #mostUrgent({ first, waiting }: QueueHead): string[] {
+    const priorityOf = ({ keyText }: KeyValue): number => priorityAt(this.#keys.parse(keyText).ownerOrTime);
+    const highest = Math.max(...[...first, ...waiting.slice(0, 1)].map(priorityOf));
+    return waiting.filter((kv) => priorityOf(kv) === highest).map(({ keyText }) => keyText);
+  }
+}

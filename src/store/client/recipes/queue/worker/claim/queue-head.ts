@@ -1,0 +1,101 @@
+/** Reads the head of a queue: all that a worker must know for a claim. */
+import type { Operation } from '../../../../../api/kv_pb.ts';
+import type { Clock } from '../../../../kv/clock.ts';
+import type { KeyValue } from '../../../../kv/key-value.ts';
+import { op } from '../../../../kv/operations.ts';
+import { keysRead, type OperationResult } from '../../../../kv/results.ts';
+import { firstKeys } from '../../batches.ts';
+import { LIMITS } from '../../limits.ts';
+import type { JobKeys } from '../../records/job-keys.ts';
+import { dueMs } from './due-jobs.ts';
+
+/**
+ * A cron's worker claims its schedule straight from `delayed/`, this long before it is due. Otherwise an instance of
+ * 0.2 with another pattern would claim it first, and delete it.
+ */
+const CRON_LEAD_MS = 25;
+
+/** What a worker needs to know for one claim. It is dropped afterwards. */
+export interface QueueHead {
+  readonly revision: number;
+  readonly isPaused: boolean;
+  /** The first waiting jobs, in order. The store may have left out those of other workers' shares. */
+  readonly waiting: readonly KeyValue[];
+  /** The share for which `waiting` was read, or null. */
+  readonly share: Share | null;
+  /** After a read for a share, the first waiting jobs of any share. */
+  readonly first: readonly KeyValue[];
+  /** The monotonic time at which all of `waiting` is due. It is in the future only for a cron. */
+  readonly startAtMs: number;
+  /** Whether more jobs may be waiting. */
+  readonly hasMore: boolean;
+  /** Includes the first delayed job of a queue. */
+  readonly delayed: readonly KeyValue[];
+  /** The first page of the requests to check a group. */
+  readonly requests: readonly KeyValue[];
+  /** The keys of the live workers of a cron. */
+  readonly workers: readonly KeyValue[];
+}
+
+/** The jobs whose id hashes to one of the workers. */
+export interface Share {
+  readonly workerIndex: number;
+  readonly workerCount: number;
+}
+
+export interface HeadOptions {
+  readonly limit: number;
+  /** Lets Coterie leave out the other jobs; etcd returns them. */
+  readonly share: Share | null;
+}
+
+export function headReads(keys: JobKeys, { limit, share }: HeadOptions): Operation[] {
+  const { isQueue } = keys;
+  return [
+    op.get(keys.paused),
+    isQueue ? firstKeys({ prefix: keys.groupRequests() }, LIMITS.pageKeys) : op.get({ prefix: keys.worker() }),
+    ...keys.stateRanges('delayed').map((range) => firstKeys(range, isQueue ? 1 : limit, { keysOnly: isQueue })),
+    ...keys.claimable.map((range) => ({ ...firstKeys(range, limit), ...share })),
+    ...(share === null ? [] : keys.claimable.map((range) => firstKeys(range, 1))),
+  ];
+}
+
+/** @param results  of `headReads` */
+export function toHead(
+  clock: Clock,
+  keys: JobKeys,
+  { limit, share }: HeadOptions,
+  results: readonly OperationResult[],
+  revision: number,
+): QueueHead {
+  const { isQueue } = keys;
+  const [paused = [], requestsOrWorkers = [], delayed = [], newerDelayed = [], waiting = [], newer = [], ...first] =
+    results.map(keysRead);
+  const position = ({ keyText }: KeyValue): string => keys.parse(keyText).ownerOrTime;
+  const both =
+    newer.length === 0 ? waiting : [...waiting, ...newer].sort((a, b) => (position(a) < position(b) ? -1 : 1));
+  const nowMs = clock.date().getTime();
+  const due = isQueue ? [] : delayed.filter((kv) => claimableAtMs(clock, keys, kv) <= nowMs);
+  return {
+    revision,
+    isPaused: paused.length > 0,
+    waiting: [...due, ...both.slice(0, limit)],
+    share,
+    first: first.flat(),
+    startAtMs: clock.now() + Math.max(0, ...due.map((kv) => dueMs(keys, kv) - nowMs)),
+    hasMore: both.length >= limit,
+    delayed: isQueue ? [...delayed, ...newerDelayed] : [],
+    requests: isQueue ? requestsOrWorkers : [],
+    workers: isQueue ? [] : requestsOrWorkers,
+  };
+}
+
+/** Returns the wall-clock time from which a worker acts on a delayed key. */
+export function claimableAtMs(clock: Clock, keys: JobKeys, kv: KeyValue): number {
+  // A test's fake timers may stop during the lead, and `close()` would then wait forever.
+  return dueMs(keys, kv) - (keys.isQueue || clock.isFaked?.() ? 0 : CRON_LEAD_MS);
+}
+
+export function isEmpty({ waiting, first }: QueueHead): boolean {
+  return waiting.length === 0 && first.length === 0;
+}
