@@ -66,6 +66,12 @@ export class Etcd {
     return etcd;
   }
 
+  /** Suspends the process until `during` has settled. */
+  async pause<R>(during: () => Promise<R>): Promise<R> {
+    this.#process.kill('SIGSTOP');
+    return await during().finally(() => this.#process.kill('SIGCONT'));
+  }
+
   async stop(): Promise<void> {
     const ended = once(this.#process, 'exit');
     this.#process.kill();

@@ -1,8 +1,9 @@
-/** Queues of today's client beside those of version 0.3, as during a deploy. */
+/** Queues of today's client beside those of earlier releases, as during a deploy. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { connect, op } from '../../src/exports/coterie.ts';
+import { connect, op, UnavailableError } from '../../src/exports/coterie.ts';
+import { asOutageOf } from '../../src/store/client/kv/outage-errors.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { TestCluster } from './cluster.ts';
 import { PATIENCE_MS, until } from './until.ts';
@@ -147,5 +148,39 @@ test('queues beside a client of 0.3', async (t) => {
       Array(12).fill(1),
     );
     assert.deepEqual([await queues[1].counts(), oldWorker.signal.aborted], [EMPTY, false]);
+  });
+});
+
+test('queues beside a client of 0.5', async (t) => {
+  const release = await unpackRelease('67963e5b');
+  const cluster = await TestCluster.start(1);
+  t.after(() => cluster.close());
+  await using old = release.connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+  await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+
+  await t.test('the old worker does not count an attempt that the new one has excused', async () => {
+    const [theirs, ours] = [old, store].map((each) => each.queue('excused', { attempts: 2, backoffMs: 1 }));
+    const id = await ours.add(null);
+    const worker = ours.work(() => {
+      void worker.close();
+      throw asOutageOf(store, new UnavailableError('injected'));
+    }, QUIET);
+    await once(worker.signal, 'abort');
+    await using _oldWorker = theirs.work(() => assert.fail(), QUIET);
+    await assert.rejects(theirs.result(id), /failed at attempt 3/);
+  });
+
+  await t.test('workers of both versions run each job of a backlog once, and a group in order', async () => {
+    const queue = store.queue('backlog');
+    const values = Array.from({ length: 60 }, (_, value) => value);
+    const isGrouped = (value) => value % 5 === 0;
+    const ids = await queue.addMany(values.map((value) => ({ value, group: isGrouped(value) ? 'g' : undefined })));
+    const seen = [];
+    await using workers = new AsyncDisposableStack();
+    for (const each of [old, store, old, store])
+      workers.use(each.queue('backlog').work(({ value }) => seen.push(value), QUIET));
+    await Promise.all(ids.map((id) => queue.result(id)));
+    assert.equal(seen.length, values.length);
+    assert.deepEqual(seen.filter(isGrouped), values.filter(isGrouped));
   });
 });

@@ -48,6 +48,20 @@ describe('while the only member of two shards is down', () => {
     assert.equal((await live[0]?.member.call(put(Buffer.from('a'), Buffer.from('')), LONG_TIMEOUT))?.type, 'put');
   });
 
+  it('a job that needs one of them uses up no attempt', async () => {
+    await using store = connect(addresses, { timeoutMs: 2_000 });
+    const errors: unknown[] = [];
+    // Of the queues, only those of crons lie in the live shard.
+    await using _cron = await store.cron('c', '* * * * * *', () => store.get('n'), {
+      onError: (error) => errors.push(error),
+    });
+    await until(
+      () => errors[1],
+      () => 'a second attempt to fail',
+    );
+    assert.equal((await store.crons())[0]?.lastRun, null);
+  });
+
   it("waiting calls do not hold up a client's calls to other shards", async () => {
     await using store = connect(addresses, LONG_TIMEOUT);
     await store.put('a', '');

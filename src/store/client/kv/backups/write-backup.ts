@@ -23,17 +23,18 @@ export async function writeBackup(
     for (let at = 0; at < chunk.length; at += WRITE_BYTES_MAX) {
       // A copy, because a stream may change or transfer what it is given.
       const copy = new Uint8Array(chunk.subarray(at, at + WRITE_BYTES_MAX));
-      await waitForSink(() => sink.write(copy), clock, signal);
+      await waitForSink(sink, () => sink.write(copy), clock, signal);
     }
     written.revision = revision;
     written.bytes += chunk.length;
   }
   // A stream that has taken all data may need long to finish, as an upload does.
-  await waitForSink(() => sink.end(), clock, signal, sink.hasBufferedData);
+  await waitForSink(sink, () => sink.end(), clock, signal, sink.hasBufferedData);
   return written;
 }
 
 async function waitForSink(
+  sink: Sink,
   step: () => Promise<void>,
   clock: Clock,
   signal: AbortSignal,
@@ -46,7 +47,7 @@ async function waitForSink(
     if (!isStalled()) return;
     const remedy = 'read the stream while the backup runs, or save the backup to a file first';
     const error = new UnavailableError(`the stream has accepted no data for a minute: ${remedy}`);
-    stopped.reject(asOutageOf(step, error)); // the store is not at fault
+    stopped.reject(asOutageOf(sink, error)); // the store is not at fault
   });
   try {
     await Promise.race([step(), stopped.promise]);

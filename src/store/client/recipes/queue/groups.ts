@@ -69,6 +69,8 @@ export class Groups {
   readonly #concurrency: number;
   /** The last group that was checked, or null to start with the first. Groups take turns in key order. */
   #last: string | null = null;
+  /** The mod revision of `groupsChecked` when this worker last left the repair to another. */
+  #deferredRevision = 0;
 
   constructor(store: KeyValueStore, keys: JobKeys, worker: string, concurrency: number) {
     this.#worker = worker;
@@ -78,15 +80,16 @@ export class Groups {
   }
 
   /**
-   * Checks a page of the groups that have a request.
+   * Checks a page of the groups that have a request. Resolves with a transaction for each that admits its next jobs,
+   * or with null if no request is wanted.
    * @param first  the first page of the requests
    * @param freeSlots  for how many of the admitted jobs this worker goes first
    */
-  async admit(
+  async prepareAdmissions(
     first: readonly KeyValue[],
     isWanted: (request: KeyValue) => boolean,
     freeSlots: number,
-  ): Promise<'admitted' | 'lostRace' | 'none'> {
+  ): Promise<Operation[] | null> {
     const keys = this.#keys;
     const prefix = keys.groupRequests();
     const after = first.length < LIMITS.pageKeys ? null : this.#last;
@@ -94,33 +97,55 @@ export class Groups {
     const page = next.length === 0 ? first : next;
     this.#last = lastGroupIn(page, prefix);
     const groups = groupsIn(page.filter(isWanted), prefix);
-    if (groups.length === 0) return 'none';
+    if (groups.length === 0) return null;
     const reads = [...groups.map((group) => op.txn({ success: this.#reads(group) })), op.get(keys.groupsChecked)];
     const results = await commitEach(this.#store, reads);
     // After the reads, so that `groupsChecked` exists before any job is admitted: only then does its deletion wake a worker.
     // The worker that it names runs `repair`.
-    if (keysRead(results.at(-1)).length === 0) {
-      const isMissing = compare.version(keys.groupsChecked).equals(0);
-      await this.#store.commit({ compares: [isMissing], success: [op.put(keys.groupsChecked, this.#worker)] });
-    }
+    if (keysRead(results.at(-1)).length === 0) await this.#volunteerForRepair();
     const firstWorkers = Array<string>(freeSlots).fill(this.#worker);
-    const admissions = groups.flatMap((group, index) => this.#admission(group, results[index], firstWorkers));
-    const written = await commitEach(this.#store, admissions);
-    return written.filter((each) => each.type === 'txn' && each.succeeded).length < groups.length
-      ? 'lostRace'
-      : 'admitted';
+    return groups.flatMap((group, index) => this.#admission(group, results[index], firstWorkers));
   }
 
-  /** Requests a check of every group, if a slot was freed without a request. */
-  async repair(): Promise<void> {
+  /**
+   * Requests a check of every group, if a slot was freed without a request. One worker's scan is enough, so the others
+   * defer to it once. They must call again later, in case that worker has not finished.
+   */
+  async repair(): Promise<'done' | 'deferred'> {
     const keys = this.#keys;
     const { results } = await this.#store.commit({
       success: [op.get(keys.groupsChecked), firstKeys({ prefix: keys.blocked() }, 1, { keysOnly: true })],
     });
-    const [[checked] = [], [blocked] = []] = results.map(keysRead);
-    if (checked?.valueText === CHECKED || blocked === undefined) return;
+    const [[found] = [], [blocked] = []] = results.map(keysRead);
+    if (blocked === undefined) return 'done';
     // The key must exist during the scan, so that another deletion is noticed.
-    const revision = checked?.modRevision ?? (await this.#store.put(keys.groupsChecked, '')).revision;
+    const { valueText, modRevision } = found ?? (await this.#volunteerForRepair());
+    if (valueText === CHECKED) return 'done';
+    const mayDefer = valueText !== this.#worker && modRevision !== this.#deferredRevision;
+    if (mayDefer && (await this.#store.get(keys.worker(valueText))) !== null) {
+      this.#deferredRevision = modRevision;
+      return 'deferred';
+    }
+    await this.#requestAllChecks(modRevision);
+    return 'done';
+  }
+
+  /** Creates `groupsChecked` with this worker's name, unless it exists, and resolves with the key. */
+  async #volunteerForRepair(): Promise<KeyValue> {
+    const key = this.#keys.groupsChecked;
+    const { results } = await this.#store.commit({
+      compares: [compare.version(key).equals(0)],
+      success: [op.put(key, this.#worker), op.get(key)],
+      failure: [op.get(key)],
+    });
+    const [checked] = keysRead(results.at(-1));
+    assert(checked !== undefined, `${key} is missing in the transaction that creates it`);
+    return checked;
+  }
+
+  /** @param revision  of `groupsChecked` */
+  async #requestAllChecks(revision: number): Promise<void> {
+    const keys = this.#keys;
     let after: string | null = null;
     do {
       const page = await this.#pageAfter((group) => keys.blocked(group), after);

@@ -20,6 +20,8 @@ import { type WakeReason, WorkerWatches } from './worker-watches.ts';
 
 /** Maximum sleep. Due times are wall-clock times, so they are read again in case the clock was adjusted. */
 const SLEEP_MS_MAX = 3_600_000;
+/** How long another worker gets to finish a repair of the groups, unless it dies before. */
+const REPAIR_WAIT_MS = 10_000;
 const TASK_AFTER = {
   workerDied: 'requeueStalled',
   groupsUnchecked: 'repairGroups',
@@ -123,12 +125,12 @@ export class WorkerSession<T> {
 
   /** Resolves with false if there was nothing to claim or to commit. */
   async #step(): Promise<boolean> {
-    const { tasks, groups } = this.#context;
+    const { tasks } = this.#context;
     if (this.#registration.needsChecks) await this.#registration.checkIfDue();
     // A step can outlast the lease, and would then take its own jobs for those of a crashed worker.
     if (this.#claimer.mayClaim) {
       await tasks.runIfReady('requeueStalled', () => this.#requeueStalledJobs(), NEVER);
-      await tasks.runIfReady('repairGroups', () => groups.repair(), NEVER);
+      await tasks.runIfReady('repairGroups', () => this.#repairGroups(), NEVER);
     }
     return await this.#claimer.step();
   }
@@ -190,6 +192,12 @@ export class WorkerSession<T> {
     if (!mayHaveMore) return;
     this.#context.tasks.schedule('requeueStalled');
     this.wake();
+  }
+
+  async #repairGroups(): Promise<void> {
+    const { groups, tasks } = this.#context;
+    const outcome = await groups.repair();
+    if (outcome === 'deferred' && !tasks.isReady('repairGroups')) tasks.schedule('repairGroups', REPAIR_WAIT_MS);
   }
 
   #start(claimed: ClaimedJob, sentAtMs: number): void {

@@ -47,6 +47,18 @@ export interface EndingBatch {
   settle(result: Promise<TxnResult>): void;
 }
 
+/** The transaction of one or more endings. */
+interface EndingRequest {
+  readonly txn: TxnRequest;
+  /** Makes the late copies of `txn` fail. Null unless an ending is guarded. */
+  readonly revoke: TxnRequest | null;
+  readonly receiptNumber: number;
+  /** The receipt's value, because its key is used again. */
+  readonly serial: string;
+  /** Whether a copy was left without an answer. */
+  isInDoubt: boolean;
+}
+
 interface Pending {
   readonly ending: Ending;
   resolve(isEnded: boolean | Promise<boolean>): void;
@@ -86,8 +98,8 @@ export class Endings {
    * @throws LeaseLostError or RefusedError if nothing was written, and UnknownOutcomeError if that cannot be known
    */
   commit(ending: Ending): Promise<boolean> {
-    const { txn, settle } = this.#prepare([ending]);
-    return settle(this.#context.store.commit(txn));
+    const request = this.#prepare([ending]);
+    return this.#settle(request, this.#context.store.commit(request.txn));
   }
 
   /** Like `commit`, but shares the next transaction of the worker's loop. */
@@ -103,15 +115,15 @@ export class Endings {
     if (this.#pending === null || this.#pending.length === 0) return null;
     const count = countFitting(this.#pending, countMax, ({ ending }) => bytesOf(op.txn({ success: ending.writes })));
     const batch = this.#pending.splice(0, count);
-    const { txn, settle } = this.#prepare(batch.map(({ ending }) => ending));
+    const request = this.#prepare(batch.map(({ ending }) => ending));
     const resolveEach = (outcome: (ending: Ending) => boolean | Promise<boolean>): void => {
       for (const { ending, resolve } of batch) resolve(outcome(ending));
     };
     return {
       ids: batch.map(({ ending }) => ending.id),
-      txn,
+      txn: request.txn,
       settle: (result) =>
-        void settle(result).then(
+        void this.#settle(request, result).then(
           (isEnded) => resolveEach((ending) => isEnded || this.commit(ending)),
           (error) =>
             resolveEach((ending) => (error instanceof RefusedError ? this.commit(ending) : Promise.reject(error))),
@@ -125,78 +137,89 @@ export class Endings {
     this.#pending = null;
   }
 
-  #prepare(endings: readonly Ending[]): { txn: TxnRequest; settle(first: Promise<TxnResult>): Promise<boolean> } {
+  /** Reserves a receipt key, until `#settle` is done with the request. */
+  #prepare(endings: readonly Ending[]): EndingRequest {
     const { keys, lease, worker } = this.#context;
-    let number = 0;
-    while (this.#receiptsInUse.has(number)) number += 1;
-    this.#receiptsInUse.add(number);
+    let receiptNumber = 0;
+    while (this.#receiptsInUse.has(receiptNumber)) receiptNumber += 1;
+    this.#receiptsInUse.add(receiptNumber);
     this.#transactions += 1;
-    const [receipt, serial] = [keys.receipt(worker, number), String(this.#transactions)];
-    const own: Operation[] = [op.put(receipt, serial, { lease })];
-    for (const total of keys.isQueue ? (['completed', 'failed'] as const) : []) {
-      const { length } = endings.filter((ending) => ending.total === total);
-      if (length === 0) continue;
-      own.push(op.put(`${keys.totals}${total}/${length}`, ''));
-      own.push(...this.#throughput.count(total, length, this.#context.store.clock.date().getTime()));
-    }
+    const [receipt, serial] = [keys.receipt(worker, receiptNumber), String(this.#transactions)];
+
+    const own: Operation[] = [op.put(receipt, serial, { lease }), ...this.#countTotals(endings)];
     for (const { writes } of endings) own.push(...writes);
     const operations = endings.flatMap((ending) => ending.operations);
     const claims = endings.map(({ holds }) => holds);
     const failure = [op.get(receipt), op.get(keys.worker(worker))];
     const revoked = endings.some(({ isGuarded }) => isGuarded) ? keys.receipt(worker, `revoked-${serial}`) : null;
-    const revoke =
-      revoked === null ? null : op.txn({ compares: claims, success: [op.put(revoked, '', { lease })], failure });
     const txn = op.txn({
       compares: revoked === null ? claims : [...claims, compare.version(revoked).equals(0)],
       // With two nested lists, the store's limit on operations leaves the most for the handler.
       success: operations.length === 0 ? inChunks(own) : [op.txn({ success: operations }), op.txn({ success: own })],
       failure,
     });
-    const settle = (first: Promise<TxnResult>): Promise<boolean> =>
-      this.#settle(txn, revoke, serial, first).finally(() => this.#receiptsInUse.delete(number));
-    return { txn, settle };
+    const revoke =
+      revoked === null ? null : op.txn({ compares: claims, success: [op.put(revoked, '', { lease })], failure });
+    return { txn, revoke, receiptNumber, serial, isInDoubt: false };
   }
 
-  async #settle(
-    txn: TxnRequest,
-    revoke: TxnRequest | null,
-    serial: string,
-    first: Promise<TxnResult>,
-  ): Promise<boolean> {
-    const { store, lease, onError } = this.#context;
-    let isInDoubt = false;
-    /** The refusal to throw once the unanswered copies have been revoked. */
-    let conflict: unknown = null;
-    let request = txn;
+  #countTotals(endings: readonly Ending[]): Operation[] {
+    const { store, keys } = this.#context;
+    if (!keys.isQueue) return [];
+    return (['completed', 'failed'] as const).flatMap((total) => {
+      const { length } = endings.filter((ending) => ending.total === total);
+      if (length === 0) return [];
+      const perMinute = this.#throughput.count(total, length, store.clock.date().getTime());
+      return [op.put(`${keys.totals}${total}/${length}`, ''), ...perMinute];
+    });
+  }
+
+  /** Resolves with whether the request has committed, given the response to its first copy. */
+  async #settle(request: EndingRequest, first: Promise<TxnResult>): Promise<boolean> {
     try {
-      for (let sent = first; ; sent = store.commit(request)) {
-        try {
-          const { succeeded, results } = await sent;
-          const [[receipt] = [], [worker] = []] = succeeded ? [] : results.map(keysRead);
-          if (succeeded && request === revoke) break;
-          if (succeeded || receipt?.valueText === serial) return true;
-          if (worker !== undefined) return false;
-          throw this.#leaseLost();
-        } catch (error) {
-          isInDoubt ||= isOutcomeUnknown(error);
-          if (isInDoubt && revoke !== null && isGuardFailure(error)) {
-            conflict = error;
-            request = revoke;
-            continue;
-          }
-          if (!isTransient(error)) throw (await this.#isLeaseGone(error)) ? this.#leaseLost() : error;
-          onError(error);
-        }
-        await store.clock.wait(RETRY_DELAY_MS, lease.signal);
-      }
-    } catch (cause) {
-      if (!isInDoubt) throw cause;
-      throw new UnknownOutcomeError(
-        "no response arrived to the write that ends the job, and the worker's lease or connection has ended",
-        { cause },
-      );
+      const result = await this.#repeatUntilAnswered(request, request.txn, first);
+      return result.succeeded || this.#hasReceipt(request, result);
+    } catch (error) {
+      if (!request.isInDoubt) throw error;
+      if (request.revoke === null || !isGuardFailure(error)) throw unknownOutcome(error);
+      return await this.#revoke(request, request.revoke, error);
+    } finally {
+      this.#receiptsInUse.delete(request.receiptNumber);
+    }
+  }
+
+  /** Throws `conflict` once no unanswered copy can commit any more. Resolves like `#settle` if the claim is gone. */
+  async #revoke(request: EndingRequest, revoke: TxnRequest, conflict: unknown): Promise<boolean> {
+    try {
+      const result = await this.#repeatUntilAnswered(request, revoke, this.#context.store.commit(revoke));
+      if (!result.succeeded) return this.#hasReceipt(request, result);
+    } catch (error) {
+      throw unknownOutcome(error);
     }
     throw conflict;
+  }
+
+  /** Gives up when the lease ends. */
+  async #repeatUntilAnswered(request: EndingRequest, txn: TxnRequest, first: Promise<TxnResult>): Promise<TxnResult> {
+    const { store, lease, onError } = this.#context;
+    for (let sent = first; ; sent = store.commit(txn)) {
+      try {
+        return await sent;
+      } catch (error) {
+        request.isInDoubt ||= isOutcomeUnknown(error);
+        if (!isTransient(error)) throw (await this.#isLeaseGone(error)) ? this.#leaseLost() : error;
+        onError(error);
+      }
+      await store.clock.wait(RETRY_DELAY_MS, lease.signal);
+    }
+  }
+
+  /** Distinguishes the three cases in which a claim is gone. */
+  #hasReceipt({ serial }: EndingRequest, { results }: TxnResult): boolean {
+    const [[receipt] = [], [workerKey] = []] = results.map(keysRead);
+    if (receipt?.valueText === serial) return true;
+    if (workerKey !== undefined) return false;
+    throw this.#leaseLost();
   }
 
   /** The lease that the store did not find may also be one in the handler's own writes. */
@@ -209,4 +232,9 @@ export class Endings {
   #leaseLost(): LeaseLostError {
     return new LeaseLostError(this.#context.lease.id, 'this worker no longer holds its jobs');
   }
+}
+
+function unknownOutcome(cause: unknown): UnknownOutcomeError {
+  const message = "no response arrived to the write that ends the job, and the worker's lease or connection has ended";
+  return new UnknownOutcomeError(message, { cause });
 }

@@ -5,7 +5,7 @@ import type { JobKeys, StateKey } from '../../records/job-keys.ts';
 import { Isolation, type RunningJob } from '../recovery/isolation.ts';
 import type { Contention } from './contention.ts';
 import type { Peers } from './peers.ts';
-import { isEmpty, type QueueHead } from './queue-head.ts';
+import type { QueueHead } from './queue-head.ts';
 import {
   applyRules,
   type Candidate,
@@ -70,21 +70,17 @@ export class JobChooser {
     // Beside other busy workers, try a part of the backlog that they are unlikely to choose.
     const part = isIdle ? null : contention.choosePart(head, count);
     if (part !== null) {
-      const { jobs } = applyRules(
-        this.#rules(head, ending, (job) => part.has(job.keyText)),
-        this.#candidates(head),
-        count,
-      );
+      const rules = this.#rules(head, ending, ({ keyText }) => part.has(keyText));
+      const { jobs } = applyRules(rules, this.#candidates(head), count);
       if (jobs.length > 0) return jobs;
     }
-    if (head.share !== null && !isEmpty(head)) {
-      contention.giveUpShare();
-      return null;
-    }
+    // A read for a share does not show the first jobs. If the worker has given up its share, it reads again.
+    if (head.share !== null) return contention.share === null ? null : [];
 
-    // Otherwise take the first jobs. Only a worker that is idle or has just lost them to another waits for its turns.
-    const keepsTurns = isIdle || contention.hasJustLost;
-    const rules = this.#rules(head, ending, (job) => !keepsTurns || contention.isOwnTurn(job.keyText));
+    // Otherwise take the first jobs.
+    const isWanted = ({ keyText, revision }: Candidate): boolean =>
+      (!isIdle && contention.mayRaceFor(revision)) || contention.isOwnTurn(keyText);
+    const rules = this.#rules(head, ending, isWanted);
     const { jobs, skipped } = applyRules(rules, this.#candidates(head), count);
     this.#extraJobs = Math.max(this.#extraJobs, 2 * skipped);
     if (skipped < head.waiting.length) return jobs;
