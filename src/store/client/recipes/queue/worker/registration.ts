@@ -10,7 +10,7 @@ import { ClientLease } from '../../../kv/lease.ts';
 import { compare, op } from '../../../kv/operations.ts';
 import { keysRead } from '../../../kv/results.ts';
 import { valueIn } from './claim/claim-operation.ts';
-import type { SessionContext } from './worker-session.ts';
+import type { SessionContext } from './session-context.ts';
 
 /** How often a worker with jobs reads its claims. A cancellation on a full store leaves no notice. */
 const CHECK_INTERVAL_MS = 1_000;

@@ -5,15 +5,14 @@ import type { Lease } from '../../../kv/lease.ts';
 import { isOutageOf } from '../../../kv/outage-errors.ts';
 import { Groups } from '../groups.ts';
 import type { JobKeys } from '../records/job-keys.ts';
-import type { CompletionPolicy } from './attempt/attempt-outcome.ts';
-import { type ClaimedJob, HeldJob, type JobContext } from './attempt/held-job.ts';
+import { type ClaimedJob, HeldJob } from './attempt/held-job.ts';
 import { Endings } from './attempt/job-endings.ts';
 import { Claimer } from './claim/claimer.ts';
 import { Peers } from './claim/peers.ts';
-import type { QueueLimiter } from './claim/queue-limiter.ts';
 import { WorkerTurns } from './claim/worker-turns.ts';
 import { requeueStalledJobs } from './recovery/stalled-jobs.ts';
 import { Registration } from './registration.ts';
+import type { SessionContext, WorkerSettings } from './session-context.ts';
 import { NEVER, TaskSchedule } from './task-schedule.ts';
 import { workerName } from './worker-name.ts';
 import { type WakeReason, WorkerWatches } from './worker-watches.ts';
@@ -28,19 +27,6 @@ const TASK_AFTER = {
   jobCancelled: 'checkClaims',
 } as const;
 
-interface WorkerSettings<T> {
-  readonly limiter: QueueLimiter | null;
-  readonly completion: CompletionPolicy;
-  readonly concurrency: number;
-  readonly groupConcurrency: number;
-  /** See `respectDedications`. */
-  readonly dedicatedTo: string;
-  /** The jobs that take up the worker's slots, by id. A handler may outlive the lease under which it began. */
-  readonly running: Map<string, HeldJob<T>>;
-  /** Aborts when the worker must claim no more jobs. */
-  readonly closing: AbortSignal;
-}
-
 export interface WorkerSessionOptions<T> extends WorkerSettings<T> {
   /** Whether the worker lost its previous lease in an outage. */
   readonly isAfterOutage: boolean;
@@ -48,21 +34,6 @@ export interface WorkerSessionOptions<T> extends WorkerSettings<T> {
   start(job: HeldJob<T>, needsPermit: boolean): void;
   /** Called with each error that the loop survives. */
   onError(error: unknown): void;
-}
-
-/** What the parts of a session share. */
-export interface SessionContext extends WorkerSettings<unknown>, JobContext {
-  /** The worker's name, which is new for each lease. */
-  readonly worker: string;
-  readonly tasks: TaskSchedule;
-  readonly groups: Groups;
-  readonly peers: Peers;
-  readonly turns: WorkerTurns;
-  readonly watches: WorkerWatches;
-  /** Returns the running jobs that were claimed under this lease. */
-  ownJobs(): HeldJob<unknown>[];
-  /** @param sentAtMs  when the claim was sent, or -Infinity if that is unknown */
-  start(claimed: ClaimedJob, sentAtMs: number): void;
 }
 
 export class WorkerSession<T> {
