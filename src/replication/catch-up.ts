@@ -31,7 +31,7 @@ import { compareBallots } from './ballot.ts';
 import { FetchTimeout } from './fetch-timeout.ts';
 import { type Learner, pinnedThrough } from './learner.ts';
 import { chosenValues, NO_SLOT, type Slot, slotAfter } from './log.ts';
-import type { Entry, Fetch, FetchRows, Learn, Snapshot, SnapshotRows } from './messages.ts';
+import type { Entry, Fetch, FetchRows, Learn, Snapshot, SnapshotRows, Value } from './messages.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 import { slotV4 } from './schema.ts';
@@ -427,6 +427,15 @@ export class CatchUp extends Role {
     return (
       learner.backlog !== null && log.bytesAbove(learner.chosen) > limits.retainedBytes + 2 * limits.pipelineBytesMax
     );
+  }
+
+  /**
+   * Returns whether the replica may vote for a proposed value. Backpressure applies only to clients' commands, as at the
+   * leader, because the renewal of a lease may wait for another value. @internal
+   */
+  hasRoomFor({ type }: Value, replica: Replica): boolean {
+    const isExempt = this.receiving === null && type !== 'commands' && type !== 'packed';
+    return isExempt || !this.isOverfull(replica);
   }
 
   /** Resumes a snapshot transfer that was waiting for the flush. Any other would then get its pages twice. */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { Journal } from '../../test/simulation/group.ts';
 import { nodeOf } from '../kernel/address.ts';
+import { encode } from '../kernel/data/encode.ts';
 import { HandGroup, run } from './by-hand.fixture.ts';
 import { Replica } from './replica.ts';
 import type { Executed, Moment } from './state-machine.ts';
@@ -121,7 +122,7 @@ test('a follower whose flush is far behind takes no more values, and catches up 
     for (const name of 'ab') group.finishFlush(name);
   }
   assert.equal(group.journal('a').length, 20);
-  assert.equal(group.journal('c').length, 12);
+  assert.equal(group.journal('c').length, 14);
   assert.equal(group.replica('c').election.leader, 'a');
   group.finishFlush('c');
   group.heartbeat('a', 'abc');
@@ -139,4 +140,37 @@ test('a follower whose execution is far behind takes no more values, and catches
   group.settle('abc');
   group.heartbeat('a', 'abc');
   assert.deepEqual(group.journal('c'), bodies);
+});
+
+/** Proposes a command of the state machine, like the one that a lease renewal may wait for. */
+function assertOwnCommandIsExecuted(t: TestContext, group: HandGroup): void {
+  const due = t.mock.method(group.replica('a').learner.machine, 'due');
+  due.mock.mockImplementationOnce(() => [encode('own')]);
+  group.heartbeat('a', 'abc');
+  assert.equal(group.journal('a').at(-1), 'own');
+}
+
+test("the state machine's own commands do not wait for followers whose flushes are far behind", (t) => {
+  const group = new HandGroup('abc', { flushBytes: 1_000, queueBytesMax: 10_000 });
+  group.begin('a');
+  const follower = group.replica('b');
+  for (let sequence = 1; !follower.catchUp.isOverfull(follower); sequence += 1) {
+    group.give('a', run(sequence, 'x'.repeat(1_000)));
+    group.settle('abc');
+    group.heartbeat('a', 'abc');
+    group.finishFlush('a');
+  }
+  assertOwnCommandIsExecuted(t, group);
+});
+
+test('when all flushes stall, the leader holds commands back before its followers drop any', (t) => {
+  const group = new HandGroup('abc', { flushBytes: 4_000, queueBytesMax: 10_000 });
+  group.begin('a');
+  for (const name of 'bc') group.fire(name, 'flush');
+  for (let sequence = 1; sequence <= 30; sequence += 1) {
+    group.give('a', run(sequence, 'x'.repeat(1_000)));
+    group.settle('abc');
+    group.heartbeat('a', 'abc');
+  }
+  assertOwnCommandIsExecuted(t, group);
 });

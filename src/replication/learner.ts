@@ -372,16 +372,17 @@ export class Learner extends Role {
    * Returns whether the writes that wait for the running flush exceed their limit. The leader then holds back clients'
    * commands until the flush ends. Those writes are in memory, and the storage may be slower than the log.
    */
-  isFlushBehind({ flushBytes, queueBytesMax, retainedBytes }: Limits): boolean {
-    return this.flushing && this.bytesSinceFlush >= 2 * flushBytes + Math.min(queueBytesMax, retainedBytes);
+  isFlushBehind(limits: Limits): boolean {
+    return this.flushing && this.bytesSinceFlush >= leaderUnflushedBytesMax(limits);
   }
 
   /**
-   * Like `isFlushBehind`, for a follower, which then takes no new values. Its limit may be higher, because those values
-   * must be sent again. @internal
+   * Like `isFlushBehind`, for a follower, which then drops proposals. That can stall the whole log, so with equally slow
+   * disks the leader must reach its limit first, even if its flush began later. @internal
    */
-  isFlushFarBehind({ flushBytes, queueBytesMax }: Limits): boolean {
-    return this.flushing && this.bytesSinceFlush >= 2 * flushBytes + queueBytesMax;
+  isFlushFarBehind(limits: Limits): boolean {
+    const bytesMax = 2 * limits.flushBytes + Math.max(limits.queueBytesMax, leaderUnflushedBytesMax(limits));
+    return this.flushing && this.bytesSinceFlush >= bytesMax;
   }
 
   /**
@@ -529,6 +530,10 @@ export function foundOn(storage: Storage, membership: Membership, timeMs: number
 export function pinnedThrough(storage: Storage, name: string): Slot | null {
   const row = storage.pinned(name)?.get(APPLIED_ROW);
   return row === undefined ? null : decodeRow(appliedRowV4, APPLIED_ROW, row)[0];
+}
+
+function leaderUnflushedBytesMax({ flushBytes, queueBytesMax, retainedBytes }: Limits): number {
+  return 2 * flushBytes + Math.min(queueBytesMax, retainedBytes);
 }
 
 function hasMovedMember(before: Membership, { addresses }: Membership): boolean {

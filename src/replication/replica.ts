@@ -408,7 +408,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   }
 
   private onAccept(from: Address, accept: Accept): void {
-    if (this.catchUp.isOverfull(this)) return; // the leader will resend it
+    if (!this.catchUp.hasRoomFor(accept.value, this)) return; // the leader will resend it
     if (!this.acceptor.onAccept(from, accept, this)) return;
     this.follow(nodeOf(from));
     if (!this.isLeader && isSameBallot(accept.ballot, this.detector.ballot) && isLarge(sizeOf(accept.value))) {
