@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { SilenceDetector } from './silence-detector.ts';
 
 /** Returns the second in which the connection is closed, or null if it lasts a minute. */
-function closedAfter({ requestBytes = 0, bytesPerSecond = 0, callSeconds = 60 }) {
+function closedAfter({ requestBytes = 0, bytesPerSecond = 0, callSeconds = 60, laterSockets = [] }) {
   const timers = [];
   const detector = new SilenceDetector({ after: (_, call) => timers.push(call) });
   let isClosed = false;
   const socket = { bytesRead: 0, destroy: () => (isClosed = true) };
-  detector.onConnected(socket);
+  for (const connected of [socket, ...laterSockets]) detector.onConnected(connected);
   detector.onCallStarted(requestBytes);
   for (let second = 1; second <= 60; second += 1) {
     socket.bytesRead += bytesPerSecond;
@@ -25,4 +25,9 @@ test('a silent connection is closed, later if it has much to send', () => {
 
 test('a connection stays open while it receives anything, or has no calls', () => {
   assert.deepEqual([closedAfter({ bytesPerSecond: 1 }), closedAfter({ callSeconds: 3 })], [null, null]);
+});
+
+test("a connection is still checked after a slower one to another of its host's addresses", () => {
+  const laterSockets = [{ bytesRead: 0, destroy: () => {} }];
+  assert.deepEqual([closedAfter({ laterSockets }), closedAfter({ laterSockets, bytesPerSecond: 1 })], [15, null]);
 });

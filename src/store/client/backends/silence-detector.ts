@@ -8,13 +8,16 @@ const CHECK_INTERVAL_MS = 1_000;
 /** A ping waits behind the requests before it, which are assumed to travel at no less than 1 Mbit/s. */
 const UPLOAD_BYTES_PER_MS = 125;
 
+type Connection = Pick<Socket, 'bytesRead' | 'destroy' | 'destroyed'>;
+
 /**
  * Closes a gRPC connection that has open calls and receives nothing. It replaces the keepalive timeout of grpc-js, which
  * also closes a healthy connection whose ping is queued behind large messages.
  */
 export class SilenceDetector {
   readonly #clock: Pick<Clock, 'after'>;
-  #socket: Pick<Socket, 'bytesRead' | 'destroy'> | null = null;
+  /** grpc-js may connect to several addresses of a host name, and does not say which connection it uses. */
+  #sockets: readonly Connection[] = [];
   #calls = 0;
   /** Size of the requests of the open calls. */
   #requestBytes = 0;
@@ -27,13 +30,13 @@ export class SilenceDetector {
     this.#clock = clock;
   }
 
-  /** Bytes received on the current connection. */
+  /** Bytes received on the current connections. */
   get receivedBytes(): number {
-    return this.#socket?.bytesRead ?? 0;
+    return this.#sockets.reduce((bytes, { bytesRead }) => bytes + bytesRead, 0);
   }
 
-  onConnected(socket: Pick<Socket, 'bytesRead' | 'destroy'>): void {
-    this.#socket = socket;
+  onConnected(socket: Connection): void {
+    this.#sockets = [...this.#sockets.filter(({ destroyed }) => !destroyed), socket];
     this.#silentMs = 0;
   }
 
@@ -59,7 +62,8 @@ export class SilenceDetector {
   #check(): void {
     this.#silentMs = this.receivedBytes === this.#checkedBytes ? this.#silentMs + CHECK_INTERVAL_MS : 0;
     this.#checkedBytes = this.receivedBytes;
-    if (this.#silentMs >= SILENT_MS_MAX + this.#requestBytes / UPLOAD_BYTES_PER_MS) this.#socket?.destroy();
+    if (this.#silentMs >= SILENT_MS_MAX + this.#requestBytes / UPLOAD_BYTES_PER_MS)
+      for (const socket of this.#sockets) socket.destroy();
     if (this.#calls > 0) this.#scheduleCheck();
     else this.#cancelCheck = null;
   }
