@@ -75,7 +75,7 @@ class Pair {
 test('ranges equal a walk over all versions, through deletes, compactions, purges, evictions and reopening', () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const random = new Random(seed);
-    const pair = new Pair([2, 7, 40, 8_192][seed % 4] ?? 0);
+    const pair = new Pair([1, 7, 40, 8_192][seed % 4] ?? 0);
     const isPurged = new Set<number>();
     for (let round = 0; round < ROUNDS; round += 1) {
       const first = random.integer(KEYS);

@@ -368,8 +368,8 @@ export class KeyIndex {
   private mergeAt({ items, keys }: Inner, at: number): boolean {
     const [left, right] = [items[at], items[at + 1]];
     if (left === undefined || right === undefined) return false;
-    const into = this.nodes.get(left);
     const from = this.nodes.get(right);
+    const into = this.nodes.get(left); // last, because loading another node could evict it before it is dirty
     const mergedMax = (this.limits.indexNodeEntriesMax * 3) / 4;
     if (into.items.length + from.items.length > mergedMax) return false; // cheap check first, since `weigh` reads every key
     if (weigh(into.items) + weigh(from.items) > mergedMax) return false;
