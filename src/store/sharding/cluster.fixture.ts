@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { address, type NodeId, processOf } from '../../exports/kernel.ts';
+import { type Address, address, type NodeId, processOf } from '../../exports/kernel.ts';
 import { type CallOutcome, membershipOf } from '../../exports/protocols.ts';
 import { Simulation, type SimulationOptions } from '../../exports/sim.ts';
 import { FORMAT } from '../../kernel/version.ts';
@@ -32,6 +32,7 @@ export class SimulatedCluster {
       seed: 1,
       nodes: new Map(NODES.map((node) => [node, definition])),
       onOutput: (output, { from }) => {
+        this.onOutput(output, from);
         const outcome = output as CallOutcome;
         if ([ROUTER, GATEWAY].includes(processOf(from))) this.#outcomes.set(outcome.id, outcome);
         const callback = processOf(from) === ROUTER ? this.#callbacks.get(outcome.id) : undefined;
@@ -40,6 +41,9 @@ export class SimulatedCluster {
       ...options,
     });
   }
+
+  /** Lets a subclass do the work of a member's host. */
+  protected onOutput(_output: unknown, _from: Address): void {}
 
   get map(): StoreMap {
     const router = this.simulation.process(address('a', ROUTER));

@@ -77,6 +77,7 @@ test('leadership returns under load, and no write fails', (t) => {
     slowestMs = Math.max(slowestMs, store.simulation.nowMs - startMs);
   }
   t.diagnostic(`the slowest put took ${Math.round(slowestMs)} ms`);
+  assert(slowestMs < 250, 'no put may wait for a retry timer');
 });
 
 for (const [name, settings, options] of [

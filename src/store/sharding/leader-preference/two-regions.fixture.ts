@@ -1,8 +1,9 @@
-import { address, type NodeId } from '../../../kernel/address.ts';
+import { type Address, address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
 import { FORMAT } from '../../../kernel/version.ts';
 import { membershipOf } from '../../../replication/membership.ts';
+import type { ReplicaOutput } from '../../../replication/messages.ts';
 import type { Replica } from '../../../replication/replica.ts';
-import { REPLICA } from '../../machine/process-names.ts';
+import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
 import { NODES, SimulatedCluster } from '../cluster.fixture.ts';
 import { CoreReplica } from '../core/replica.ts';
 import { type ShardableNodeOptions, shardableNode } from '../node.ts';
@@ -35,6 +36,14 @@ export class TwoRegions extends SimulatedCluster {
     const links = [{ from: 'east', to: 'east', latency: latencyOf(2) }];
     const network = { latency: latencyOf(70), fifo: true, links };
     super({ seed, nodes: new Map(nodes), domains: { east: ['a', 'b'] }, network, paranoid: false });
+  }
+
+  /** Tells the gateway of a new leader, as a real member does. It would otherwise wait for its retry timer. */
+  protected override onOutput(output: ReplicaOutput, from: Address): void {
+    if (output.type !== 'following' || processOf(from) !== REPLICA) return;
+    const node = nodeOf(from);
+    const { round } = this.core(node).acceptor.promised;
+    this.simulation.deliver(node, GATEWAY, { type: 'leaderFound', leader: address(output.leader, REPLICA), round });
   }
 
   core(node: NodeId): CoreReplica {

@@ -30,7 +30,8 @@ test('a replica manager whose map goes back in a crash neither bootstraps a grou
       if (effect.type === 'spawn') return (effect.argument as ReplicaSeed).initial === null ? 'join' : 'found';
       return effect.type === 'send' ? effect.message.type : effect.type === 'retire' ? 'retire' : [];
     });
-  const show = (map: StoreMap) => tell({ type: 'core', map, leader: null, format: 0, quarantined: [] });
+  const show = (map: StoreMap) =>
+    tell({ type: 'core', map, leader: null, format: 0, quarantined: [], declinesLeadership: false });
   const start = () => tell({ type: 'status', group: 2, lead: null, stored: null });
   const crash = () => {
     steward = boot();
