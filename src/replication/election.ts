@@ -12,7 +12,8 @@
  * acceptors have truncated.
  *
  * On a slow link, one page takes longer than an election timeout. So each request for a new page restarts the election
- * timers of both sides, and adds the time that the page may take (`retry-timeout.ts`). A repeated request does not.
+ * timers of both sides. The candidate adds the time that the page may take, and meanwhile keeps the voter waiting with
+ * small probes (`page-requests.ts`).
  */
 import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
 import { type Ballot, compareBallots, isSameBallot } from './ballot.ts';
@@ -201,7 +202,7 @@ export class Election extends Role {
       if (candidacy.promises.has(voter)) continue;
       if (candidacy.type === 'preCandidate')
         this.send(this.peer(voter), { type: 'preVote', ballot: candidacy.ballot, chosen });
-      else if (this.pageRequests.tryRepeat(voter, this.now())) this.sendPrepare(voter, candidacy);
+      else this.repeatRequest(voter, candidacy, replica);
     }
     this.setTimer('retry', replica.timing.retryMs);
   }
@@ -218,10 +219,22 @@ export class Election extends Role {
     const isSlow = isLarge(bytes) && voter !== replica.node;
     const pageTimeoutMs = isSlow ? this.pageRequests.begin(voter, bytes, replica.timing.retryMs, this.now()) : 0;
     this.awaitPage(replica.node, pageTimeoutMs, replica);
-    this.sendPrepare(voter, candidate, { pageTimeoutMs });
+    this.sendPrepare(voter, candidate, { nextWithinMs: isSlow ? probeGapMs(replica) : 0 });
   }
 
-  private sendPrepare(voter: NodeId, candidate: Candidate, fields: Pick<Prepare, 'pageTimeoutMs'> = {}): void {
+  /** Repeats the request to a voter. While a large page may still be on its way, sends a probe instead. */
+  private repeatRequest(voter: NodeId, candidate: Candidate, replica: Replica): void {
+    const { pageRequests } = this;
+    if (!pageRequests.requests.has(voter)) return this.sendPrepare(voter, candidate);
+    const probe = pageRequests.tryRepeat(voter, this.now()) ? {} : { from: pageRequests.nextProbe() };
+    this.sendPrepare(voter, candidate, { ...probe, nextWithinMs: probeGapMs(replica) });
+  }
+
+  private sendPrepare(
+    voter: NodeId,
+    candidate: Candidate,
+    fields: Partial<Pick<Prepare, 'from' | 'nextWithinMs'>> = {},
+  ): void {
     const { ballot, pages, released } = candidate;
     const from = pages.get(voter) ?? candidate.from;
     this.send(this.peer(voter), { type: 'prepare', ballot, from, released, waits: true, ...fields });
@@ -238,6 +251,7 @@ export class Election extends Role {
     if (candidacy?.type !== 'candidate' || !isSameBallot(candidacy.ballot, ballot)) return null;
     const { pages, promises } = candidacy;
     const voter = nodeOf(from);
+    if (this.pageRequests.tryRepeatOvertaken(voter, first, this.now())) this.sendPrepare(voter, candidacy);
     if (first !== (pages.get(voter) ?? candidacy.from) || promises.has(voter)) return null;
     this.noteLease(leaseLeftMs);
     this.pageRequests.onPage(voter, sizeOfVotes(votes), this.now());
@@ -278,6 +292,11 @@ export class Election extends Role {
     this.pageRequests.onCampaignEnded();
     this.cancelTimer('retry');
   }
+}
+
+/** Returns the time between a candidate's probes, with a margin for a late timer. */
+function probeGapMs({ timing }: Replica): number {
+  return Math.ceil(timing.retryMs + timing.heartbeatMs);
 }
 
 function keepHighest(votes: Map<Slot, Vote>, vote: Vote): void {

@@ -22,6 +22,8 @@ export class FailureDetector {
   failed: Ballot = NO_BALLOT;
   /** Time until which an announced large proposal explains the leader's silence, or null if none is announced. */
   busyUntilMs: number | null = null;
+  /** When a heartbeat last came later than the timeout. */
+  lateAtMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(timing: Timing) {
     this.timeoutMs = electionTimeoutMs(timing);
@@ -38,6 +40,7 @@ export class FailureDetector {
     timing: Timing,
   ): void {
     const gapMs = isSameBallot(ballot, this.ballot) ? nowMs - this.heardAtMs : 0;
+    if (gapMs > this.timeoutMs) this.lateAtMs = nowMs;
     const narrowedMs = this.timeoutMs / (1 + gapMs / NARROWING_MS);
     const widenedMs = isOwn ? 0 : this.widenedMs(gapMs);
     // A leader requests a longer lease when its round trips are slow. An election would be just as slow, so the minimum
@@ -61,6 +64,11 @@ export class FailureDetector {
   /** Returns for how much longer an announced large proposal explains the leader's silence. */
   busyMs(nowMs: number): number {
     return Math.max(0, (this.busyUntilMs ?? nowMs) - nowMs);
+  }
+
+  /** Returns whether this follower has itself just seen a delay that explains why its leader hears nothing. */
+  hasSeenDelay(nowMs: number, { electionMs }: Timing): boolean {
+    return nowMs - this.lateAtMs < WIDENING_MAX * electionMs;
   }
 
   private widenedMs(gapMs: number): number {

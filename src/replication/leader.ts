@@ -40,6 +40,8 @@ export interface Proposal extends Transmission {
   waitingSinceMs: number;
   /** Number of times that the proposal was sent. */
   copies: number;
+  /** The members that have lost the heartbeats around the latest copy. */
+  lostBy: NodeId[];
 }
 
 /** What the leader knows about a member from its latest heartbeat acknowledgement. */
@@ -310,7 +312,7 @@ export class Leader extends Role {
    */
   propose(replica: Replica): void {
     const { term } = this;
-    if (term === null) return;
+    if (term === null || term.contact.isCutOff) return;
     const { learner, limits, reconfiguration } = replica;
     if (term.isDueAwaited && !term.isWaiting) this.collectDue(term, replica);
     const hasCapacity = () =>
@@ -333,6 +335,7 @@ export class Leader extends Role {
         sentAtMs: this.now(),
         waitingSinceMs: this.now(),
         copies: 1,
+        lostBy: [],
         isResent: false,
         doublings: term.timeout.inheritedDoublings(bytes),
       };
@@ -497,8 +500,7 @@ export class Leader extends Role {
     const { timing } = replica;
     if (this.now() - term.beatAtMs > electionTimeoutMs(timing)) term.awakeSinceMs = this.now();
     term.beatAtMs = this.now();
-    if (this.isQuorumSilent(LEASE_MS_MAX, term, replica)) return replica.resign('noQuorum');
-    term.contact.isCutOff = this.isQuorumSilent(term.leaseMs, term, replica);
+    if (!this.checkQuorum(term, replica)) return;
     if (replica.isLowOnSpace && this.hasTransfereeWithSpace(term, replica)) this.transferLeadership(replica);
     this.continueTransfer(replica);
     if (this.term === null) return;
@@ -536,10 +538,12 @@ export class Leader extends Role {
       const seemsLost =
         !isLarge(proposedBytes) &&
         silent.some((voter) => (progress.get(voter)?.sentAtMs ?? Number.NEGATIVE_INFINITY) > sinceMs);
-      if (!seemsLost && !timeout.isOverdue({ ...proposal, sentAtMs: sinceMs }, nowMs, aheadBytes)) continue;
+      const isLost = silent.some((voter) => proposal.lostBy.includes(voter));
+      if (!isLost && !seemsLost && !timeout.isOverdue({ ...proposal, sentAtMs: sinceMs }, nowMs, aheadBytes)) continue;
       timeout.onTimeout(proposal);
       timeout.onSent(proposal, true, nowMs);
       proposal.copies += 1;
+      proposal.lostBy = [];
       this.sendAccept(silent, slot, proposal, term, replica);
     }
   }
@@ -603,9 +607,16 @@ export class Leader extends Role {
     if (known === undefined || known.beat < beat)
       term.progress.set(nodeOf(from), { beat, sentAtMs, leaseMs, chosen, isLowOnSpace });
     this.noteContact(from);
-    // A slow link delays heartbeats, but loses none. After an outage, the backoff would stall the log for as long again.
-    if (known !== undefined && beat > known.beat + 1 && sentAtMs - known.sentAtMs > OUTAGE_MS_MIN)
-      term.timeout.resetBackoff(term.proposals.values());
+    // A slow link delays heartbeats, but loses none.
+    if (known !== undefined && beat > known.beat + 1) this.onOutageEnded(nodeOf(from), known.sentAtMs, sentAtMs, term);
+  }
+
+  /** Handles a member's loss of the heartbeats that were sent between two times. Proposals were lost with them. */
+  private onOutageEnded(member: NodeId, fromMs: number, toMs: number, { proposals, timeout }: Term): void {
+    // The backoff would stall the log for as long again.
+    if (toMs - fromMs > OUTAGE_MS_MIN) timeout.resetBackoff(proposals.values());
+    for (const proposal of proposals.values())
+      if (fromMs < proposal.sentAtMs && proposal.sentAtMs < toMs) proposal.lostBy.push(member);
   }
 
   /**
@@ -634,18 +645,17 @@ export class Leader extends Role {
     return this.isAcknowledged(membership, ({ sentAtMs, leaseMs }) => nowMs < sentAtMs + share * leaseMs);
   }
 
-  /** Returns whether no quorum has responded for longer than a lease of `leaseMs`, or a large proposal, explains. */
-  private isQuorumSilent(
-    leaseMs: number,
-    { awakeSinceMs, contact, proposals, timeout }: Term,
-    replica: Replica,
-  ): boolean {
-    const limitMs = silenceLimitMs(leaseMs, replica);
-    const isSilentSince = (sinceMs: number) =>
-      awakeSinceMs <= sinceMs && !contact.hasHeardQuorumSince(sinceMs, replica);
-    if (!isSilentSince(this.now() - limitMs)) return false;
-    const bytes = Math.max(0, ...proposals.values().map((proposal) => proposal.bytes));
-    return isSilentSince(this.now() - limitMs - timeout.expectedMs(bytes));
+  /** Gives way if no quorum responds; see `quorum-contact.ts`. Returns false if this replica has stepped down. */
+  private checkQuorum({ awakeSinceMs, contact, leaseMs, proposedBytes, timeout }: Term, replica: Replica): boolean {
+    const isSilentFor = (ms: number): boolean =>
+      awakeSinceMs <= this.now() - ms && !contact.hasHeardQuorumSince(this.now() - ms, replica);
+    const wasCutOff = contact.isCutOff;
+    contact.isCutOff = isSilentFor(silenceLimitMs(leaseMs, replica));
+    if (wasCutOff && !contact.isCutOff) this.setTimer('propose', 0);
+    const transferMs = timeout.expectedMs(Math.min(proposedBytes, replica.limits.batchBytesMax));
+    if (!contact.isCutOff || !isSilentFor(silenceLimitMs(LEASE_MS_MAX, replica) + transferMs)) return true;
+    replica.resign('noQuorum');
+    return false;
   }
 
   /** Returns whether the leader was elected or woken so recently that members may not have had time to respond. */

@@ -77,8 +77,8 @@ export type Prepare = {
    * versions do not, so an acceptor ignores their `prepare` while a lease that it granted is running.
    */
   readonly waits?: boolean;
-  /** Set on the first request for a large or a further page: how long the candidate will wait for it. @internal */
-  readonly pageTimeoutMs?: number;
+  /** The candidate is fetching a large or a further page of votes, and sends its next message within this time. @internal */
+  readonly nextWithinMs?: number;
 };
 export type Promised = {
   readonly type: 'promised'; //                                                                                   1b

@@ -1,19 +1,32 @@
 import type { NodeId } from '../kernel/address.ts';
 import { assert } from '../kernel/assert.ts';
+import { type Slot, slotAfter } from './log.ts';
 import { RetryTimeout, type Transmission } from './retry-timeout.ts';
 
 /** A candidate waits for a large page for this many retry timeouts, so that a second request has a chance. */
 const PAGE_TIMEOUTS = 1.5;
+/** No log ever reaches this slot. */
+const FIRST_PROBE = (2 ** 52) as Slot;
 
-/** Times a candidate's requests for large pages of votes. Each repeated request is answered with the whole page. */
+interface PageRequest extends Transmission {
+  /** The last probe that was sent before the latest copy. */
+  lastProbe: Slot;
+}
+
+/**
+ * Times a candidate's requests for large pages of votes. Each repeated request is answered with the whole page, so the
+ * candidate sends probes instead. A probe is a `prepare` from a slot beyond any log, which numbers it. Acceptors of every
+ * version answer with an empty page. If that answer overtakes the real page, the page was lost.
+ */
 export class PageRequests {
   static readonly laterClasses: readonly object[] = [RetryTimeout];
   /** The unanswered requests, by voter. */
-  readonly requests: Map<NodeId, Transmission> = new Map();
+  readonly requests: Map<NodeId, PageRequest> = new Map();
   /** The size of the first page of each voter that has reported a large one with its pre-vote. */
   readonly firstPageBytes: Map<NodeId, number> = new Map();
   /** Measurements by voter. They outlast a failed ballot, so that the next one allows more time. */
   readonly timeouts: Map<NodeId, RetryTimeout> = new Map();
+  lastProbe: Slot = FIRST_PROBE;
 
   /** A voter that has not reported the size of its first page probably has the same votes as the others. */
   expectedFirstPageBytes(voter: NodeId, ownBytes: number): number {
@@ -24,19 +37,41 @@ export class PageRequests {
   begin(voter: NodeId, bytes: number, retryMs: number, nowMs: number): number {
     const timeout = this.timeouts.get(voter) ?? new RetryTimeout(retryMs);
     this.timeouts.set(voter, timeout);
-    this.requests.set(voter, { bytes, sentAtMs: nowMs, isResent: false, doublings: timeout.inheritedDoublings(bytes) });
+    this.requests.set(voter, {
+      bytes,
+      sentAtMs: nowMs,
+      isResent: false,
+      doublings: timeout.inheritedDoublings(bytes),
+      lastProbe: this.lastProbe,
+    });
     return Math.ceil(PAGE_TIMEOUTS * timeout.lengthMs(bytes));
   }
 
-  /** Returns whether the request to a voter may be repeated now, and if so records that. A small page always may. */
+  nextProbe(): Slot {
+    this.lastProbe = slotAfter(this.lastProbe);
+    return this.lastProbe;
+  }
+
+  /** Returns whether the request to a voter has timed out, and if so records that it is repeated. */
   tryRepeat(voter: NodeId, nowMs: number): boolean {
     const request = this.requests.get(voter);
-    if (request === undefined) return true;
-    const timeout = this.timeoutOf(voter);
-    if (!timeout.isOverdue(request, nowMs)) return false;
-    timeout.onTimeout(request);
-    timeout.onSent(request, true, nowMs);
+    if (request === undefined || !this.timeoutOf(voter).isOverdue(request, nowMs)) return false;
+    this.timeoutOf(voter).onTimeout(request);
+    this.noteRepeated(voter, request, nowMs);
     return true;
+  }
+
+  /** Returns whether a page from slot `first` answers a probe that followed the request, and if so records a repeat. */
+  tryRepeatOvertaken(voter: NodeId, first: Slot, nowMs: number): boolean {
+    const request = this.requests.get(voter);
+    if (request === undefined || first <= request.lastProbe) return false;
+    this.noteRepeated(voter, request, nowMs);
+    return true;
+  }
+
+  private noteRepeated(voter: NodeId, request: PageRequest, nowMs: number): void {
+    this.timeoutOf(voter).onSent(request, true, nowMs);
+    request.lastProbe = this.lastProbe;
   }
 
   onPage(voter: NodeId, bytes: number, nowMs: number): void {

@@ -364,10 +364,10 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
       election.withdraw();
       election.awaitLeader(this);
     }
-    const { ballot, pageTimeoutMs } = prepare;
+    const { ballot, nextWithinMs } = prepare;
     const isCampaigning = isSameBallot(ballot, acceptor.promised) && !isSameBallot(ballot, this.detector.ballot);
-    if (pageTimeoutMs !== undefined && isCampaigning && ballot.node !== this.node)
-      election.awaitPage(ballot.node, pageTimeoutMs, this);
+    if (nextWithinMs !== undefined && isCampaigning && ballot.node !== this.node)
+      election.awaitPage(ballot.node, nextWithinMs, this);
   }
 
   private onPromised(from: Address, promised: Promised): void {
@@ -422,7 +422,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     if (!this.acceptor.onHeartbeat(from, heartbeat)) return;
     const { ballot, beat, sentAtMs, leaseMs = LEASE_MS_MAX, chosen } = heartbeat;
     if (ballot.node !== this.node) this.quiescence?.wake(this, true);
-    if (heartbeat.isCutOff) this.yieldTo(ballot);
+    if (heartbeat.isCutOff && !this.detector.hasSeenDelay(this.now(), this.timing)) this.yieldTo(ballot);
     else this.noteActiveLeader(nodeOf(from), heartbeat);
     this.learnThrough(ballot, chosen, nodeOf(from));
     this.learner.recordVoters(this);

@@ -60,3 +60,25 @@ test('a new leader does not log the copy of a large command that it has recovere
   assert.equal(group.replica('c').learner.chosen, last);
   assert.equal(group.replica('c').leader.term.queueBytes, 0);
 });
+
+test('a candidate asks for a large page again only when the answer to a probe has overtaken it', () => {
+  const group = new HandGroup('abc');
+  const isPage = ({ message }) => message.type === 'promised' && message.votes.length > 0;
+  const isPromise = ({ message }) => message.type === 'promised';
+  group.begin('a');
+  group.give('a', run(1, 'x'.repeat(1e6)));
+  group.settle('ab', ({ message }) => message.type === 'accepted');
+  group.pass(5_000);
+  group.suspect('c');
+  group.settle('bc', isPage);
+  for (let retry = 0; retry < 4; retry += 1) {
+    group.pass(250);
+    group.fire('c', 'retry');
+    group.settle('bc', isPromise);
+  }
+  assert.equal(group.take(isPage).length, 1);
+  group.settle('bc', isPage);
+  assert.equal(group.network.filter(isPage).length, 1);
+  group.settle('bc');
+  assert.ok(group.replica('c').isLeader);
+});

@@ -16,6 +16,8 @@
 const LARGE_BYTES = 16 * 1024;
 /** The speed of an unmeasured link: 8 Mbit/s. */
 const SLOW_MS_PER_BYTE = 0.001;
+/** The slowest link for which the backoff allows: 0.5 Mbit/s. */
+const SLOWEST_MS_PER_BYTE = 0.016;
 /** The timeout is this multiple of the expected response time. */
 const RESPONSE_TIMES = 2;
 /** Factor by which the longest response time of small exchanges fades with each new sample. */
@@ -82,7 +84,10 @@ export class RetryTimeout {
   /** Returns the timeout of an exchange of this size, with at least the backoff that it inherits. */
   lengthMs(bytes: number, doublings = 0): number {
     const baseMs = Math.max(this.retryMs, RESPONSE_TIMES * Math.max(this.smallMs, this.expectedMs(bytes)));
-    return baseMs * 2 ** Math.max(doublings, this.inheritedDoublings(bytes));
+    const backedOffMs = baseMs * 2 ** Math.max(doublings, this.inheritedDoublings(bytes));
+    // No bandwidth would explain a longer wait, which on a lossy network would only use up the deadline.
+    const limitMs = Math.max(baseMs, 2 * this.retryMs) + bytes * SLOWEST_MS_PER_BYTE;
+    return isLarge(bytes) ? Math.min(backedOffMs, limitMs) : backedOffMs;
   }
 
   inheritedDoublings(bytes: number): number {

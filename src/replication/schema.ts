@@ -154,7 +154,7 @@ const messageV4 = union<PeerMessage>({
     from: ['from', slotV4],
     released: ['released', nullable(ballotV4)],
     waits: ['waits', optional(flag)],
-    pageTimeoutMs: ['pageTimeoutMs', optional(count)],
+    nextWithinMs: ['nextWithinMs', optional(count)],
   },
   promised: {
     ballot: ['ballot', ballotV4],

@@ -29,7 +29,8 @@ export class SendWindow {
 
   /** Returns whether a command would only lengthen the queue, because it would probably miss its deadline. */
   isTooLate(bytes: number, leftMs: number, expectedMs: number): boolean {
-    return this.appliesTo(bytes) && !hasTimeFor(expectedMs, leftMs);
+    const hasQueue = this.bytes > 1.5 * bytes; // one earlier command like it is no queue
+    return hasQueue && this.appliesTo(bytes) && !hasTimeFor(expectedMs, leftMs);
   }
 
   private appliesTo(bytes: number): boolean {

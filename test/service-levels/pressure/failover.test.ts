@@ -30,6 +30,7 @@ for (let seed = 1; seed <= seedCount(1, 10); seed += 1) {
       test(`a leader that can send but not receive is replaced within 1.5 s, over ${protocol}`, () =>
         Regions.run({ ...fast, protocol }, async (regions) => {
           regions.deployment.simulation.partition([...'bc'].map((follower) => [follower, 'a'] as const));
+          void regions.offer(4, 5, () => regions.stores.a.put('a/load', MEGABYTE.subarray(0, 20_000)));
           assertWithin(await timeUntilPut(regions), 1_500);
         }));
 
@@ -39,6 +40,22 @@ for (let seed = 1; seed <= seedCount(1, 10); seed += 1) {
           assertWithin(await timeUntilPut(regions, MEGABYTE), 500);
         }));
     }
+
+    test('a first large proposal that a short outage has lost is resent soon', () =>
+      Regions.run(fast, async (regions) => {
+        const { simulation } = regions.deployment;
+        const cut = simulation.partition([...'bc'].map((follower) => ['a', follower] as const));
+        simulation.after(150, () => simulation.heal(cut));
+        assertWithin(await timeUntilPut(regions, MEGABYTE), 500);
+      }));
+
+    test('a sudden delay of 1.5 s on all links changes no leader', () =>
+      Regions.run(fast, async (regions) => {
+        const { elections } = regions.deployment.meter;
+        regions.slowDown({ roundTripsMs: [3_000, 3_000, 3_000], megabits: 1_000 });
+        await regions.deployment.sleep(20_000);
+        assert.equal(regions.deployment.meter.elections, elections);
+      }));
 
     test('a first large put leaves a leader that only its client cannot reach', () =>
       Regions.run(fast, async (regions) => {

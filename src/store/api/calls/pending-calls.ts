@@ -119,7 +119,7 @@ function unavailable(reason: 'noLeader' | 'overloaded'): UnavailableError {
     case 'noLeader':
       return new NoLeaderError();
     case 'overloaded':
-      return new OverloadedError("the leader's request queue is full");
+      return new OverloadedError("the leader's request queue is full, or too long for this call's timeout");
     default:
       return reason satisfies never;
   }

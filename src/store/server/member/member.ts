@@ -392,7 +392,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   }
 
   onDisconnected(peer: NodeId): void {
-    for (const process of [REPLICA, PULSE]) this.node.deliver(process, { type: 'disconnected', node: peer });
+    for (const process of [REPLICA, PULSE, ROUTER]) this.node.deliver(process, { type: 'disconnected', node: peer });
     for (const observer of this.#observers) observer.onDisconnected?.(peer);
   }
 

@@ -258,6 +258,11 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
     if (link.leader === leaderless) link.leader = null;
   }
 
+  /** Looks for the new leaders of a node's groups without waiting for a timeout, because the node has probably died. */
+  onDisconnected(node: NodeId): void {
+    for (const link of this.links.values()) if (link.leader === node) link.leader = null;
+  }
+
   /** Forgets the groups and replicas that the map no longer has. A deleted replica does not even refuse a call. */
   onMap(router: Router): void {
     const isGone = (group: GroupId, node: NodeId | null): boolean =>

@@ -246,6 +246,8 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
         return this.leaseExpiry.onReport(message.leases, this, this.now());
       case 'narrow':
         return this.leaseNarrowing.onRequest(message, this);
+      case 'disconnected':
+        return this.links.onDisconnected(message.node);
       case 'reply':
         return this.onCommandReply(from, message.sequence, message.reply);
       case 'readReply':

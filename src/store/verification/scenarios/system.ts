@@ -67,6 +67,8 @@ export interface StoreGroup {
   readonly limits: Partial<AllLimits>;
   readonly clients: ClientsOptions;
   readonly holds: readonly Property[];
+  /** The members with quorum reads, which waive their leader lease. Default: none. */
+  readonly quorumReaders?: readonly NodeId[];
   /** Whether the store may become sharded. */
   readonly grows?: boolean;
   /** The cluster format. Default: the newest. */
@@ -78,6 +80,8 @@ export interface StoreGroup {
 }
 
 const NATIVE_CHANCE = 0.3;
+/** Each seed picks one of these as the fraction of members with quorum reads. */
+const QUORUM_READ_SHARES = [0, 0, 0, 0, 0.5, 1];
 /** A sharded store runs in the previous format during a rolling upgrade, and then takes other paths. */
 const PREVIOUS_FORMAT_CHANCE = 0.25;
 
@@ -104,6 +108,7 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
       const order = random.fork('liveness').shuffle([...nodes, ...spares]);
       const group = {
         ...{ nodes, spares, timing, limits, clients, holds, hasRequests: requests !== null, format: FORMAT },
+        ...(randomize && { quorumReaders: drawQuorumReaders([...nodes, ...spares], random.fork('reads')) }),
         ...(liveness !== null && { liveness: { ...liveness, order } }),
       };
       if (shards === null) return group;
@@ -162,6 +167,11 @@ export function storeProtocol(group: StoreGroup, node?: StoreNodeFactory): Proto
   return { ...protocol, spec, checkers: only(holds, protocol.checkers) };
 }
 
+function drawQuorumReaders(members: readonly NodeId[], random: Random): NodeId[] {
+  const share = random.pick(QUORUM_READ_SHARES);
+  return members.filter(() => random.chance(share));
+}
+
 function withAllProperties(group: StoreGroup, node?: StoreNodeFactory): Protocol {
   const { grows, hasRequests, clients, nodes, spares, outsideClients } = group;
   if (grows) {
@@ -177,9 +187,12 @@ function withAllProperties(group: StoreGroup, node?: StoreNodeFactory): Protocol
 function oneGroup(group: StoreGroup, node: StoreNodeFactory): Protocol {
   const { nodes, spares, timing, limits, clients, holds, liveness, format = FORMAT } = group;
   const initial = { ...membershipOf([...nodes]), format };
-  const member = (options: StoreNodeOptions) => Object.assign(node(options), { relays: true });
-  const voters = nodes.map((name): [NodeId, NodeDefinition] => [name, member({ initial, timing, limits })]);
-  const joining = spares.map((name): [NodeId, NodeDefinition] => [name, member({ initial: null, timing, limits })]);
+  const member = (name: NodeId, membership: StoreNodeOptions['initial']): [NodeId, NodeDefinition] => {
+    const reads = group.quorumReaders?.includes(name) ? 'quorum' : 'lease';
+    return [name, Object.assign(node({ initial: membership, timing, limits, reads }), { relays: true })];
+  };
+  const voters = nodes.map((name) => member(name, initial));
+  const joining = spares.map((name) => member(name, null));
   return {
     name: STORE,
     nodes: new Map([...voters, ...joining, ...nativeClients(group)]),
