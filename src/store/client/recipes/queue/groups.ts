@@ -80,16 +80,15 @@ export class Groups {
   }
 
   /**
-   * Checks a page of the groups that have a request. Resolves with a transaction for each that admits its next jobs,
-   * or with null if no request is wanted.
+   * Checks a page of the groups that have a request.
    * @param first  the first page of the requests
    * @param freeSlots  for how many of the admitted jobs this worker goes first
    */
-  async prepareAdmissions(
+  async admit(
     first: readonly KeyValue[],
     isWanted: (request: KeyValue) => boolean,
     freeSlots: number,
-  ): Promise<Operation[] | null> {
+  ): Promise<'admitted' | 'lostRace' | 'none'> {
     const keys = this.#keys;
     const prefix = keys.groupRequests();
     const after = first.length < LIMITS.pageKeys ? null : this.#last;
@@ -97,14 +96,17 @@ export class Groups {
     const page = next.length === 0 ? first : next;
     this.#last = lastGroupIn(page, prefix);
     const groups = groupsIn(page.filter(isWanted), prefix);
-    if (groups.length === 0) return null;
+    if (groups.length === 0) return 'none';
     const reads = [...groups.map((group) => op.txn({ success: this.#reads(group) })), op.get(keys.groupsChecked)];
     const results = await commitEach(this.#store, reads);
     // After the reads, so that `groupsChecked` exists before any job is admitted: only then does its deletion wake a worker.
     // The worker that it names runs `repair`.
     if (keysRead(results.at(-1)).length === 0) await this.#volunteerForRepair();
     const firstWorkers = Array<string>(freeSlots).fill(this.#worker);
-    return groups.flatMap((group, index) => this.#admission(group, results[index], firstWorkers));
+    const admissions = groups.flatMap((group, index) => this.#admission(group, results[index], firstWorkers));
+    const written = await commitEach(this.#store, admissions);
+    const admitted = written.filter((each) => each.type === 'txn' && each.succeeded);
+    return admitted.length < groups.length ? 'lostRace' : 'admitted';
   }
 
   /**

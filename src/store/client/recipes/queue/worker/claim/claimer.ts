@@ -3,7 +3,7 @@
  *
  * 1. **Read** the head of the queue, unless the last commit did. Such a hint may be outdated, so a claim from it also
  *    requires that no job has overtaken those that it takes.
- * 2. **Promote** to `waiting/` the delayed jobs that are due, and the next jobs of groups with a free slot.
+ * 2. **Promote** to `waiting/` the next jobs of groups with a free slot, and the delayed jobs that are due.
  * 3. **Choose** jobs for the free slots, and reserve their permits of the rate limit.
  * 4. **Commit** one request: the endings of the handlers that have returned, the claim, and the read of the next hint.
  * 5. **Start** the handlers.
@@ -16,9 +16,9 @@ import { assert } from '../../../../../../kernel/assert.ts';
 import type { Operation } from '../../../../../api/kv_pb.ts';
 import { RefusedError } from '../../../../kv/errors.ts';
 import type { KeyValue } from '../../../../kv/key-value.ts';
-import { op, type Txn } from '../../../../kv/operations.ts';
+import { op } from '../../../../kv/operations.ts';
 import { keysRead, type OperationResult, type TxnResult } from '../../../../kv/results.ts';
-import { commitEach, isTooLarge } from '../../batches.ts';
+import { isTooLarge } from '../../batches.ts';
 import { LIMITS } from '../../limits.ts';
 import type { EndingBatch } from '../attempt/job-endings.ts';
 import type { Registration } from '../registration.ts';
@@ -107,12 +107,10 @@ export class Claimer {
     const head = this.#usableHint() ?? (await this.#read());
     this.#contention.onRead(head.revision);
     if (head.isPaused) return head;
+    const hasAdmitted = head.requests.length > 0 && (await this.#admitFromGroups(head));
     const hasDueJobs = head.delayed.some((kv) => this.#isDueForThisWorker(kv));
     if (hasDueJobs) await this.#requeueDueJobs();
-    const { tasks } = this.#session;
-    const afterAdmissions =
-      head.requests.length === 0 ? null : await tasks.runIfReady('admit', () => this.#admitFromGroups(head));
-    return afterAdmissions ?? (hasDueJobs ? this.#read() : head);
+    return hasAdmitted || hasDueJobs ? this.#read() : head;
   }
 
   /** Other workers soon take the first jobs, so beside them a hint is good only for looking elsewhere. */
@@ -122,8 +120,7 @@ export class Claimer {
     return isEmpty(hint) || this.#contention.isActive || this.#session.peers.count === 1 ? hint : null;
   }
 
-  /** @param admissions  are committed first, in the same request if they fit */
-  async #read(admissions: readonly Operation[] = []): Promise<QueueHead> {
+  async #read(): Promise<QueueHead> {
     const { store, keys, turns, endings, limiter, watches } = this.#session;
     const permits = limiter?.permits;
     // A worker that watches the queue may have turns outside its share.
@@ -135,10 +132,7 @@ export class Claimer {
     const reads = headReads(keys, options);
     this.#mustRead = false;
     turns.take();
-    const read = { success: permits ? [...reads, permits.query] : reads };
-    const { results, revision } = await (admissions.length === 0
-      ? store.commit(read)
-      : this.#admitAndRead(admissions, read));
+    const { results, revision } = await store.commit({ success: permits ? [...reads, permits.query] : reads });
     permits?.observe(keysRead(results.at(-1)));
     return toHead(store.clock, keys, options, results.slice(0, reads.length), revision);
   }
@@ -150,6 +144,17 @@ export class Claimer {
   }
 
   // 2. Promote
+
+  /** Resolves with whether the queue has changed. */
+  async #admitFromGroups(head: QueueHead): Promise<boolean> {
+    const { tasks, groups, watches, endings } = this.#session;
+    // Behind a backlog the admitted jobs are shared by their hash, which the store can filter.
+    const slots = watches.isWatching || isEmpty(head) ? this.#freeSlots(endings.pendingCount) : 0;
+    const isOwnTurn = ({ keyText, valueText }: KeyValue): boolean => this.#contention.isOwnTurn(keyText, valueText);
+    const outcome = await tasks.runIfReady('admit', () => groups.admit(head.requests, isOwnTurn, slots));
+    if (outcome === 'lostRace') this.#contention.onLostRace();
+    return outcome === 'lostRace' || outcome === 'admitted';
+  }
 
   #isDueForThisWorker(delayed: KeyValue): boolean {
     const { store, keys } = this.#session;
@@ -163,24 +168,6 @@ export class Claimer {
       const mayHaveMore = await tasks.runIfReady('requeueDue', () => requeueDueJobs(store, keys));
       if (!mayHaveMore) return;
     }
-  }
-
-  /** Resolves with the new head of the queue, or null if all the requests are left to other workers. */
-  async #admitFromGroups(head: QueueHead): Promise<QueueHead | null> {
-    const { groups, watches, endings } = this.#session;
-    // Behind a backlog the admitted jobs are shared by their hash, which the store can filter.
-    const slots = watches.isWatching || isEmpty(head) ? this.#freeSlots(endings.pendingCount) : 0;
-    const isOwnTurn = (kv: KeyValue): boolean => this.#contention.isOwnTurn(kv.keyText, kv.valueText);
-    const admissions = await groups.prepareAdmissions(head.requests, isOwnTurn, slots);
-    if (admissions === null) return null;
-    if (admissions.length === 0) this.#contention.onLostRace();
-    return this.#read(admissions);
-  }
-
-  async #admitAndRead(admissions: readonly Operation[], read: Txn): Promise<TxnResult> {
-    const results = await commitEach(this.#session.store, [...admissions, op.txn(read)]);
-    if (results.some((result) => !nestedResult(result).succeeded)) this.#contention.onLostRace();
-    return nestedResult(results.at(-1));
   }
 
   // 3. Choose

@@ -20,9 +20,11 @@ import type { WorkerTurns } from './worker-turns.ts';
 /** The period grows with the number of workers, so that the rate of lost races does not. */
 const PERIOD_STEPS_PER_WORKER = 2;
 const PERIOD_MS_MAX = 2_000;
-/** A random place is one of this many for each worker, as far as `WINDOW_JOBS_MAX` allows. */
+/** A random place is one of this many for each worker, as far as `WINDOW_JOBS` allows: each claim reads them all. */
 const PLACES_PER_WORKER = 2;
-const WINDOW_JOBS_MAX = 400;
+const WINDOW_JOBS = 64;
+/** Large claims exceed `WINDOW_JOBS` to have this many places. */
+const PLACES_MIN = 4;
 /** A worker with a free slot would have taken its job while another has read the queue this often. */
 const NEGLECTED_AFTER_READS = 4;
 
@@ -80,7 +82,8 @@ export class Contention {
   /** Returns the number of jobs among which the worker chooses up to `count`. */
   window(count: number): number {
     if (this.#period?.spreading !== 'random') return count;
-    return Math.min(PLACES_PER_WORKER * this.#peers.count * count, WINDOW_JOBS_MAX);
+    const places = Math.min(PLACES_PER_WORKER * this.#peers.count, Math.floor(WINDOW_JOBS / count));
+    return count * Math.max(PLACES_MIN, places);
   }
 
   /** Returns the keys of the jobs to try instead of the first ones, or null. All have the highest waiting priority. */

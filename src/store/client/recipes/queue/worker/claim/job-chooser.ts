@@ -74,8 +74,8 @@ export class JobChooser {
       const { jobs } = applyRules(rules, this.#candidates(head), count);
       if (jobs.length > 0) return jobs;
     }
-    // A read for a share does not show the first jobs. If the worker has given up its share, it reads again.
-    if (head.share !== null) return contention.share === null ? null : [];
+    // A read for a share does not show the first jobs. The worker reads again if that is no longer its share.
+    if (head.share !== null) return contention.share?.workerCount === head.share.workerCount ? [] : null;
 
     // Otherwise take the first jobs.
     const isWanted = ({ keyText, revision }: Candidate): boolean =>
