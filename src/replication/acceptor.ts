@@ -5,6 +5,7 @@ import { type Ballot, compareBallots, formatBallot, isSameBallot, NO_BALLOT } fr
 import { Log, NO_SLOT, type Slot, sizeOf, sizeOfVotes, slotAfter, type Vote } from './log.ts';
 import type { Accept, Heartbeat, News, Prepare, PreVote, ReplicaRecord } from './messages.ts';
 import { LEASE_MS_MAX } from './options.ts';
+import { FIRST_PROBE } from './page-requests.ts';
 import type { Replica } from './replica.ts';
 import { isLarge } from './retry-timeout.ts';
 import { Role } from './role.ts';
@@ -59,7 +60,7 @@ export class Acceptor extends Role {
     const leaseLeftMs = this.leaseLeftMs(released);
     if (this.isStale(from, ballot) || (leaseLeftMs > 0 && !waits)) return;
     if (first <= this.log.base) return; // those votes are truncated, so the candidate must catch up first
-    this.promise(ballot);
+    if (first < FIRST_PROBE) this.promise(ballot); // the answer to a probe never counts as a promise
     const { votes, complete } = this.log.from(first, limits.pageBytesMax);
     this.send(from, { type: 'promised', ballot, from: first, votes, complete, leaseLeftMs });
   }

@@ -22,8 +22,10 @@ export class FailureDetector {
   failed: Ballot = NO_BALLOT;
   /** Time until which an announced large proposal explains the leader's silence, or null if none is announced. */
   busyUntilMs: number | null = null;
-  /** When a heartbeat last came later than the timeout. */
-  lateAtMs: number = Number.NEGATIVE_INFINITY;
+  /** Arrival time minus send time of the latest heartbeat. The two clocks differ, so only its changes have a meaning. */
+  transitMs = 0;
+  /** The last gap in this leader's heartbeats that exceeded the timeout, and `transitMs` before it. Otherwise null. */
+  gap: { readonly endedAtMs: number; readonly transitBeforeMs: number } | null = null;
 
   constructor(timing: Timing) {
     this.timeoutMs = electionTimeoutMs(timing);
@@ -34,13 +36,15 @@ export class FailureDetector {
    * because the gap may have been an outage instead of slowness.
    */
   onHeartbeat(
-    { ballot, leaseMs = LEASE_MS_MAX, busyMs }: Pick<Heartbeat, 'ballot' | 'leaseMs' | 'busyMs'>,
+    { ballot, leaseMs = LEASE_MS_MAX, busyMs, sentAtMs }: Pick<Heartbeat, 'ballot' | 'leaseMs' | 'busyMs' | 'sentAtMs'>,
     isOwn: boolean,
     nowMs: number,
     timing: Timing,
   ): void {
     const gapMs = isSameBallot(ballot, this.ballot) ? nowMs - this.heardAtMs : 0;
-    if (gapMs > this.timeoutMs) this.lateAtMs = nowMs;
+    if (!isSameBallot(ballot, this.ballot)) this.gap = null;
+    else if (gapMs > this.timeoutMs) this.gap = { endedAtMs: nowMs, transitBeforeMs: this.transitMs };
+    this.transitMs = nowMs - sentAtMs;
     const narrowedMs = this.timeoutMs / (1 + gapMs / NARROWING_MS);
     const widenedMs = isOwn ? 0 : this.widenedMs(gapMs);
     // A leader requests a longer lease when its round trips are slow. An election would be just as slow, so the minimum
@@ -66,9 +70,11 @@ export class FailureDetector {
     return Math.max(0, (this.busyUntilMs ?? nowMs) - nowMs);
   }
 
-  /** Returns whether this follower has itself just seen a delay that explains why its leader hears nothing. */
-  hasSeenDelay(nowMs: number, { electionMs }: Timing): boolean {
-    return nowMs - this.lateAtMs < WIDENING_MAX * electionMs;
+  /** Returns whether heartbeats have recently begun to arrive late, and still do. That explains why the leader hears nothing. */
+  isDelayed({ sentAtMs }: Heartbeat, nowMs: number, { electionMs }: Timing): boolean {
+    const { gap } = this;
+    if (gap === null || nowMs - gap.endedAtMs > WIDENING_MAX * electionMs) return false;
+    return nowMs - sentAtMs > gap.transitBeforeMs + electionMs / 2;
   }
 
   private widenedMs(gapMs: number): number {

@@ -525,6 +525,7 @@ export class Leader extends Role {
   /**
    * Resends overdue proposals to the voters that have not voted. If one of those has acknowledged a later heartbeat, its
    * link is not congested and the proposal or the vote was probably lost. Backing off would then only stall the log.
+   * A heartbeat can overtake large proposals, so those count as lost only if the heartbeats around them were.
    */
   private resendProposals(term: Term, replica: Replica): void {
     const { proposals, proposedBytes, progress, timeout } = term;
@@ -535,11 +536,10 @@ export class Leader extends Role {
       const sinceMs = Math.max(proposal.sentAtMs, proposal.waitingSinceMs);
       if (nowMs - sinceMs < replica.timing.retryMs) continue;
       const silent = replica.learner.membership.voters.filter((voter) => !proposal.votes.has(voter));
-      const seemsLost =
-        !isLarge(proposedBytes) &&
-        silent.some((voter) => (progress.get(voter)?.sentAtMs ?? Number.NEGATIVE_INFINITY) > sinceMs);
-      const isLost = silent.some((voter) => proposal.lostBy.includes(voter));
-      if (!isLost && !seemsLost && !timeout.isOverdue({ ...proposal, sentAtMs: sinceMs }, nowMs, aheadBytes)) continue;
+      const isOvertaken = silent.some((voter) => (progress.get(voter)?.sentAtMs ?? Number.NEGATIVE_INFINITY) > sinceMs);
+      const seemsLost = isLarge(proposedBytes) ? silent.some((voter) => proposal.lostBy.includes(voter)) : isOvertaken;
+      if (!seemsLost && !timeout.isOverdue({ ...proposal, sentAtMs: sinceMs }, nowMs, aheadBytes, isOvertaken))
+        continue;
       timeout.onTimeout(proposal);
       timeout.onSent(proposal, true, nowMs);
       proposal.copies += 1;

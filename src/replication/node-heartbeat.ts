@@ -70,7 +70,7 @@ export class Pulse extends Process<PulseMessage, 'beat'> {
     if (!asks && !this.peers.has(node)) return;
     const peer = this.peer(node);
     const known = peer.detector.ballot.round;
-    const heartbeat = { ballot: { round: life, node }, leaseMs: 0 };
+    const heartbeat = { ballot: { round: life, node }, leaseMs: 0, sentAtMs: this.now() };
     peer.detector.onHeartbeat(heartbeat, false, this.now(), this.timing);
     peer.silentBeats = 0;
     if (asks) peer.owedBeats = OWED_BEATS;

@@ -6,7 +6,7 @@ import { RetryTimeout, type Transmission } from './retry-timeout.ts';
 /** A candidate waits for a large page for this many retry timeouts, so that a second request has a chance. */
 const PAGE_TIMEOUTS = 1.5;
 /** No log ever reaches this slot. */
-const FIRST_PROBE = (2 ** 52) as Slot;
+export const FIRST_PROBE: Slot = (2 ** 52) as Slot;
 
 interface PageRequest extends Transmission {
   /** The last probe that was sent before the latest copy. */

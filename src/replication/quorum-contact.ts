@@ -7,7 +7,7 @@
  * Silence may mean the same, or that the leader can send but not receive, and that its heartbeats block every election.
  * So the leader gives way in two steps:
  *   1. It stops proposing, and marks its heartbeats as `isCutOff`. They no longer restart election timers, so a healthy
- *      majority elects another leader. Members that were stalled, or whose heartbeats came late too, ignore the mark.
+ *      majority elects another leader. Members at which the heartbeats arrive late too, as after a stall, ignore the mark.
  *   2. Much later it steps down (Raft's CheckQuorum).
  */
 import type { NodeId } from '../kernel/address.ts';

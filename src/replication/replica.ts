@@ -422,7 +422,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     if (!this.acceptor.onHeartbeat(from, heartbeat)) return;
     const { ballot, beat, sentAtMs, leaseMs = LEASE_MS_MAX, chosen } = heartbeat;
     if (ballot.node !== this.node) this.quiescence?.wake(this, true);
-    if (heartbeat.isCutOff && !this.detector.hasSeenDelay(this.now(), this.timing)) this.yieldTo(ballot);
+    if (heartbeat.isCutOff && !this.detector.isDelayed(heartbeat, this.now(), this.timing)) this.yieldTo(ballot);
     else this.noteActiveLeader(nodeOf(from), heartbeat);
     this.learnThrough(ballot, chosen, nodeOf(from));
     this.learner.recordVoters(this);

@@ -42,3 +42,12 @@ test('the reply to a large request restarts the timers of later requests, and no
   assert.equal(timeout.isOverdue(sent(LARGE, 0), 2_500), true);
   assert.equal(timeout.isOverdue(sent(LARGE, 20), 2_500), false);
 });
+
+test('the backoff of a request is limited by its size only once a later message has overtaken it', () => {
+  const timeout = new RetryTimeout(250);
+  const request = { ...sent(20_000), doublings: 4 };
+  assert.deepEqual(
+    [timeout.isOverdue(request, 1_000, 0, false), timeout.isOverdue(request, 1_000, 0, true)],
+    [false, true],
+  );
+});

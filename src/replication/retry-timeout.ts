@@ -16,7 +16,7 @@
 const LARGE_BYTES = 16 * 1024;
 /** The speed of an unmeasured link: 8 Mbit/s. */
 const SLOW_MS_PER_BYTE = 0.001;
-/** The slowest link for which the backoff allows: 0.5 Mbit/s. */
+/** The slowest link for which an overtaken request waits: 0.5 Mbit/s. */
 const SLOWEST_MS_PER_BYTE = 0.016;
 /** The timeout is this multiple of the expected response time. */
 const RESPONSE_TIMES = 2;
@@ -83,11 +83,11 @@ export class RetryTimeout {
 
   /** Returns the timeout of an exchange of this size, with at least the backoff that it inherits. */
   lengthMs(bytes: number, doublings = 0): number {
-    const baseMs = Math.max(this.retryMs, RESPONSE_TIMES * Math.max(this.smallMs, this.expectedMs(bytes)));
-    const backedOffMs = baseMs * 2 ** Math.max(doublings, this.inheritedDoublings(bytes));
-    // No bandwidth would explain a longer wait, which on a lossy network would only use up the deadline.
-    const limitMs = Math.max(baseMs, 2 * this.retryMs) + bytes * SLOWEST_MS_PER_BYTE;
-    return isLarge(bytes) ? Math.min(backedOffMs, limitMs) : backedOffMs;
+    return this.baseMs(bytes) * 2 ** Math.max(doublings, this.inheritedDoublings(bytes));
+  }
+
+  private baseMs(bytes: number): number {
+    return Math.max(this.retryMs, RESPONSE_TIMES * Math.max(this.smallMs, this.expectedMs(bytes)));
   }
 
   inheritedDoublings(bytes: number): number {
@@ -105,12 +105,17 @@ export class RetryTimeout {
    * and its timer restarts when one of them is answered.
    *
    * @param aheadBytes  size of the largest unanswered request that was sent before it
+   * @param isOvertaken  whether a later message has been answered. Then only the request's size, and no queue of other
+   *   senders, can explain a long wait. Further backoff would just use up the deadline on a lossy network.
    */
-  isOverdue({ bytes, sentAtMs, doublings }: Transmission, nowMs: number, aheadBytes = 0): boolean {
+  isOverdue({ bytes, sentAtMs, doublings }: Transmission, nowMs: number, aheadBytes = 0, isOvertaken = false): boolean {
     const { progress } = this;
     const restartedAtMs = progress !== null && progress.sentAtMs <= sentAtMs ? progress.answeredAtMs : sentAtMs;
-    const timeoutMs = this.lengthMs(this.withReply(Math.max(bytes, aheadBytes), nowMs), doublings);
-    return nowMs - Math.max(sentAtMs, restartedAtMs) >= timeoutMs;
+    const waitedMs = nowMs - Math.max(sentAtMs, restartedAtMs);
+    const exchangeBytes = this.withReply(Math.max(bytes, aheadBytes), nowMs);
+    if (waitedMs >= this.lengthMs(exchangeBytes, doublings)) return true;
+    if (!isOvertaken || !isLarge(exchangeBytes)) return false;
+    return waitedMs >= Math.max(this.baseMs(exchangeBytes), 2 * this.retryMs) + exchangeBytes * SLOWEST_MS_PER_BYTE;
   }
 
   /** Records that a copy of the request has been sent. */

@@ -606,7 +606,8 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (sent.phase === 'unsent' || (sent.phase === 'refused' && (isLocal || this.isCheap(sent)))) return true;
     // Without probes, the small requests must find out when an outage has ended, and so they do not back off.
     const servesAsProbe = probe === undefined && !isLarge(sent.bytes) && this.isCheap(sent);
-    return this.timeout.isOverdue(servesAsProbe ? { ...sent, doublings: 0 } : sent, this.now(), aheadBytes);
+    const timed = servesAsProbe ? { ...sent, doublings: 0 } : sent;
+    return this.timeout.isOverdue(timed, this.now(), aheadBytes, sent.sentAtMs < this.overtakenAtMs);
   }
 
   /** Returns whether a request's first copy went to a leader that answered its probe. Others would only forward to it. */

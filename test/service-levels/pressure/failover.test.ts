@@ -49,6 +49,15 @@ for (let seed = 1; seed <= seedCount(1, 10); seed += 1) {
         assertWithin(await timeUntilPut(regions, MEGABYTE), 500);
       }));
 
+    test("a follower's earlier stall does not keep a leader that cannot receive", () =>
+      Regions.run(fast, async (regions) => {
+        const { simulation } = regions.deployment;
+        simulation.pause('b', 400);
+        await regions.deployment.sleep(600);
+        simulation.partition([...'bc'].map((follower) => [follower, 'a'] as const));
+        assertWithin(await timeUntilPut(regions), 2_000);
+      }));
+
     test('a sudden delay of 1.5 s on all links changes no leader', () =>
       Regions.run(fast, async (regions) => {
         const { elections } = regions.deployment.meter;

@@ -301,7 +301,8 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
   }
 
   private isOverdue(call: PendingCall): boolean {
-    return this.linkTo(call.group).timeout.isOverdue(call, this.now());
+    const { timeout, heardAtMs } = this.linkTo(call.group);
+    return timeout.isOverdue(call, this.now(), 0, heardAtMs > call.sentAtMs + this.retryMs);
   }
 
   private transmit(id: number, call: PendingCall, router: Router): void {
