@@ -190,3 +190,17 @@ test('a job runs exactly at its due time under fake timers, whatever fraction th
     assert.equal(await Promise.race([ran.promise, false]), true, `round ${round}`);
   }
 });
+
+test("a listener of the job's signal cannot overtake the retryAfter() that aborts it", () =>
+  simulate({ seed: 1, members: 1, faults: [], shrink: false }, async ({ store }) => {
+    const queue = store.queue('q');
+    const id = await queue.add(null);
+    const [postponed, released] = [Promise.withResolvers(), Promise.withResolvers()];
+    await using _worker = queue.work((job) => {
+      job.signal.addEventListener('abort', () => job.release().then(released.resolve, released.resolve));
+      return job.retryAfter(60_000).then(postponed.resolve, postponed.reject);
+    });
+    await postponed.promise;
+    assert.match((await released.promise).message, /already completed or released/);
+    assert.equal((await queue.get(id)).state, 'delayed');
+  }));

@@ -21,11 +21,16 @@ export class WriteQueue {
   /** @param write  is called at once if it is the first, and must not throw synchronously */
   addEnding(write: () => Promise<void>): Promise<void> {
     this.#endings += 1;
-    const written = this.#last === null ? write() : this.#last.then(write);
+    // The write takes its place first, because it may abort the job's signal, whose listeners can add another write.
+    const previous = this.#last;
+    const settled = Promise.withResolvers<void>();
+    this.#last = settled.promise;
+    const written = previous === null ? write() : previous.then(write);
     const onSettled = (): void => {
       this.#endings -= 1;
+      settled.resolve();
     };
-    this.#last = written.then(onSettled, onSettled);
+    written.then(onSettled, onSettled);
     return written;
   }
 
