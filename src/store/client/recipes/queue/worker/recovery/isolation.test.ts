@@ -25,6 +25,11 @@ test('a stall is charged to a job that ran alone, and a culprit also pays for it
   assert.equal(charged({ attempts: 11, uncharged: 10, stalls: 10 }, false), 1);
 });
 
+test('a culprit does not pay for the attempts that an outage has excused before its stalls', () => {
+  const progress = { attempts: 8, uncharged: 5, stalls: 2, outage: { sinceMs: 0, attempts: 5 } };
+  assert.equal(chargedAttempts(afterStall(progress, 'w', true)), 3);
+});
+
 test('a senior claims a suspect alone, unless that has no attempt left', () => {
   assert.deepEqual(choices('senior', [], { a: {}, s: SUSPECT, b: {} }), ['a']);
   assert.deepEqual(choices('senior', [], { s: SUSPECT, b: {} }), ['s']);

@@ -29,7 +29,9 @@ export function afterStall(progress: JobProgress, worker: string, wasAlone: bool
   const { stalls = 0, uncharged = 0 } = progress;
   // A job that also crashes in isolation has caused its earlier crashes too.
   const isCulprit = wasAlone && stalls >= STALLS_BEFORE_ISOLATION;
-  const charged = isCulprit ? 1 + Math.min(uncharged, stalls) : Number(wasAlone || stalls >= UNCHARGED_STALLS_MAX);
+  const excused = progress.outage?.attempts ?? 0;
+  const unchargedStalls = Math.min(stalls, Math.max(0, uncharged - excused));
+  const charged = isCulprit ? 1 + unchargedStalls : Number(wasAlone || stalls >= UNCHARGED_STALLS_MAX);
   return { ...progress, stalls: stalls + 1, uncharged: uncharged + 1 - charged, lastStall: { worker, charged } };
 }
 
