@@ -85,7 +85,7 @@ export class WorkerSession<T> {
     try {
       while (!this.#isOver()) {
         this.#wakeUp = Promise.withResolvers();
-        const hasWorked = await this.#step();
+        const hasWorked = await this.#runOnce();
         if (!hasWorked && !this.#isOver()) await this.#sleep();
       }
     } finally {
@@ -95,15 +95,15 @@ export class WorkerSession<T> {
   }
 
   /** Resolves with false if there was nothing to claim or to commit. */
-  async #step(): Promise<boolean> {
+  async #runOnce(): Promise<boolean> {
     const { tasks } = this.#context;
     if (this.#registration.needsChecks) await this.#registration.checkIfDue();
-    // A step can outlast the lease, and would then take its own jobs for those of a crashed worker.
+    // The check can outlast the lease, and the worker would then take its own jobs for those of a crashed worker.
     if (this.#claimer.mayClaim) {
       await tasks.runIfReady('requeueStalled', () => this.#requeueStalledJobs(), NEVER);
       await tasks.runIfReady('repairGroups', () => this.#repairGroups(), NEVER);
     }
-    return await this.#claimer.step();
+    return await this.#claimer.runOnce();
   }
 
   /** Waits until a task is due, or until a handler or a watch wakes the loop. */
@@ -113,7 +113,7 @@ export class WorkerSession<T> {
     const atMs = Math.min(
       this.#registration.needsChecks ? readyAtMs.checkClaims : NEVER,
       this.#claimer.mayClaim ? Math.min(readyAtMs.requeueStalled, readyAtMs.repairGroups) : NEVER,
-      this.#claimer.nextStepAtMs(),
+      this.#claimer.nextRunAtMs(),
     );
     const stopTimer = clock.after(Math.max(0, Math.min(atMs - clock.now(), SLEEP_MS_MAX)), () => this.wake());
     await this.#wakeUp.promise;

@@ -114,6 +114,7 @@ export class HeldJob<T> implements Job<T> {
     return this.#stateKey.progress.stalls ?? 0;
   }
 
+  /** Whether a crash has used up the job's last attempt. Such a job is claimed only to store its failure. */
   get hasCrashedForGood(): boolean {
     const beforeClaim = { ...this.#stateKey.progress, attempts: this.attempt - 1 };
     return hasCrashedForGood(beforeClaim, this.#context.completion.attempts);

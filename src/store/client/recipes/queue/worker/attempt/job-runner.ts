@@ -5,8 +5,11 @@
  * 2. Wait for the handler's own writes. `done`, `transact`, `release` and `retryAfter` end the attempt themselves.
  * 3. Otherwise end it with the handler's result, or with the outcome that its error deserves.
  *
- * An attempt ends in one transaction, which requires the claim and deletes it; see `job-endings.ts`. If no outcome can be
- * stored, the worker gives up its lease, and the job returns to the queue as it does after a crash.
+ * `HeldJob.end` turns the outcome into writes (`attempt-outcome.ts`), for one transaction that requires the claim and
+ * deletes it (`job-endings.ts`). The handler's own calls send that transaction at once. With `isBatched` it waits for the
+ * worker's loop, where `Claimer.runOnce` sends it together with the next claim.
+ *
+ * If no outcome can be stored, the worker gives up its lease, and the job returns to the queue as it does after a crash.
  */
 import { ClosedError, JobError } from '../../../../kv/errors.ts';
 import type { KeyValueStore } from '../../../../kv/key-value-store.ts';
@@ -59,7 +62,7 @@ export class JobRunner<T> {
     const { events } = this.#worker;
     if (job.stalls > 0) events.emit('stalled', job);
     try {
-      if (!job.hasValue) await this.#drop(job);
+      if (!job.hasValue) await this.#dropAndThrow(job);
       if (job.hasCrashedForGood) await this.#requireWithdrawnStall(job);
       if (this.#worker.isPastDeadline()) job.abandon();
       else if (needsPermit) await this.#acquirePermit(job);
@@ -82,7 +85,7 @@ export class JobRunner<T> {
     if (outcome?.type === 'completed') events.emit('completed', job, outcome.result);
   }
 
-  async #drop(job: HeldJob<T>): Promise<never> {
+  async #dropAndThrow(job: HeldJob<T>): Promise<never> {
     await job.end({ type: 'dropped' });
     throw new JobError('jobNotFound', job.id, 'was removed from the queue, because its value has been deleted');
   }
@@ -104,6 +107,7 @@ export class JobRunner<T> {
     }
   }
 
+  /** Rejects without calling the handler if the job was already abandoned, cancelled or lost. */
   #callHandler(job: HeldJob<T>): Promise<unknown> {
     const { timeoutMs = this.#config.timeoutMs } = job;
     const stopTimer = timeoutMs === undefined ? undefined : job.limitTime(timeoutMs);

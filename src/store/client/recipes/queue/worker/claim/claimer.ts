@@ -1,5 +1,5 @@
 /**
- * Claims jobs. `step` is one claim, and the methods follow in its order:
+ * Claims jobs. `runOnce` is one claim, and the methods follow in its order:
  *
  * 1. **Read** the head of the queue, unless the last commit did. Such a hint may be outdated, so a claim from it also
  *    requires that no job has overtaken those that it takes.
@@ -11,6 +11,9 @@
  * The claim moves all its jobs from `waiting/` to `active/WORKER/`, if their keys and the worker's are unchanged and the
  * queue is not paused. That alone gives a job one holder: turns, shares and hints only save requests. If the claim's
  * outcome is unknown, the worker claims nothing more until its `Registration` has found it out.
+ *
+ * A worker is **idle** from a choice that finds no job until its next commit or freed slot, and **busy** otherwise. Idle
+ * workers avoid races by taking turns (`worker-turns.ts`), and busy ones by spreading over the backlog (`contention.ts`).
  */
 import { assert } from '../../../../../../kernel/assert.ts';
 import type { Operation } from '../../../../../api/kv_pb.ts';
@@ -76,7 +79,7 @@ export class Claimer {
   }
 
   /** Resolves with false if there was nothing to read or to commit. */
-  async step(): Promise<boolean> {
+  async runOnce(): Promise<boolean> {
     const { store, tasks, endings, watches } = this.#session;
     this.#contention.expire();
     const head = this.#shouldRead() ? await tasks.runIfReady('claim', () => this.#readAndPromote()) : null;
@@ -241,6 +244,7 @@ export class Claimer {
     turns.onWrite(store.clock.now() - sentAtMs);
     this.#batchJobs = Math.min(this.#batchJobs + 1, LIMITS.batchJobs);
     this.#hint = hintOptions && toHead(store.clock, keys, hintOptions, nestedResult(results.at(-1)).results, revision);
+    // The claim has counted on these slots, so they cannot wait for `JobRunner.run` to return.
     if (batch !== null && nestedResult(results[0]).succeeded) for (const id of ending) running.delete(id);
     // etcd gives a nested transaction no revision.
     return claim && { ...nestedResult(results[batch === null ? 0 : 1]), revision };
@@ -261,7 +265,7 @@ export class Claimer {
     return this.#headOptions(Math.max(1, this.#freeSlots(endingCount)), this.#contention.share);
   }
 
-  /** The endings of a failed request see to themselves. */
+  /** Handles only the claim, because `EndingBatch.settle` retries the endings. */
   #onCommitFailed(error: unknown, claim: Claim | null, endingCount: number): void {
     const count = Math.max(claim?.jobs.length ?? 0, endingCount);
     if (count > 1) this.#batchJobs = Math.ceil(count / 2);
@@ -300,8 +304,8 @@ export class Claimer {
     return !closing.aborted && !lease.signal.aborted && this.#registration.revision !== null;
   }
 
-  /** Returns the monotonic time of the next step, unless something wakes the worker before. */
-  nextStepAtMs(): number {
+  /** Returns the monotonic time of the next `runOnce`, unless something wakes the worker before. */
+  nextRunAtMs(): number {
     if (!this.#wantsJobs) return NEVER;
     return this.#waitsForTurn ? this.#nextTurnAtMs : this.#session.tasks.readyAtMs.claim;
   }

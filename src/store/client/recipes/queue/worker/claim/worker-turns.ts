@@ -1,3 +1,12 @@
+/**
+ * Keeps idle workers from racing for the same key: a waiting job, a delayed job or a request to check a group.
+ *
+ * `Peers` ranks the workers for each key, and a worker's **turn** is the time from which it acts on that key. The first
+ * worker goes at once, the next two after one **step** of a few round trips, the next four after two steps, and so on.
+ * So dead or full workers delay a job by at most log2(workers) steps.
+ *
+ * `WorkerWatches` adds and deletes the keys. The worker sends no request unless a key still exists at its turn.
+ */
 import type { Clock } from '../../../../kv/clock.ts';
 import type { KeyValue } from '../../../../kv/key-value.ts';
 import type { JobKeys } from '../../records/job-keys.ts';
@@ -11,6 +20,7 @@ const STEP_MS_MAX = 200;
 const RETRY_MS_MAX = 1_000;
 
 interface Turn {
+  /** The number of steps for which this worker leaves the key to those that rank before it. */
   readonly steps: number;
   /** The wall-clock time at which a delayed job is due, or -Infinity. */
   readonly dueMs: number;
@@ -18,7 +28,7 @@ interface Turn {
   readonly job: { readonly priority: number; readonly group: string | undefined; readonly revision: number } | null;
   /** The monotonic time from which the steps count. Null while the job waits for one that must start before it. */
   sinceMs: number | null;
-  /** A turn is `taken` once the worker has read the queue for it. */
+  /** A turn lies `ahead` until its time has `come`, and is `taken` once the worker has read the queue for it. */
   state: 'ahead' | 'come' | 'taken';
 }
 
@@ -87,6 +97,7 @@ export class WorkerTurns {
     return this.#restartRevision < revision && (this.#turns.get(key)?.job?.revision ?? revision) < revision;
   }
 
+  /** Updates the average round trip, which sets the length of a step. */
   onWrite(roundTripMs: number): void {
     this.#roundTripMs = (this.#roundTripMs + Math.min(roundTripMs, STEP_MS_MAX)) / 2;
   }

@@ -6,6 +6,7 @@
  * 3. Each job moves to the front of the queue, on the condition that its key is unchanged, so it moves once.
  *
  * The job records a stall, unless the worker has reported an outage. `isolation.ts` decides what a stall costs the job.
+ * A job without attempts left is requeued too, and the worker that claims it stores the failure; see `JobRunner.run`.
  * If the worker was only paused, it cannot end the job any more, because that requires the key under `active/`.
  */
 import type { Operation } from '../../../../../api/kv_pb.ts';
