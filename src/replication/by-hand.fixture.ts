@@ -17,7 +17,8 @@ import { membershipOf } from './membership.ts';
 import type { Command, PaxosMessage } from './messages.ts';
 import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits } from './options.ts';
 import { Replica } from './replica.ts';
-import { type CallOutcome, SessionClient } from './session-client.ts';
+import { SessionClient } from './session-client.ts';
+import type { CallOutcome } from './session-messages.ts';
 
 export interface SentMessage {
   readonly from: Address;

@@ -5,14 +5,15 @@ import { type Ballot, isSameBallot } from './ballot.ts';
 import { batchOf, CommandSet, commandsOf } from './batch.ts';
 import { DrainRate } from './drain-rate.ts';
 import type { Candidate } from './election.ts';
-import { commandBytes, NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
+import { commandBytes, NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';
 import { everyone, isAcceptQuorum, type Membership } from './membership.ts';
 import type { Accept, Accepted, Command, Heartbeat, HeartbeatAck, Request, Value } from './messages.ts';
 import { untilBeatMs } from './node-heartbeat.ts';
 import { driftFactor, electionTimeoutMs, LEASE_MS_MAX, leaseGapMs } from './options.ts';
+import { createProposal, noteLostHeartbeats, type Proposal, takeResends } from './proposal.ts';
 import { QuorumContact, silenceLimitMs } from './quorum-contact.ts';
 import type { Replica } from './replica.ts';
-import { isLarge, RetryTimeout, type Transmission } from './retry-timeout.ts';
+import { isLarge, RetryTimeout } from './retry-timeout.ts';
 import { EARLY, Role } from './role.ts';
 import { hasTimeFor } from './send-window.ts';
 import { acknowledgesItself } from './sessions.ts';
@@ -22,8 +23,6 @@ import { acknowledgesItself } from './sessions.ts';
  */
 const DIGITS = [...'123456789abcdef'];
 const ID_DIGITS = 15;
-/** A member that has missed all heartbeats for this long was cut off. */
-const OUTAGE_MS_MIN = 1_000;
 /**
  * Delay before the leader sends an extra heartbeat to announce chosen slots. A client that writes sequentially triggers
  * the next proposal within this time, and that proposal carries the announcement instead.
@@ -31,18 +30,6 @@ const OUTAGE_MS_MIN = 1_000;
 const ANNOUNCE_DELAY_MS = 1;
 /** How long a leadership transfer waits for its transferee to respond. */
 const TRANSFEREE_TIMEOUT_MS = 1_000;
-
-/** A value that is proposed but not yet chosen. */
-export interface Proposal extends Transmission {
-  readonly value: Value;
-  readonly votes: Set<NodeId>;
-  /** Time of the latest vote for an earlier slot, or of the proposal. Votes come in slot order. */
-  waitingSinceMs: number;
-  /** Number of times that the proposal was sent. */
-  copies: number;
-  /** The members that have lost the heartbeats around the latest copy. */
-  lostBy: NodeId[];
-}
 
 /** What the leader knows about a member from its latest heartbeat acknowledgement. */
 export interface Progress {
@@ -325,20 +312,9 @@ export class Leader extends Role {
       term.nextSlot = slotAfter(slot);
       if (value.type === 'listener' || (value.type === 'membership' && !this.isFounding(slot)))
         reconfiguration.slot = slot;
-      const bytes = sizeOf(value);
-      term.proposedBytes += bytes;
+      const proposal = createProposal(value, term.timeout, this.now());
+      term.proposedBytes += proposal.bytes;
       term.proposals = renewedOften(term.proposals, slot);
-      const proposal: Proposal = {
-        value,
-        votes: new Set(),
-        bytes,
-        sentAtMs: this.now(),
-        waitingSinceMs: this.now(),
-        copies: 1,
-        lostBy: [],
-        isResent: false,
-        doublings: term.timeout.inheritedDoublings(bytes),
-      };
       term.proposals.set(slot, proposal);
       this.sendAccept(replica.participants(), slot, proposal, term, replica);
     }
@@ -522,30 +498,9 @@ export class Leader extends Role {
     return isWaiting || isChanging || pendingTransfer !== null || proposals.size + queue.length + due.length > 0;
   }
 
-  /**
-   * Resends overdue proposals to the voters that have not voted. If one of those has acknowledged a later heartbeat, its
-   * link is not congested and the proposal or the vote was probably lost. Backing off would then only stall the log.
-   * A heartbeat can overtake large proposals, so those count as lost only if the heartbeats around them were.
-   */
   private resendProposals(term: Term, replica: Replica): void {
-    const { proposals, proposedBytes, progress, timeout } = term;
-    const nowMs = this.now();
-    let aheadBytes = 0;
-    for (const [slot, proposal] of proposals) {
-      aheadBytes = Math.max(aheadBytes, proposal.bytes);
-      const sinceMs = Math.max(proposal.sentAtMs, proposal.waitingSinceMs);
-      if (nowMs - sinceMs < replica.timing.retryMs) continue;
-      const silent = replica.learner.membership.voters.filter((voter) => !proposal.votes.has(voter));
-      const isOvertaken = silent.some((voter) => (progress.get(voter)?.sentAtMs ?? Number.NEGATIVE_INFINITY) > sinceMs);
-      const seemsLost = isLarge(proposedBytes) ? silent.some((voter) => proposal.lostBy.includes(voter)) : isOvertaken;
-      if (!seemsLost && !timeout.isOverdue({ ...proposal, sentAtMs: sinceMs }, nowMs, aheadBytes, isOvertaken))
-        continue;
-      timeout.onTimeout(proposal);
-      timeout.onSent(proposal, true, nowMs);
-      proposal.copies += 1;
-      proposal.lostBy = [];
-      this.sendAccept(silent, slot, proposal, term, replica);
-    }
+    for (const { slot, proposal, to } of takeResends(term, replica.learner.membership.voters, this.now()))
+      this.sendAccept(to, slot, proposal, term, replica);
   }
 
   /** Returns whether the last lease expired before it was renewed. */
@@ -608,15 +563,7 @@ export class Leader extends Role {
       term.progress.set(nodeOf(from), { beat, sentAtMs, leaseMs, chosen, isLowOnSpace });
     this.noteContact(from);
     // A slow link delays heartbeats, but loses none.
-    if (known !== undefined && beat > known.beat + 1) this.onOutageEnded(nodeOf(from), known.sentAtMs, sentAtMs, term);
-  }
-
-  /** Handles a member's loss of the heartbeats that were sent between two times. Proposals were lost with them. */
-  private onOutageEnded(member: NodeId, fromMs: number, toMs: number, { proposals, timeout }: Term): void {
-    // The backoff would stall the log for as long again.
-    if (toMs - fromMs > OUTAGE_MS_MIN) timeout.resetBackoff(proposals.values());
-    for (const proposal of proposals.values())
-      if (fromMs < proposal.sentAtMs && proposal.sentAtMs < toMs) proposal.lostBy.push(member);
+    if (known !== undefined && beat > known.beat + 1) noteLostHeartbeats(nodeOf(from), known.sentAtMs, sentAtMs, term);
   }
 
   /**

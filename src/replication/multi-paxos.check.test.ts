@@ -6,10 +6,10 @@ import { explore, type Input, processModel, type Result } from '../exports/check
 import { type Address, type AnyProcess, address, type NodeDefinition } from '../exports/kernel.ts';
 import { type Ballot, compareBallots, NO_BALLOT } from './ballot.ts';
 import type { Candidate } from './election.ts';
-import type { Proposal } from './leader.ts';
 import { membershipOf } from './membership.ts';
 import type { PaxosMessage, Promised } from './messages.ts';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from './options.ts';
+import type { Proposal } from './proposal.ts';
 import type { Replica } from './replica.ts';
 import { multiPaxosSpec } from './spec.ts';
 import { Synod, TimelessAcceptor, TimelessElection, TimelessLeader } from './synod.fixture.ts';

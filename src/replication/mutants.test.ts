@@ -9,9 +9,10 @@ import { storeNode } from '../store/machine/node.ts';
 import { storeTrial } from '../store/verification/scenarios/system.ts';
 import { Acceptor } from './acceptor.ts';
 import { type Candidate, Election } from './election.ts';
-import { Leader, type Proposal } from './leader.ts';
+import { Leader } from './leader.ts';
 import { Learner } from './learner.ts';
 import type { Command, Execute, Promised, Read } from './messages.ts';
+import type { Proposal } from './proposal.ts';
 import { Reader } from './reader.ts';
 import type { Moment } from './state-machine.ts';
 

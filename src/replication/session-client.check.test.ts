@@ -5,7 +5,8 @@ import { address, encode, type NodeDefinition, type World } from '../exports/ker
 import { NO_BALLOT } from './ballot.ts';
 import { membershipOf } from './membership.ts';
 import { Replica } from './replica.ts';
-import { type CallOutcome, SessionClient, type SessionClientMessage } from './session-client.ts';
+import { SessionClient } from './session-client.ts';
+import type { CallOutcome, SessionClientMessage } from './session-messages.ts';
 import { journalNode, Synod, to } from './synod.fixture.ts';
 
 const [A, B] = [address('a', 'replica'), address('b', 'replica')];

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, step } from '../exports/kernel.ts';
 import { DEFAULT_LIMITS } from './options.ts';
-import { SessionClient, type SessionClientMessage } from './session-client.ts';
+import { SessionClient } from './session-client.ts';
+import type { SessionClientMessage } from './session-messages.ts';
 
 const REPLICA = address('a', 'replica');
 

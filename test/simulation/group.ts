@@ -16,7 +16,8 @@ import { type Membership, type MembershipChange, membershipOf } from '../../src/
 import type { PaxosMessage } from '../../src/replication/messages.ts';
 import { PULSE, Pulse } from '../../src/replication/node-heartbeat.ts';
 import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../src/replication/options.ts';
-import { type Call, type CallOutcome, type Query, SessionClient } from '../../src/replication/session-client.ts';
+import { SessionClient } from '../../src/replication/session-client.ts';
+import type { Call, CallOutcome, Query } from '../../src/replication/session-messages.ts';
 import { ChosenValues, multiPaxosSpec, oneLeaseholder } from '../../src/replication/spec.ts';
 import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../src/replication/state-machine.ts';
 

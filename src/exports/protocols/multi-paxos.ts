@@ -39,6 +39,7 @@ export type { ReplicaOptions } from '../../replication/replica.ts';
 export { EARLY } from '../../replication/role.ts';
 export type { PeerMessage } from '../../replication/schema.ts';
 export { isPeerMessage } from '../../replication/schema.ts';
+export type { SessionClientOptions } from '../../replication/session-client.ts';
 export type {
   Call,
   CallOutcome,
@@ -46,8 +47,7 @@ export type {
   Query,
   Question,
   SessionClientMessage,
-  SessionClientOptions,
-} from '../../replication/session-client.ts';
+} from '../../replication/session-messages.ts';
 export type { Execution, Session } from '../../replication/sessions.ts';
 export { NO_SESSION, outcomeBytes, SECRET_SESSION_MIN } from '../../replication/sessions.ts';
 export { type ClockedWorld, multiPaxosSpec, oneLeaseholder } from '../../replication/spec.ts';

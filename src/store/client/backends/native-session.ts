@@ -6,7 +6,8 @@ import { step } from '../../../kernel/process.ts';
 import { isBytes } from '../../../kernel/realms.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
-import { type CallOutcome, SessionClient, type SessionClientMessage } from '../../../replication/session-client.ts';
+import { SessionClient } from '../../../replication/session-client.ts';
+import type { CallOutcome, SessionClientMessage } from '../../../replication/session-messages.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
 import {
   type NativeReply,

@@ -3,7 +3,7 @@ import type { Random } from '../../../kernel/random.ts';
 import { CLIENTS, type Input } from '../../../lab/scenarios/protocol.ts';
 import type { MembershipChange } from '../../../replication/membership.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
-import type { Call } from '../../../replication/session-client.ts';
+import type { Call } from '../../../replication/session-messages.ts';
 import { Permission } from '../../api/auth_pb.ts';
 import { fromByteString } from '../../api/byte-string.ts';
 import { AuthRequest, StoreRequest } from '../../api/command_pb.ts';

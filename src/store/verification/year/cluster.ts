@@ -10,7 +10,7 @@ import {
   membershipOf,
 } from '../../../replication/membership.ts';
 import type { ReplicaOutput } from '../../../replication/messages.ts';
-import type { CallOutcome } from '../../../replication/session-client.ts';
+import type { CallOutcome } from '../../../replication/session-messages.ts';
 import { OUTSIDE, Simulation } from '../../../runtimes/sim/simulation.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { REPLICA } from '../../machine/process-names.ts';
