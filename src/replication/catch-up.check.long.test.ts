@@ -54,10 +54,10 @@ function check(replica: typeof Replica): Result<unknown, unknown> {
 }
 
 describe('every run of a member that catches up by a snapshot while the other writes on', () => {
-  test('leaves both with the same rows: 161,573 states', () => {
+  test('leaves both with the same rows: 177,668 states', () => {
     const result = check(Synod);
     assert.equal(result.verdict, 'holds', print(result.violations[0]));
-    assert.equal(result.states, 161_573);
+    assert.equal(result.states, 177_668);
     for (const [goal, witness] of Object.entries(result.goals)) assert.ok(witness !== null, `never: ${goal}`);
   });
 
