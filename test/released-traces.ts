@@ -7,7 +7,8 @@ import { formatTrace, parseTrace, type Trace } from '../src/exports/kernel.ts';
 import { openTrace } from '../src/studio/open.ts';
 import { unpack } from './releases/archives.ts';
 
-export const NEEDS_ITS_VERSION = /recorded by coterie (0\.2 or earlier|0\.[34]\.0).*use the version that recorded them/;
+export const NEEDS_ITS_VERSION =
+  /recorded by coterie (0\.2 or earlier|0\.[3-5]\.0).*use the version that recorded them/;
 const loader = { module: importModule, text: (name: string) => readFile(name, 'utf8') };
 
 export async function assertStudioLists(trace: Trace): Promise<void> {

@@ -155,15 +155,15 @@ function notExecuted(stamp: Stamp): NotExecuted {
 }
 
 /**
- * Returns the result for a recording that may span an upgrade. Steps recorded by another version are only printed, and
- * the remaining steps are re-executed.
+ * Returns the result for a recording that may span an upgrade. Steps of another version that this one executes
+ * differently are only printed, and the remaining steps are re-executed.
  */
 function partlyExecuted(listed: NonNullable<RecordedRun['listed']>, count: number): NotExecuted {
   if (listed.steps === count) return notExecuted(listed);
   const why =
     `${grouped(listed.steps)} of the ${grouped(count)} steps were recorded by ${describeWriter(listed)}, and are only listed. ` +
-    'The others were executed, and are the same. To execute the listed steps, use the version that recorded them, ' +
-    'on a copy of the recording without the files of other versions.';
+    'The others were executed, and are the same. To execute the listed steps, use the version that recorded them. ' +
+    'If the recording spans an upgrade, use a copy without the files of other versions.';
   return { type: 'notExecuted', why };
 }
 
