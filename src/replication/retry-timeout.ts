@@ -16,7 +16,7 @@
 const LARGE_BYTES = 16 * 1024;
 /** The speed of an unmeasured link: 8 Mbit/s. */
 const SLOW_MS_PER_BYTE = 0.001;
-/** The slowest link for which an overtaken request waits: 0.5 Mbit/s. */
+/** The slowest link for which a request waits if no queue is ahead of it: 0.5 Mbit/s. */
 const SLOWEST_MS_PER_BYTE = 0.016;
 /** The timeout is this multiple of the expected response time. */
 const RESPONSE_TIMES = 2;
@@ -105,16 +105,21 @@ export class RetryTimeout {
    * and its timer restarts when one of them is answered.
    *
    * @param aheadBytes  size of the largest unanswered request that was sent before it
-   * @param isOvertaken  whether a later message has been answered. Then only the request's size, and no queue of other
-   *   senders, can explain a long wait. Further backoff would just use up the deadline on a lossy network.
+   * @param isQueueShort  whether no queue can explain a long wait, as when a later message has been answered. Backoff
+   *   beyond what the request's size explains would then just use up the deadline on a lossy network.
    */
-  isOverdue({ bytes, sentAtMs, doublings }: Transmission, nowMs: number, aheadBytes = 0, isOvertaken = false): boolean {
+  isOverdue(
+    { bytes, sentAtMs, doublings }: Transmission,
+    nowMs: number,
+    aheadBytes = 0,
+    isQueueShort = false,
+  ): boolean {
     const { progress } = this;
     const restartedAtMs = progress !== null && progress.sentAtMs <= sentAtMs ? progress.answeredAtMs : sentAtMs;
     const waitedMs = nowMs - Math.max(sentAtMs, restartedAtMs);
     const exchangeBytes = this.withReply(Math.max(bytes, aheadBytes), nowMs);
     if (waitedMs >= this.lengthMs(exchangeBytes, doublings)) return true;
-    if (!isOvertaken || !isLarge(exchangeBytes)) return false;
+    if (!isQueueShort || !isLarge(exchangeBytes)) return false;
     return waitedMs >= Math.max(this.baseMs(exchangeBytes), 2 * this.retryMs) + exchangeBytes * SLOWEST_MS_PER_BYTE;
   }
 

@@ -58,6 +58,8 @@ const BLOCKED_RETRY_INTERVALS = 4;
 const BLOCKED_TARGET_INTERVALS = 2;
 /** A new call resends the request to open a session once that has gone unanswered for this many retry intervals. */
 const OPEN_RETRY_INTERVALS = 2;
+/** Fewer bytes in flight than this pass a link of 8 Mbit/s well within a retry interval. */
+const SHORT_QUEUE_BYTES = 128 * 1024;
 const SECRET = { isSecret: true } as const;
 
 type SessionState =
@@ -557,7 +559,9 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     // Without probes, the small requests must find out when an outage has ended, and so they do not back off.
     const servesAsProbe = probe === undefined && !isLarge(sent.bytes) && this.isCheap(sent);
     const timed = servesAsProbe ? { ...sent, doublings: 0 } : sent;
-    return this.timeout.isOverdue(timed, this.now(), aheadBytes, sent.sentAtMs < this.overtakenAtMs);
+    // Nothing overtakes a lone request. But a gateway sends for all of its callers, so it knows when little is queued.
+    const isQueueShort = sent.sentAtMs < this.overtakenAtMs || (isLocal && this.window.bytes < SHORT_QUEUE_BYTES);
+    return this.timeout.isOverdue(timed, this.now(), aheadBytes, isQueueShort);
   }
 
   /** Returns whether a request's first copy went to a leader that answered its probe. Others would only forward to it. */

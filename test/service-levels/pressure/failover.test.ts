@@ -58,6 +58,18 @@ for (let seed = 1; seed <= seedCount(1, 10); seed += 1) {
         assertWithin(await timeUntilPut(regions), 2_000);
       }));
 
+    test('a lone gRPC caller with 20 kB values has 95% success when the members lose a quarter of their messages', () =>
+      Regions.run({ ...fast, protocol: 'grpc' }, async (regions) => {
+        const links = ['ab', 'ac', 'ba', 'bc', 'ca', 'cb'].map(([from, to]) => [from, to] as const);
+        regions.deployment.simulation.degrade(links, { loss: 0.25, extraMs: 0 });
+        let failures = 0;
+        for (let count = 0; count < 200; count += 1) {
+          const { error } = await regions.time(() => regions.stores.b.put('a/next', MEGABYTE.subarray(0, 20_000)));
+          if (error !== null) failures += 1;
+        }
+        assert(failures <= 10, `${failures} of 200 puts failed`);
+      }));
+
     test('a sudden delay of 1.5 s on all links changes no leader', () =>
       Regions.run(fast, async (regions) => {
         const { elections } = regions.deployment.meter;
