@@ -45,7 +45,9 @@ import {
 /** Due jobs must be in the queue for their priority to count, but claims wait for at most this many pages of them. */
 const DUE_PAGES_MAX = 10;
 /** After this many claims without being idle, a worker stops watching a backlog, which saves it the events. */
-const BUSY_CLAIMS = 16;
+const BUSY_CLAIMS = 4;
+/** More watched keys than this are a backlog. A group shows only one key, however many jobs it has. */
+const BACKLOG_KEYS = 16;
 /** The time that a worker has to report an outage, in TTLs after the end of its lease. */
 const GRACE_TTLS = 2;
 
@@ -253,7 +255,8 @@ export class Claimer {
   #beforeClaim(endingCount: number): void {
     const { running, turns, watches } = this.#session;
     this.#claimsSinceIdle += 1;
-    if (this.#claimsSinceIdle >= BUSY_CLAIMS && turns.size > LIMITS.pageKeys) watches.unwatchQueue();
+    const isBacklog = turns.size > Math.min(BACKLOG_KEYS, LIMITS.pageKeys);
+    if (this.#claimsSinceIdle >= BUSY_CLAIMS && isBacklog) watches.unwatchQueue();
     if (running.size === endingCount) this.#registration.skipCheck();
   }
 
