@@ -46,7 +46,7 @@ import {
 const DUE_PAGES_MAX = 10;
 /** After this many claims without being idle, a worker stops watching a backlog, which saves it the events. */
 const BUSY_CLAIMS = 4;
-/** More watched keys than this are a backlog. A group shows only one key, however many jobs it has. */
+/** More waiting jobs and group requests than this are a backlog. A group shows only one, however many jobs it has. */
 const BACKLOG_KEYS = 16;
 /** The time that a worker has to report an outage, in TTLs after the end of its lease. */
 const GRACE_TTLS = 2;
@@ -255,7 +255,7 @@ export class Claimer {
   #beforeClaim(endingCount: number): void {
     const { running, turns, watches } = this.#session;
     this.#claimsSinceIdle += 1;
-    const isBacklog = turns.size > Math.min(BACKLOG_KEYS, LIMITS.pageKeys);
+    const isBacklog = turns.size > LIMITS.pageKeys || turns.undelayedCount > BACKLOG_KEYS;
     if (this.#claimsSinceIdle >= BUSY_CLAIMS && isBacklog) watches.unwatchQueue();
     if (running.size === endingCount) this.#registration.skipCheck();
   }

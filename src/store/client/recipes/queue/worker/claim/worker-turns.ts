@@ -53,6 +53,13 @@ export class WorkerTurns {
     return this.#turns.size;
   }
 
+  /** The number of keys other than delayed jobs. */
+  get undelayedCount(): number {
+    let count = 0;
+    for (const { dueMs } of this.#turns.values()) if (dueMs === Number.NEGATIVE_INFINITY) count += 1;
+    return count;
+  }
+
   /** The number of waiting jobs that are left to other workers for now. */
   get jobsAhead(): number {
     let count = 0;
