@@ -58,8 +58,8 @@ const BLOCKED_RETRY_INTERVALS = 4;
 const BLOCKED_TARGET_INTERVALS = 2;
 /** A new call resends the request to open a session once that has gone unanswered for this many retry intervals. */
 const OPEN_RETRY_INTERVALS = 2;
-/** Fewer bytes in flight than this pass a link of 8 Mbit/s well within a retry interval. */
-const SHORT_QUEUE_BYTES = 128 * 1024;
+/** Even at 0.5 Mbit/s, these bytes take only the two retry intervals that a limited backoff has to spare. */
+const SHORT_QUEUE_BYTES = 32 * 1024;
 const SECRET = { isSecret: true } as const;
 
 type SessionState =

@@ -115,3 +115,21 @@ for (let seed = 1; seed <= seedCount(1, 10); seed += 1) {
       }));
   }
 }
+
+test('most puts of ten gRPC callers succeed after the links drop to 0.5 Mbit/s', () => {
+  const links = { roundTripsMs: [80, 150, 220], megabits: 25 } as const;
+  return Regions.run({ topology: 'single group', protocol: 'grpc', seed: 1, links, leader: 'a' }, async (regions) => {
+    const put = (region: string) => regions.stores[region].put('a/x', MEGABYTE.subarray(0, 20_000));
+    for (const region of 'bcbc') await put(region);
+    regions.slowDown({ ...links, megabits: 0.5 });
+    let successes = 0;
+    const putEightTimes = async (region: string): Promise<void> => {
+      for (let count = 0; count < 8; count += 1) {
+        const { error } = await regions.time(() => put(region));
+        if (error === null) successes += 1;
+      }
+    };
+    await Promise.all([...'bc'.repeat(5)].map(putEightTimes));
+    assert(successes > 40, `only ${successes} of 80 puts succeeded`);
+  });
+});
