@@ -141,4 +141,4 @@ export type {
   TopicInTransaction,
   TopicOptions,
 } from '../store/client/recipes/topic/topic.ts';
-export type { Store } from '../store/client/store.ts';
+export type { Namespace, Store } from '../store/client/store.ts';

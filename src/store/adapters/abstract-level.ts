@@ -4,7 +4,7 @@ import type { KeyValue } from '../client/kv/key-value.ts';
 import { op } from '../client/kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { scan } from '../client/kv/scan.ts';
-import type { Store } from '../client/store.ts';
+import type { Namespace } from '../client/store.ts';
 
 export interface CoterieLevelOptions<K, V> extends AbstractDatabaseOptions<K, V> {
   /** Prefix for all keys. Default: `level/`. */
@@ -61,7 +61,7 @@ const NESTED_MAX = 64;
  * ```
  */
 export class CoterieLevel<K = string, V = string> extends AbstractLevel<Uint8Array, K, V> {
-  readonly #store: Store;
+  readonly #store: Namespace;
   readonly #prefix: Uint8Array;
   /**
    * Resolves when every iterator or snapshot created so far has fetched the store revision that it reads at. Writes
@@ -69,7 +69,7 @@ export class CoterieLevel<K = string, V = string> extends AbstractLevel<Uint8Arr
    */
   #snapshotsTaken: Promise<unknown> = Promise.resolve();
 
-  constructor(store: Store, options: CoterieLevelOptions<K, V> = {}) {
+  constructor(store: Namespace, options: CoterieLevelOptions<K, V> = {}) {
     warnOfUnknownOptions('CoterieLevel', options, OPTIONS);
     const { prefix = 'level/', ...levelOptions } = options;
     super({ encodings: { view: true }, implicitSnapshots: false, permanence: true, has: true }, levelOptions);
@@ -166,7 +166,7 @@ export interface EntriesOptions extends Bounds {
 }
 
 interface Source {
-  readonly store: Store;
+  readonly store: Namespace;
   readonly prefix: Uint8Array;
   readonly span: Span;
   /** Every read of the iterator is at this revision, also after a seek. */

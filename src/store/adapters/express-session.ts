@@ -6,7 +6,7 @@ import { compare, op } from '../client/kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { scan } from '../client/kv/scan.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
-import type { Store } from '../client/store.ts';
+import type { Namespace } from '../client/store.ts';
 
 export interface CoterieSessionsOptions {
   /** Prefix for all keys. Default: `sessions/`. */
@@ -44,11 +44,11 @@ const OPTIONS: OptionNames<CoterieSessionsOptions> = { prefix: true, ttlSeconds:
  * ```
  */
 export class CoterieSessions extends SessionStore {
-  readonly #store: Store;
+  readonly #store: Namespace;
   readonly #prefix: string;
   readonly #ttlMs: number;
 
-  constructor(store: Store, options: CoterieSessionsOptions = {}) {
+  constructor(store: Namespace, options: CoterieSessionsOptions = {}) {
     super();
     warnOfUnknownOptions('CoterieSessions', options, OPTIONS);
     const { prefix = 'sessions/', ttlSeconds = 24 * 60 * 60 } = options;

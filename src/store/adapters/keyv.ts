@@ -11,7 +11,7 @@ import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unk
 import { scan } from '../client/kv/scan.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
 import { warnOnce } from '../client/kv/warnings.ts';
-import type { Store } from '../client/store.ts';
+import type { Namespace } from '../client/store.ts';
 import { decodeEntry, encodeEntry } from './cache-entry.ts';
 
 export interface KeyvCoterieOptions {
@@ -37,12 +37,12 @@ export class KeyvCoterie {
   readonly opts: { readonly dialect: 'etcd'; readonly url: string } = { dialect: 'etcd', url: '' };
   /** Set by Keyv. */
   namespace: string | undefined;
-  readonly #store: Store;
+  readonly #store: Namespace;
   readonly #prefix: string;
   /** Earlier values of `namespace`. Keyv instances that share an adapter overwrite each other's namespace. */
   readonly #earlierNamespaces = new Set<string>();
 
-  constructor(store: Store, options: KeyvCoterieOptions = {}) {
+  constructor(store: Namespace, options: KeyvCoterieOptions = {}) {
     warnOfUnknownOptions('KeyvCoterie', options, OPTIONS);
     this.#store = store;
     this.#prefix = options.prefix ?? 'keyv/';

@@ -1,7 +1,7 @@
 import { compare, op } from '../client/kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
-import type { Store } from '../client/store.ts';
+import type { Namespace } from '../client/store.ts';
 
 /**
  * Minimum TTL of the key that records that an instance has claimed a scheduled run. An instance whose clock is behind
@@ -31,7 +31,7 @@ const OPTIONS: OptionNames<RunCoordinatorOptions> = { prefix: true };
  * cron.schedule('0 3 * * *', cleanUp, { name: 'clean-up', distributed: true });
  * ```
  */
-export function runCoordinator(store: Store, options: RunCoordinatorOptions = {}): RunCoordinator {
+export function runCoordinator(store: Namespace, options: RunCoordinatorOptions = {}): RunCoordinator {
   warnOfUnknownOptions('runCoordinator', options, OPTIONS);
   const { prefix = 'cron/' } = options;
   return {

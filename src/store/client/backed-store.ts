@@ -1,11 +1,17 @@
 import type { QueueStatus } from '../api/calls/queue-stats.ts';
+import type { Backend } from './backends/backend.ts';
+import { PrefixedBackend } from './backends/prefixed.ts';
 import { BackedKeyValueStore } from './kv/backed-key-value-store.ts';
+import type { Bytes } from './kv/bytes.ts';
+import { InvalidArgumentError } from './kv/errors.ts';
 import type { KeyValue } from './kv/key-value.ts';
 import { positive } from './kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions } from './kv/options/call-options.ts';
 import { warnOfUnknownOptions } from './kv/options/unknown-options.ts';
+import { describeScope, prefixOf, setScope } from './kv/scope.ts';
 import { backgroundIterator, traced } from './kv/traces.ts';
 import { warnOnce } from './kv/warnings.ts';
+import { nestedPrefix, OpenNamespaces } from './namespaces.ts';
 import { type Collection, StoredCollection } from './recipes/collection/collection.ts';
 import type { CollectionOptions, IndexDefinition } from './recipes/collection/indexes/types.ts';
 import { type CronOptions, cron, type Run } from './recipes/cron/cron.ts';
@@ -31,9 +37,62 @@ import type { StandardSchema } from './recipes/standard-schema.ts';
 import { StoredTopic, type Topic, type TopicOptions } from './recipes/topic/topic.ts';
 import type { Store } from './store.ts';
 
-/** Implements `Store` by adding the recipes to the key-value client. */
+/** What a store shares with all its namespaces. */
+interface Shared {
+  readonly root: BackedStore;
+  /** The root's backend, which adds no prefix. */
+  readonly backend: Backend;
+  readonly namespaces: OpenNamespaces<BackedStore>;
+}
+
+/** Implements `Store` by adding namespaces and the recipes to the key-value client. */
 export class BackedStore extends BackedKeyValueStore implements Store {
   readonly #rateLimiters = new RateLimiters(this, (id) => this.secondsLeft(id));
+  readonly #shared: Shared;
+
+  /** @param shared  only for a namespace */
+  constructor(backend: Backend, shared?: Shared) {
+    super(backend);
+    this.#shared = shared ?? { root: this, backend, namespaces: new OpenNamespaces() };
+  }
+
+  /** The whole prefix of a namespace, or no bytes for a store. It is not part of `Store`. */
+  get prefix(): Uint8Array {
+    return prefixOf(this);
+  }
+
+  namespace(prefix: Bytes): BackedStore {
+    const whole = nestedPrefix(this.prefix, prefix);
+    const { namespaces } = this.#shared;
+    if (this.isClosed) {
+      // As with a queue or a collection of a closed store, it is the calls that fail.
+      const closed = new BackedNamespace(this.#shared, whole);
+      closed.#closeAlone();
+      return closed;
+    }
+    const open = namespaces.get(whole);
+    if (open !== undefined) return open;
+    const created = new BackedNamespace(this.#shared, whole);
+    namespaces.add(whole, created);
+    return created;
+  }
+
+  override close(): Promise<void> {
+    // A second call must not close the views that have replaced these.
+    if (!this.isClosed) for (const view of this.#shared.namespaces.within(this.prefix)) view.#closeAlone();
+    return super.close();
+  }
+
+  /** A namespace stops its work at once, and has no connection to wait for. */
+  #closeAlone(): void {
+    this.#shared.namespaces.delete(this.prefix, this);
+    void super.close();
+  }
+
+  protected override closedMessage(): string {
+    if (this.#shared.root.isClosed) return super.closedMessage();
+    return `${describeScope(this)} is closed: call namespace() on an open store or namespace to get a new view`;
+  }
 
   lock(name: string, options: IfAvailable): Promise<Held | null>;
   lock(name: string, options?: HoldOptions): Promise<Held>;
@@ -120,5 +179,26 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     options?: CollectionOptions<Indexes>,
   ): Collection<Input, Output, Indexes> {
     return new StoredCollection(this, prefix, schema, options);
+  }
+}
+
+/** Implements `Namespace`. Its type lacks the calls that act on the whole store, but JavaScript can still make them. */
+class BackedNamespace extends BackedStore {
+  constructor(shared: Shared, prefix: Uint8Array) {
+    super(new PrefixedBackend(shared.backend, prefix), shared);
+    setScope(this, { root: shared.root, prefix });
+  }
+
+  override async compact(): Promise<never> {
+    throw this.#notOffered('compact');
+  }
+
+  override async backup(): Promise<never> {
+    throw this.#notOffered('backup');
+  }
+
+  #notOffered(call: string): InvalidArgumentError {
+    const problem = `${describeScope(this)} has no ${call}(), because that acts on the whole store`;
+    return new InvalidArgumentError(`${problem}: call it on the result of open() or connect()`);
   }
 }

@@ -1,5 +1,6 @@
 import type { QueueStatus } from '../api/calls/queue-stats.ts';
 import type { BackupOptions, SavedBackup, StoreStatus } from './backends/backend.ts';
+import type { Bytes } from './kv/bytes.ts';
 import type { KeyValue } from './kv/key-value.ts';
 import type { KeyValueStore } from './kv/key-value-store.ts';
 import type { CallOptions } from './kv/options/call-options.ts';
@@ -233,6 +234,23 @@ export interface Store extends KeyValueStore, AsyncDisposable {
   ): Collection<Input, Output, Indexes>;
 
   /**
+   * Returns a view of the keys under `prefix`, which must end in `/`. Every key that the view reads or writes has that
+   * prefix in the store, also those of its indexes, queues and locks. So one permission covers a namespace, and one
+   * shard can hold it.
+   *
+   * The call makes no request. It returns the same view for the same prefix, until that view is closed.
+   *
+   * @example
+   * ```ts
+   * const acme = store.namespace('tenants/acme/');
+   * await acme.put('plan', 'pro');
+   * await acme.queue('mail').add({ to: 'ada' });
+   * console.log((await store.get('tenants/acme/plan'))?.valueText); // pro
+   * ```
+   */
+  namespace(prefix: Bytes): Namespace;
+
+  /**
    * Discards history older than `revision`. Reads and watches at earlier revisions then fail with `compacted`. Current
    * values are not affected.
    * @throws RefusedError `compacted` if `revision` is already compacted, or `futureRevision` if the store has not
@@ -284,6 +302,8 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * Closes the store. In-flight reads reject with `closed`, in-flight writes with `unknownOutcome`, and later calls
    * with `closed`. If this process runs the leader of a cluster, it transfers leadership first. Closing is idempotent.
    *
+   * Closing a store closes its namespaces. Closing a namespace closes those nested in it, and nothing else.
+   *
    * @example
    * ```ts
    * await store.close();
@@ -291,3 +311,10 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    */
   close(): Promise<void>;
 }
+
+/**
+ * A view of the keys under one prefix, from `Store.namespace`. It has all the calls of a `Store` but `compact` and
+ * `backup`, which act on the whole store. Every `Store` is also a `Namespace`, so a function with a parameter of this type
+ * accepts both.
+ */
+export interface Namespace extends Omit<Store, 'compact' | 'backup'> {}

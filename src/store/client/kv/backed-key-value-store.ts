@@ -301,6 +301,14 @@ export class BackedKeyValueStore implements KeyValueStore {
     return this.close();
   }
 
+  protected get isClosed(): boolean {
+    return this.#closed !== null;
+  }
+
+  protected closedMessage(): string {
+    return 'the store is closed: call open() or connect() again to get a new one';
+  }
+
   async #close(): Promise<void> {
     for (const { read, fail } of this.#inFlight.values()) fail(closedInFlight(read));
     for (const watch of this.#watches) watch.abort();
@@ -357,7 +365,7 @@ export class BackedKeyValueStore implements KeyValueStore {
     call: () => Promise<T | StoreRefusal>,
   ): Promise<T> {
     if (this.#closed !== null) {
-      const error = new ClosedError('the store is closed: call open() or connect() again to get a new one');
+      const error = new ClosedError(this.closedMessage());
       return Promise.reject(withCallerStack(error));
     }
     if (signal?.aborted) return Promise.reject(signal.reason);

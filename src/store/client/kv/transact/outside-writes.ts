@@ -1,11 +1,13 @@
 /**
- * Warns of a write that the body of a transaction makes outside that transaction.
+ * Warns of a write that the body of a transaction makes outside that transaction. A store and its namespaces count
+ * as one.
  *
  * An `AsyncLocalStorage` shows cheaply whether code descends from a running body. That also holds for timers, workers and
  * other tasks that the body has merely started. So the asynchronous stack trace decides: it has the frame that called the
  * body only if the body is making the call, or is waiting for the code that makes it.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { rootOf } from '../scope.ts';
 import { warnOnce, wouldWarn } from '../warnings.ts';
 
 const ADVICE = {
@@ -28,7 +30,7 @@ const ADVICE = {
 export type WriteCall = keyof typeof ADVICE;
 
 interface Body {
-  /** Null once the body has ended, so that a task that outlives it does not retain the store. */
+  /** The root of the transaction's store. Null once the body has ended, so that a task that outlives it does not retain the store. */
   store: object | null;
 }
 
@@ -51,14 +53,14 @@ const frames = {
 
 /** Runs a user's function as the body of a transaction of `store`. */
 export function asBody<R>(store: object, work: () => R | PromiseLike<R>): Promise<R> {
-  const body = { store };
+  const body = { store: rootOf(store) };
   const outer = (bodies.getStore() ?? NO_BODIES).filter((other) => other.store !== null);
   return bodies.run([...outer, body], frames[FRAME_NAME]<R>, body, work);
 }
 
 /** Returns the number of running bodies of this store's transactions from which the current code descends. */
 export function nestingDepth(store: object): number {
-  return bodies.getStore()?.filter((body) => body.store === store).length ?? 0;
+  return bodies.getStore()?.filter((body) => body.store === rootOf(store)).length ?? 0;
 }
 
 /**
@@ -69,7 +71,7 @@ export function nestingDepth(store: object): number {
 export function asWrite<R>(store: object, call: WriteCall | null, write: () => R): R {
   if (nestingDepth(store) === 0) return write();
   if (call !== null) warnIfInBody(store, call);
-  return bodies.run(bodies.getStore()?.filter((body) => body.store !== store) ?? NO_BODIES, write);
+  return bodies.run(bodies.getStore()?.filter((body) => body.store !== rootOf(store)) ?? NO_BODIES, write);
 }
 
 /** Like `asWrite`, for a call that consists of no other public calls. */

@@ -1,0 +1,173 @@
+/**
+ * Confines a backend to the keys under a prefix, as etcd's Go package `namespace` does: requests get the prefix, and
+ * responses lose it. The key that equals the prefix is outside, because it would be the empty key.
+ */
+import { assert } from '../../../kernel/assert.ts';
+import type { Permission } from '../../api/auth_pb.ts';
+import { compareBytes } from '../../api/byte-string.ts';
+import type { StoreRefusal, StoreResponse } from '../../api/command_pb.ts';
+import type { KeyValue, Operation, OperationResponse } from '../../api/kv_pb.ts';
+import { refuse } from '../../api/refusal.ts';
+import type { ResponseTo } from '../../api/response.ts';
+import { isUnbounded, type KeyRange } from '../../api/span.ts';
+import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import { NO_BOUND, prefixEnd } from '../kv/bytes.ts';
+import type { Clock } from '../kv/clock.ts';
+import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
+
+export class PrefixedBackend implements Backend {
+  readonly clock: Clock;
+  readonly isEmbedded: boolean;
+  readonly #backend: Backend;
+  readonly #prefix: Uint8Array;
+  /** The first key after all those with the prefix. */
+  readonly #end: Uint8Array;
+
+  constructor(backend: Backend, prefix: Uint8Array) {
+    this.clock = backend.clock;
+    this.isEmbedded = backend.isEmbedded ?? false;
+    this.#backend = backend;
+    this.#prefix = prefix;
+    this.#end = prefixEnd(prefix);
+    assert(!isUnbounded(this.#end), 'a prefix must have an end');
+  }
+
+  call<Request extends ClientRequest>(
+    request: Request,
+    signal: AbortSignal | undefined,
+  ): Promise<ResponseTo<Request> | StoreRefusal> {
+    // With the prefix, the store would no longer see that the key is empty.
+    if (hasEmptyKey(request)) return Promise.resolve(refuse('emptyKey'));
+    const response = this.#backend.call(this.#request(request), signal);
+    return response.then((whole) => this.#response(whole) as ResponseTo<Request> | StoreRefusal);
+  }
+
+  async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
+    for await (const response of this.#backend.watch(this.#range(request), signal)) {
+      const events = response.events.map((event) => ({
+        ...event,
+        kv: event.kv && this.#keyValue(event.kv),
+        previous: event.previous && this.#keyValue(event.previous),
+      }));
+      yield { ...response, events };
+    }
+  }
+
+  status(signal: AbortSignal | undefined): Promise<StoreStatus> {
+    return this.#backend.status(signal);
+  }
+
+  async permissions(signal: AbortSignal): Promise<readonly Permission[] | null> {
+    const permissions = await this.#backend.permissions?.(signal);
+    return permissions?.flatMap((permission) => this.#partInside(permission)) ?? null;
+  }
+
+  /** The wrapped backend stays open for the rest of the store. */
+  async close(): Promise<void> {}
+
+  #request(request: ClientRequest): ClientRequest {
+    switch (request.type) {
+      case 'range':
+      case 'put':
+      case 'delete':
+      case 'txn':
+        return this.#operation(request);
+      case 'increment':
+        return { ...request, key: this.#withPrefix(request.key) };
+      case 'compact':
+      case 'leaseGrant':
+      case 'leaseRevoke':
+      case 'leaseKeepAlive':
+      case 'leaseTimeToLive':
+      case 'leases':
+        return request;
+    }
+  }
+
+  #operation(operation: Operation): Operation {
+    switch (operation.type) {
+      case 'range':
+      case 'delete':
+        return this.#range(operation);
+      case 'put':
+        return { ...operation, key: this.#withPrefix(operation.key) };
+      case 'txn':
+        return {
+          ...operation,
+          compares: operation.compares.map((compare) => this.#range(compare)),
+          success: operation.success.map((nested) => this.#operation(nested)),
+          failure: operation.failure.map((nested) => this.#operation(nested)),
+        };
+    }
+  }
+
+  #range<Range extends KeyRange>(range: Range): Range {
+    const key = this.#withPrefix(range.key);
+    if (range.end.length === 0) return { ...range, key };
+    return { ...range, key, end: isUnbounded(range.end) ? this.#end : this.#withPrefix(range.end) };
+  }
+
+  #response(response: StoreResponse): StoreResponse {
+    switch (response.type) {
+      case 'range':
+      case 'put':
+      case 'delete':
+      case 'txn':
+        return this.#operationResponse(response);
+      case 'leaseTimeToLive': {
+        const inside = response.keys.filter((key) => this.#isInside(key));
+        return { ...response, keys: inside.map((key) => this.#withoutPrefix(key)) };
+      }
+      default:
+        return response;
+    }
+  }
+
+  #operationResponse(response: OperationResponse): OperationResponse {
+    switch (response.type) {
+      case 'range':
+        return { ...response, kvs: response.kvs.map((kv) => this.#keyValue(kv)) };
+      case 'put':
+        return response.previous === null ? response : { ...response, previous: this.#keyValue(response.previous) };
+      case 'delete':
+        return { ...response, previous: response.previous.map((kv) => this.#keyValue(kv)) };
+      case 'txn':
+        return { ...response, responses: response.responses.map((nested) => this.#operationResponse(nested)) };
+    }
+  }
+
+  #keyValue(kv: KeyValue): KeyValue {
+    return { ...kv, key: this.#withoutPrefix(kv.key) };
+  }
+
+  /** Returns the part of a permission that lies inside, if it has one. */
+  #partInside(permission: Permission): Permission[] {
+    const { key, end } = permission;
+    if (end.length === 0) return this.#isInside(key) ? [{ ...permission, key: this.#withoutPrefix(key) }] : [];
+    const first = this.#withPrefix(NO_BOUND);
+    if (compareBytes(key, this.#end) >= 0 || (!isUnbounded(end) && compareBytes(end, first) <= 0)) return [];
+    const clamped = (bound: Uint8Array): Uint8Array => (this.#isInside(bound) ? this.#withoutPrefix(bound) : NO_BOUND);
+    return [{ ...permission, key: clamped(key), end: clamped(end) }];
+  }
+
+  #isInside(key: Uint8Array): boolean {
+    return compareBytes(key, this.#prefix) > 0 && compareBytes(key, this.#end) < 0;
+  }
+
+  #withPrefix(key: Uint8Array): Uint8Array {
+    const whole = new Uint8Array(this.#prefix.length + key.length);
+    whole.set(this.#prefix);
+    whole.set(key, this.#prefix.length);
+    return whole;
+  }
+
+  #withoutPrefix(key: Uint8Array): Uint8Array {
+    return key.slice(this.#prefix.length); // `subarray` would first move a short array off the heap
+  }
+}
+
+function hasEmptyKey(request: ClientRequest): boolean {
+  if (request.type !== 'txn') return 'key' in request && request.key.length === 0;
+  const { compares, success, failure } = request;
+  return compares.some(({ key }) => key.length === 0) || success.some(hasEmptyKey) || failure.some(hasEmptyKey);
+}

@@ -1,0 +1,30 @@
+/** Records which store a namespace is a view of, for the few rules that span the views of a store or tell them apart. */
+import { toText } from './bytes.ts';
+
+export interface Scope {
+  /** The result of `open` or `connect`. */
+  readonly root: object;
+  /** The prefix in the root, with those of the outer namespaces. Empty for the root itself. */
+  readonly prefix: Uint8Array;
+}
+
+const scopes = new WeakMap<object, Scope>();
+const NO_PREFIX = new Uint8Array(0);
+
+export function setScope(view: object, scope: Scope): void {
+  scopes.set(view, scope);
+}
+
+export function rootOf(store: object): object {
+  return scopes.get(store)?.root ?? store;
+}
+
+export function prefixOf(store: object): Uint8Array {
+  return scopes.get(store)?.prefix ?? NO_PREFIX;
+}
+
+/** Names a store or a namespace in an error. */
+export function describeScope(store: object): string {
+  const prefix = prefixOf(store);
+  return prefix.length === 0 ? 'the whole store' : `namespace "${toText(prefix)}"`;
+}
