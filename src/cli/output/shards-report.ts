@@ -4,6 +4,7 @@ import { printable } from '../../kernel/text/printable.ts';
 import type { Suggestions } from '../../store/admin/findings.ts';
 import type { Shard } from '../../store/api/shard.ts';
 import {
+  describeBusyShards,
   describeChanges,
   describeContents,
   groupsInOrder,
@@ -30,6 +31,7 @@ export function describeOverview(overview: Overview, suggest: Suggestions): stri
     `${groupTable(overview)}${LEGEND}\n`,
     nodeTable(overview),
     ...(changes.length === 0 ? ['no splits, merges or moves in progress'] : changes.map(printable)),
+    ...describeBusyShards(overview),
     ...obstacles.map((obstacle) => `problem: ${printable(obstacle)}`),
     describeSettings(settings),
   ].join('\n');

@@ -4,7 +4,8 @@ import { describeKey } from '../api/calls/describe-key.ts';
 import { LEASES } from '../api/shard.ts';
 import { CORE, type Move, uniqueInMapOrder } from '../sharding/map.ts';
 import { Layout } from '../sharding/placement/layout.ts';
-import type { GroupView, Overview } from '../sharding/placement/messages.ts';
+import type { GroupView, Overview, WhyNotSplit } from '../sharding/placement/messages.ts';
+import { AUTOMATIC_MOVES_OFF } from '../sharding/placement/under-replication.ts';
 
 /** Symbol for each role that a node can have in a group. */
 export const SIGNS = {
@@ -29,6 +30,15 @@ const REASONS: Readonly<Record<Move['why'], string>> = {
   diversity: 'its replicas share a failure domain',
   balance: 'the load is unbalanced',
   operator: 'an operator requested it',
+};
+
+const WHY_NOT_SPLIT: Readonly<Record<WhyNotSplit, string>> = {
+  transactions:
+    'at least a quarter of its writes would become cross-shard transactions: keep keys that change together under one prefix, such as a namespace',
+  hotKey: 'nearly all of its requests go to one key or range: spread them over more keys',
+  movingLoad: 'its requests keep moving to other keys, as with ascending keys: put a tenant or hash first',
+  groupLimit: 'the nodes have so many groups that more would add no throughput: add a node',
+  automaticSplitsOff: AUTOMATIC_MOVES_OFF,
 };
 
 /**
@@ -104,4 +114,11 @@ export function describeChanges({ groups, splits, merges = [] }: Overview): stri
       : `group ${group} is moving from ${move.from.toSorted().join(' ')} to ${move.to.toSorted().join(' ')}, because ${REASONS[move.why]}`,
   );
   return [...splitting, ...merging, ...moving];
+}
+
+/** Says why each shard whose load is above the split threshold stays whole. Includes no keys, like `describeChanges`. */
+export function describeBusyShards(overview: Overview): string[] {
+  return groupsInOrder(overview).flatMap(({ group, whyNotSplit }) =>
+    whyNotSplit === undefined ? [] : `group ${group} is busy but is not split, because ${WHY_NOT_SPLIT[whyNotSplit]}`,
+  );
 }

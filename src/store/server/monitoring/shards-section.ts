@@ -1,7 +1,15 @@
 import { type Html, html } from '../../../kernel/html/template.ts';
 import { formatBytes } from '../../../kernel/size.ts';
 import type { GroupView, Overview } from '../../sharding/placement/messages.ts';
-import { describeChanges, describeContents, groupsInOrder, LEGEND, replicaColumns, SIGNS } from '../describe-shards.ts';
+import {
+  describeBusyShards,
+  describeChanges,
+  describeContents,
+  groupsInOrder,
+  LEGEND,
+  replicaColumns,
+  SIGNS,
+} from '../describe-shards.ts';
 
 const ROWS_MAX = 100;
 
@@ -41,5 +49,5 @@ ${bar(group, 'bytes', formatBytes(group.bytes))}${bar(group, 'load', `${Math.rou
 <div class="shards"><table><tr>${head}${rows}</table></div>
 <p class="quiet legend">${LEGEND}${more}</p>
 <ul>${overview.obstacles.map((one) => html`<li class="wrong">${one}</li>`)}
-${describeChanges(overview).map((one) => html`<li>${one}</li>`)}</ul>`;
+${[...describeChanges(overview), ...describeBusyShards(overview)].map((one) => html`<li>${one}</li>`)}</ul>`;
 }

@@ -37,7 +37,15 @@ import type {
   Query,
   ReferenceSet,
 } from '../messages.ts';
-import type { AdminRequest, DiskUsage, GroupUsage, MovePlan, NodeView, ReplicaStatus } from '../placement/messages.ts';
+import {
+  type AdminRequest,
+  type DiskUsage,
+  type GroupUsage,
+  type MovePlan,
+  type NodeView,
+  type ReplicaStatus,
+  WHY_NOT_SPLIT,
+} from '../placement/messages.ts';
 import type { Settings } from '../placement/settings.ts';
 import type { StampedCommand } from '../shard/state.ts';
 import { moveReasonV6, nodesV6, settingsV6, shardV6 } from './map.ts';
@@ -256,6 +264,7 @@ export const USAGE_FIELDS_V6: Fields<Omit<GroupUsage, 'splitPoint'>> = {
   keys: ['keys', number],
   bytes: ['bytes', number],
   load: ['load', number],
+  whyNotSplit: ['whyNotSplit', optional(oneOf(...WHY_NOT_SPLIT))],
   leases: ['leases', number],
   revisions: ['revisions', number],
   isFilled: ['isFilled', flag],

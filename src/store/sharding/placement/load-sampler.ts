@@ -1,79 +1,144 @@
 import { readWriteSetOf } from '../../api/read-write-set.ts';
-import { owns, type Shard } from '../../api/shard.ts';
-import { batchLength, decodeBatch } from '../formats/command-batch.ts';
-import { groupCommandV6, groupQueryV6 } from '../formats/requests.ts';
-import { decodeEnvelope, decodeRequest, type GroupCommand, type GroupQuery } from '../messages.ts';
+import { ascending, clip, owns, type Shard } from '../../api/shard.ts';
+import type { Span } from '../../api/span.ts';
+import { decodeCommand } from '../../machine/decode.ts';
+import type { GroupQuery } from '../messages.ts';
 import type { GroupMachine } from '../shard/machine.ts';
 import type { GroupUsage } from './messages.ts';
 import type { Settings } from './settings.ts';
-import { chooseBounds, isWorthSplitting, type Sample, sampleSizes } from './split-points.ts';
+import { boundsNearMedian, isWorthSplitting, type Sample, splitPointBySize } from './split-points.ts';
 
 const SAMPLES_PER_PERIOD = 128;
+const SAMPLES_MAX = 4 * SAMPLES_PER_PERIOD;
+/** Number of periods for which a sampled write is kept, so that rare writes count in a period that has none. */
+const WRITE_PERIODS = 30;
+/** A split for load refuses a bound that this share of the sampled writes straddle. */
+const STRADDLING_SHARE = 1 / 4;
 /**
  * Used to choose which requests to sample. Multiples of the golden ratio are evenly spread modulo 1, so a periodic
  * request pattern does not bias the sample.
  */
 const GOLDEN_RATIO = 0.6180339887498949;
 
+/** The smallest range that covers all keys which a write changes, compares or reads in this shard. */
+interface SampledWrite extends Pick<Span, 'from' | 'to'> {
+  /** Start of the period in which it was executed. */
+  readonly atMs: number;
+}
+
+type SplitDecision = { readonly at: string } | { readonly whyNot: GroupUsage['whyNotSplit'] };
+
 /**
  * Measures a group's request rate on its leader, and finds a key at which to split the shard. It samples keys only
  * while the rate exceeds the `splitLoad` setting.
+ *
+ * A write counts once, when it has been executed, however many commands and retries that took. Otherwise a split that
+ * turns writes into cross-shard transactions would raise the load, and cause the next split.
  */
 export class LoadSampler {
+  /** Reads and writes in this measuring period. */
   requests = 0;
+  writes = 0;
   sinceMs = 0;
   /** Fraction of requests to sample, from 0 to 1. */
   sampleRate = 0;
+  /** Writes are also sampled by themselves, because a sample of a read-heavy load may contain none. */
+  writeSampleRate = 0;
+  /** One key of each request that was sampled in this period. */
   keys: string[] = [];
+  /** Oldest first. */
+  sampledWrites: SampledWrite[] = [];
   /**
-   * Median of the keys requested in the previous measuring period. It becomes the split point only if the next period's
-   * requests also fall on both sides of it. This rules out append-only workloads, which a split would not help.
+   * Bounds near the median of the keys requested in the previous period, best first, or null if that period has no
+   * sample. One becomes the split point only if this period's requests also fall on both sides of it. This rules out
+   * append-only workloads, which a split would not help.
    */
-  median: string | null = null;
+  candidates: readonly string[] | null = null;
   load = 0;
   splitPoint: GroupUsage['splitPoint'] = null;
+  whyNotSplit: GroupUsage['whyNotSplit'] = undefined;
 
-  /** Counts an encoded query, a command, or each command of a batch. */
-  count(encoded: Uint8Array, shard: Shard): void {
-    const first = this.requests + 1;
-    this.requests += Math.max(1, batchLength(encoded));
-    if (this.sampleRate === 0) return;
-    let messages: readonly (GroupCommand | GroupQuery | null)[] | null = null;
-    for (let request = first; request <= this.requests && this.keys.length < 4 * SAMPLES_PER_PERIOD; request += 1) {
-      if ((request * GOLDEN_RATIO) % 1 >= this.sampleRate) continue;
-      messages ??= decodeBatch(encoded) ?? [
-        decodeEnvelope(groupCommandV6, encoded) ?? decodeEnvelope(groupQueryV6, encoded),
-      ];
-      const key = requestedKeys(messages[request - first] ?? null).find((one) => owns(shard, one));
-      if (key !== undefined) this.keys.push(key);
-    }
+  countQuery(query: GroupQuery, shard: Shard): void {
+    if (isPartOfWrite(query)) return;
+    this.requests += 1;
+    if (query.type === 'keys' && this.samplesRequest() && owns(shard, query.span.from)) this.keys.push(query.span.from);
   }
 
-  /** Ends a measuring period, and updates `load` and `splitPoint`. */
+  /** @param body  the encoded request */
+  countWrite(body: Uint8Array, shard: Shard): void {
+    this.requests += 1;
+    this.writes += 1;
+    const samplesRequest = this.samplesRequest();
+    const samplesWrite = isSampled(this.writes, this.writeSampleRate);
+    const request = samplesRequest || samplesWrite ? decodeCommand(body) : null;
+    if (request === null) return;
+    const spans = readWriteSetOf(request).keys.flatMap(({ span }) => clip(span, shard) ?? []);
+    const [first] = spans;
+    if (first === undefined) return;
+    if (samplesRequest) this.keys.push(first.from);
+    if (samplesWrite) this.addSampledWrite(first, spans);
+  }
+
+  private samplesRequest(): boolean {
+    return this.keys.length < SAMPLES_MAX && isSampled(this.requests, this.sampleRate);
+  }
+
+  private addSampledWrite({ from, to }: Span, spans: readonly Span[]): void {
+    for (const span of spans) {
+      [from] = ascending(from, span.from);
+      [, to] = ascending(to, span.to);
+    }
+    if (this.sampledWrites.push({ from, to, atMs: this.sinceMs }) > SAMPLES_MAX) this.sampledWrites.shift();
+  }
+
+  /** Ends a measuring period, and updates `load`, `splitPoint` and `whyNotSplit`. */
   measure(
     { splitState, shard, versions }: GroupMachine,
     { reportMs, splitBytes, splitLoad }: Settings,
     nowMs: number,
   ): void {
     const seconds = Math.max(reportMs / 2, nowMs - this.sinceMs) / 1000;
-    const maySplit = splitState.phase === 'settled' && shard.partition === null;
-    const loads = this.keys.map((key): Sample => [key, 1 / this.sampleRate / seconds]);
-    const sizes = maySplit && versions.bytes > splitBytes ? sampleSizes(versions) : [];
-    const [middle] = chooseBounds(sizes, 2);
     this.load = Math.round(this.requests / seconds);
+    const maySplit = splitState.phase === 'settled' && shard.partition === null;
     const isBusy = maySplit && this.load > splitLoad;
-    const byLoad =
-      isBusy && this.median !== null && isWorthSplitting(loads, this.median, splitLoad) ? this.median : null;
-    const at = middle !== undefined && isWorthSplitting(sizes, middle, splitBytes) ? middle : byLoad;
-    this.splitPoint = at === null ? null : { epoch: shard.epoch, at };
-    this.median = chooseBounds(loads, 2)[0] ?? null;
+    const loads = this.keys.map((key): Sample => [key, 1 / this.sampleRate / seconds]);
+    const bySize = maySplit ? splitPointBySize(versions, splitBytes) : null;
+    const byLoad = isBusy ? this.decideByLoad(loads, splitLoad) : { whyNot: undefined };
+    const decision = bySize === null ? byLoad : { at: bySize };
+    this.splitPoint = 'at' in decision ? { epoch: shard.epoch, at: decision.at } : null;
+    this.whyNotSplit = 'at' in decision ? undefined : decision.whyNot;
+    this.candidates = loads.length === 0 ? null : boundsNearMedian(loads);
+    this.sampledWrites = this.sampledWrites.filter(({ atMs }) => nowMs - atMs < WRITE_PERIODS * reportMs);
+    this.beginPeriod(isBusy, nowMs);
+  }
+
+  private decideByLoad(loads: readonly Sample[], splitLoad: number): SplitDecision {
+    if (this.candidates === null || loads.length === 0) return { whyNot: undefined };
+    const isWorthwhile = (bound: string) => isWorthSplitting(loads, bound, splitLoad);
+    const worthwhile = this.candidates.filter(isWorthwhile);
+    const at = worthwhile.find((bound) => !this.cutsTransactions(bound));
+    if (at !== undefined) return { at };
+    if (worthwhile.length > 0) return { whyNot: 'transactions' };
+    return { whyNot: boundsNearMedian(loads).some(isWorthwhile) ? 'movingLoad' : 'hotKey' };
+  }
+
+  private cutsTransactions(bound: string): boolean {
+    const straddling = this.sampledWrites.filter(({ from, to }) => from < bound && bound < to).length;
+    return straddling > 0 && straddling >= STRADDLING_SHARE * this.sampledWrites.length;
+  }
+
+  private beginPeriod(isBusy: boolean, nowMs: number): void {
     this.sampleRate = isBusy ? Math.min(1, SAMPLES_PER_PERIOD / this.requests) : 0;
-    [this.requests, this.sinceMs, this.keys] = [0, nowMs, []];
+    this.writeSampleRate = isBusy ? Math.min(1, SAMPLES_PER_PERIOD / this.writes) : 0;
+    [this.requests, this.writes, this.sinceMs, this.keys] = [0, 0, nowMs, []];
   }
 }
 
-function requestedKeys(message: GroupCommand | GroupQuery | null): string[] {
-  if (message?.type === 'keys') return [message.span.from];
-  if (message?.type !== 'write' && message?.type !== 'prepare') return [];
-  return readWriteSetOf(decodeRequest(message.body)).keys.map(({ span }) => span.from);
+function isSampled(ordinal: number, rate: number): boolean {
+  return rate > 0 && (ordinal * GOLDEN_RATIO) % 1 < rate;
+}
+
+/** Whether the query waits for a write's lock, or reads in the middle of a write's revision to build its response. */
+function isPartOfWrite(query: GroupQuery): boolean {
+  return query.type === 'released' || ('writes' in query && query.writes > 0);
 }

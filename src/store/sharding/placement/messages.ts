@@ -64,6 +64,10 @@ export interface NodeView {
   readonly disk?: DiskUsage;
 }
 
+/** Why a busy shard is not split. `describeBusyShards` has the meaning of each reason. */
+export type WhyNotSplit = (typeof WHY_NOT_SPLIT)[number];
+export const WHY_NOT_SPLIT = ['transactions', 'hotKey', 'movingLoad', 'groupLimit', 'automaticSplitsOff'] as const;
+
 export interface GroupView {
   readonly group: GroupId;
   /** Null for the lease group, for a new group that does not serve yet, and for a source of a merge that no longer does. */
@@ -73,8 +77,10 @@ export interface GroupView {
   readonly leader: NodeId | null;
   readonly keys: number;
   readonly bytes: number;
-  /** Requests per second. */
+  /** Requests per second. A cross-shard transaction counts once in each of its groups. */
   readonly load: number;
+  /** Present if the shard's load is above `splitLoad`, and it stays whole. A leader of version 0.5 gives no reason. */
+  readonly whyNotSplit?: WhyNotSplit;
   readonly leases: number;
   /** Number of revisions that the group has ever written. A cross-shard revision counts in only one group. */
   readonly revisions: number;
@@ -94,7 +100,8 @@ export interface MovePlan {
   readonly isOptional?: boolean;
 }
 
-export interface GroupUsage extends Pick<GroupView, 'keys' | 'bytes' | 'load' | 'leases' | 'revisions' | 'isFilled'> {
+export interface GroupUsage
+  extends Pick<GroupView, 'keys' | 'bytes' | 'load' | 'whyNotSplit' | 'leases' | 'revisions' | 'isFilled'> {
   /**
    * The key `at` which to split the shard because it is too large or too busy, and the shard's epoch when that key was
    * chosen. Null if the shard needs no split.

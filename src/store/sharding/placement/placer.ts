@@ -3,7 +3,7 @@ import { equal } from '../../../kernel/data/equal.ts';
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { everyone, type Membership, type MembershipChange, membershipOf } from '../../../replication/membership.ts';
 import { leavingPredecessors, pairsIn } from '../../../replication/succession.ts';
-import type { GroupId } from '../../api/shard.ts';
+import type { GroupId, Shard } from '../../api/shard.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import { type CorruptAlarm, quarantinedGroups } from '../core/corrupt-alarms.ts';
 import {
@@ -19,7 +19,15 @@ import type { MapChange, QueryReplies } from '../messages.ts';
 import { decideAdminRequest, hasEnoughVoters, LATER, markCancelable } from './admin-requests.ts';
 import { BlockedTransfers } from './blocked-transfers.ts';
 import { type ClusterView, Layout } from './layout.ts';
-import type { Instruction, MovePlan, NodeReport, NodeView, PlacementQuery, ReplicaStatus } from './messages.ts';
+import type {
+  Instruction,
+  MovePlan,
+  NodeReport,
+  NodeView,
+  PlacementQuery,
+  ReplicaStatus,
+  WhyNotSplit,
+} from './messages.ts';
 import { describeObstacles, type Moves, planCoreChange, planLeaderTransfers, planMoves } from './policy.ts';
 import { firstBounds } from './split-points.ts';
 import { describeBlocked } from './transfers.ts';
@@ -207,15 +215,18 @@ export class Placer {
       } = this.leaderReports.get(group) ?? {};
       const leader =
         node !== null && replicas.includes(node) && this.healthOf(node, map, nowMs) === 'live' ? node : null;
+      const shard = shards.get(group) ?? null;
+      const whyNotSplit = leader === null || shard === null ? undefined : this.whyNotSplit(shard, map);
       return {
         group,
-        shard: shards.get(group) ?? null,
+        shard,
         replicas,
         move,
         leader,
         keys,
         bytes,
         load,
+        ...(whyNotSplit !== undefined && { whyNotSplit }),
         leases,
         revisions,
         isFilled,
@@ -257,6 +268,17 @@ export class Placer {
       splits: map.splits,
       ...(mayMerge && { merges: map.merges ?? [] }),
     };
+  }
+
+  /** The group's leader knows whether its load allows a split, and the placer whether the cluster does. */
+  private whyNotSplit({ group, partition }: Shard, map: StoreMap): WhyNotSplit | undefined {
+    const { splitLoad, movesMax } = effectiveSettings(map);
+    const report = this.leaderReports.get(group);
+    if (report === undefined || report.load <= splitLoad || partition !== null) return undefined;
+    if (isSplittingOrMerging(map, group)) return undefined;
+    if (report.splitPoint === null) return report.whyNotSplit;
+    if (movesMax === 0) return 'automaticSplitsOff';
+    return isAtGroupLimit(map.groups.size, everyone(this.membership).length) ? 'groupLimit' : undefined;
   }
 
   private healthOf(node: NodeId, map: StoreMap, nowMs: number): NodeView['health'] {
@@ -356,7 +378,7 @@ export class Placer {
     for (const { group, shard, bytes } of groups) {
       const splitPoint = this.leaderReports.get(group)?.splitPoint ?? null;
       if (splitPoint === null || splitPoint.epoch !== shard?.epoch || isSplittingOrMerging(map, group)) continue;
-      if (bytes <= settings.splitBytes && groups.length >= BUSY_GROUPS_PER_NODE * nodes.length) continue;
+      if (bytes <= settings.splitBytes && isAtGroupLimit(groups.length, nodes.length)) continue;
       if (excluded.has(group)) continue;
       if (splits.length - this.transfers.count('split') + changes.length >= settings.movesMax) break;
       const replicas = layout.placeNewGroup(bytes / 2);
@@ -402,6 +424,10 @@ function planInitialShards(view: ClusterView, versions: Versions): MapChange[] {
 /** Older members would ignore the mark and compute another map, so it is left out until all can execute merges. */
 function markAutomatic({ merges }: ClusterView): { readonly isAutomatic?: true } {
   return merges === undefined ? {} : { isAutomatic: true };
+}
+
+function isAtGroupLimit(groups: number, nodes: number): boolean {
+  return groups >= BUSY_GROUPS_PER_NODE * nodes;
 }
 
 function silentMs(map: StoreMap): number {

@@ -24,7 +24,6 @@ export type ManagerCommand = MovePlan | StatusPoll | RemoveReplica;
  * in elections until it has learned a membership at least as recent as the removal.
  */
 export class ReplicaAgent extends Part<ReplicaStatus | Tombstone, 'flush'> {
-  loadSampler: LoadSampler = new LoadSampler();
   /** Settings of the manager's pending status poll, or null if there is none. */
   pollSettings: Settings | null = null;
   /** What the last status reported. Null forces a new status. */
@@ -102,7 +101,8 @@ export class ReplicaAgent extends Part<ReplicaStatus | Tombstone, 'flush'> {
     this.membership = learner.membership;
     reconfiguration.pursuePlan(replica);
     replica.throttle.update(replica);
-    const { loadSampler, pollSettings, lastStatus } = this;
+    const { pollSettings, lastStatus } = this;
+    const { loadSampler } = machine;
     const { isLeader } = replica;
     if (lastStatus?.isLeader !== isLeader || lastStatus.isStored !== isStored(replica))
       return this.sendStatus(replica, NO_SLOT);
@@ -129,8 +129,8 @@ export class ReplicaAgent extends Part<ReplicaStatus | Tombstone, 'flush'> {
       machine: { shard, versions, leases, state, splitState },
     } = replica;
     const { plan = 0, voters } = learner.membership;
-    if (!isLeader) this.loadSampler = new LoadSampler();
-    const { load, splitPoint } = this.loadSampler;
+    if (!isLeader) replica.machine.loadSampler = new LoadSampler();
+    const { load, splitPoint, whyNotSplit } = replica.machine.loadSampler;
     const counts = {
       keys: versions.index.size,
       bytes: versions.bytes,
@@ -147,6 +147,7 @@ export class ReplicaAgent extends Part<ReplicaStatus | Tombstone, 'flush'> {
         isFilled: splitState.phase !== 'loading',
         load,
         splitPoint,
+        ...(whyNotSplit !== undefined && { whyNotSplit }),
         ...transferStatusOf(replica.machine, learner.timeMs),
         ...(replica.throttle.isMoveLosing() && { losingPlan: plan }),
       },

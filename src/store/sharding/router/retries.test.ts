@@ -73,13 +73,13 @@ describe('a router that has missed a split', () => {
 
   test('adds nothing to the load of the shard with its refused queries', () => {
     const { store } = withOldMapAtC();
-    const { agent } = store.simulation.process(address(store.leaderOf(LOW), replicaName(LOW)));
+    const { machine } = store.simulation.process(address(store.leaderOf(LOW), replicaName(LOW)));
     const replies = store.holdAll(
       ({ to, message }) => to === address('c', ROUTER) && message.type === 'readReply' && message.reply === 'outdated',
     );
-    const before = agent.loadSampler.requests;
+    const before = machine.loadSampler.requests;
     begin(store, range(bytes('a'), { end: bytes('c') }), 'c');
     store.until(() => replies.held.length > 0);
-    assert.equal(agent.loadSampler.requests, before);
+    assert.equal(machine.loadSampler.requests, before);
   });
 });

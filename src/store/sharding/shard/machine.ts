@@ -29,6 +29,7 @@ import {
   type RoutedRequest,
   type WriteCommand,
 } from '../messages.ts';
+import { LoadSampler } from '../placement/load-sampler.ts';
 import { executeRestoreBatch, isRestoring } from '../restore/commands.ts';
 import { loadPage, purgePage } from '../split/rows.ts';
 import { SplitState } from '../split/split-state.ts';
@@ -94,6 +95,8 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   leaderBallot: Ballot = NO_BALLOT;
   /** The cluster format as far as this node knows. Not replicated. */
   clusterFormat = 0;
+  /** Counts requests while this replica leads. Not replicated. */
+  loadSampler: LoadSampler = new LoadSampler();
   private readonly router: Address;
   /** The partly executed entry, or null between entries. */
   private running: StampedEntry | null = null;
@@ -314,7 +317,8 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   }
 
   /** Records a request's outcome for deduplication, and returns the result for its router. */
-  recordOutcome({ requestId }: RoutedRequest, outcome: Outcome, { timeMs }: Moment): CommandResult {
+  recordOutcome({ requestId, body }: RoutedRequest, outcome: Outcome, { timeMs }: Moment): CommandResult {
+    if (compareBallots(this.state.ballot, this.leaderBallot) === 0) this.loadSampler.countWrite(body, this.shard);
     this.deduplication.add(requestId, outcome, timeMs, this.shardingLimits);
     return { type: 'executed', outcome, response: null };
   }

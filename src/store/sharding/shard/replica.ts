@@ -246,7 +246,6 @@ export class GroupReplica extends Replica {
     if (term === null || command.session !== NO_SESSION || term.inFlight.has(command)) return;
     if (term.queueBytes >= this.limits.queueBytesMax) return this.leader.refuse(command, 'overloaded', true);
     term.inFlight.add(command);
-    this.agent.loadSampler.count(command.body, this.machine.shard);
     term.queueBytes += commandBytes(command);
     if (leaderState.unstamped.push(command) === 1) this.setTimer('propose', 0); // commands that arrive before the timer fires share one sequencer request
   }
@@ -318,7 +317,7 @@ export class GroupReplica extends Replica {
     this.lastSequence += 1;
     // The retries of a router with an old map are no load that a move or a split could relieve.
     if (leaderState !== null && !isOutdated(query, this.machine))
-      this.agent.loadSampler.count(consult.question, this.machine.shard);
+      this.machine.loadSampler.countQuery(query, this.machine.shard);
     const pending = { client: consult.client, id: consult.id, query, sequence: this.lastSequence, atMs: this.now() };
     this.reader.noteReadMode(consult, this);
     if (leaderState !== null && this.reader.isConfirmedByLease(this)) {
