@@ -2,7 +2,8 @@
 import { COMMON_FLAGS } from '../src/cli/arguments.ts';
 import type { Command, Flag } from '../src/cli/command.ts';
 import type { Section } from '../src/cli/commands/index.ts';
-import { ENDPOINT_FLAGS } from '../src/cli/flags/store-access.ts';
+import { NAMESPACE_FLAG } from '../src/cli/flags/namespace.ts';
+import { DATA_FLAGS, ENDPOINT_FLAGS } from '../src/cli/flags/store-access.ts';
 import { EXIT_CODES, flagSyntax, usageLine, VALUE_SYNTAX } from '../src/cli/help.ts';
 
 const GENERATED = '<!-- Generated from src/cli by `npm run api`. Do not edit. -->';
@@ -25,6 +26,11 @@ export function cliPage(sections: readonly Section[]): string {
     '## Connection flags',
     'Commands that connect to a store accept these flags.',
     flagTable(ENDPOINT_FLAGS),
+    '## Namespace flag',
+    'The commands for keys, leases, locks, elections, queues and crons accept this flag. Keys and names are then relative to the [namespace](../guide/namespaces.md).',
+    flagTable(NAMESPACE_FLAG),
+    'The other commands that reach a store refuse the flag. They also refuse `$COTERIE_NAMESPACE` and `namespace` in the config file, except for\n' +
+      'those that only report, such as `status`, `doctor` and `member list`. An empty flag is an error, but an empty variable counts as unset.',
     '## Values',
     VALUE_SYNTAX.map((line) => `- ${prose(line)}`).join('\n'),
     '## Exit codes',
@@ -37,7 +43,8 @@ export function cliPage(sections: readonly Section[]): string {
 }
 
 function commandBlocks(command: Command): string[] {
-  const own = Object.entries(command.flags).filter(([name]) => !(connects(command) && name in ENDPOINT_FLAGS));
+  const own = Object.entries(command.flags).filter(([name]) => !(connects(command) && name in DATA_FLAGS));
+  const andNamespace = 'namespace' in command.flags ? ' and [`--namespace`](#namespace-flag)' : '';
   const paragraphs = command.notes
     .replaceAll('$0', 'coterie')
     .replace(/^\n|\n$/g, '')
@@ -47,7 +54,7 @@ function commandBlocks(command: Command): string[] {
     `${prose(command.summary)}.`,
     codeBlock(usageLine(command)),
     ...(own.length > 0 ? [flagTable(Object.fromEntries(own))] : []),
-    ...(connects(command) ? ['Accepts the [connection flags](#connection-flags).'] : []),
+    ...(connects(command) ? [`Accepts the [connection flags](#connection-flags)${andNamespace}.`] : []),
     ...paragraphs.map((text) => (text.startsWith('  ') ? codeBlock(text.replace(/^ {2}/gm, '')) : prose(text))),
   ];
 }
@@ -56,7 +63,7 @@ export function settingsPage(sections: readonly Section[]): string {
   const commands = sections.flatMap((section) => section.commands);
   const own = commands.flatMap((command) => {
     const flags = Object.entries(command.flags).filter(
-      ([name, { isSetting }]) => isSetting && !(connects(command) && name in ENDPOINT_FLAGS),
+      ([name, { isSetting }]) => isSetting && !(connects(command) && name in DATA_FLAGS),
     );
     return flags.length === 0 ? [] : [`## ${command.name}`, settingsTable(flags)];
   });
@@ -72,6 +79,9 @@ export function settingsPage(sections: readonly Section[]): string {
       'see the [command-line reference](cli.md#values).',
     '## Commands that connect to a store',
     settingsTable(Object.entries(ENDPOINT_FLAGS)),
+    '## Commands for keys, leases, locks, elections, queues and crons',
+    settingsTable(Object.entries(NAMESPACE_FLAG)),
+    'Commands that change or copy the whole store [refuse this setting](cli.md#namespace-flag).',
     ...own,
   );
 }

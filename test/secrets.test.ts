@@ -29,9 +29,31 @@ test('the audit log names an index, but none of its values', async () => {
   assert.match(lines.join(), /"u\/ann"/);
 });
 
+test('the audit log has no values of indexes in a namespace, however it is nested or named', async () => {
+  const lines: string[] = [];
+  await using served = await serveMember({ audit: 'writes', onLog: (...line) => lines.push(JSON.stringify(line)) });
+  await using store = connect(served.address);
+  const indexes = { token: { fields: ['token'], unique: true } };
+  const long = Array.from({ length: 12 }, (_, at) => `${'n'.repeat(80 + 4 * at)}/`); // around the cut of long keys
+  for (const prefix of [
+    't1/',
+    'é %\n/',
+    '_coterie/index/',
+    '_coterie/index/a/v1/',
+    '_coterie/index/a/v1/b/',
+    ...long,
+  ]) {
+    const namespace = store.namespace(prefix);
+    for (const view of [namespace, namespace.namespace('inner/')])
+      await view.collection('u/', ANYTHING, { indexes }).put('ann', { token: 'SECRET/1' });
+  }
+  assert.doesNotMatch(lines.join(), /\/sS|SECRET/);
+  assert.match(lines.join(), /"t1\/inner\/_coterie\/index\/u%252F\/v1\/token\/…"/);
+});
+
 test('range ends, shard bounds and the keys in errors are cut too, also behind a prefix', async () => {
   await using store = await open(':memory:');
-  for (const key of [ROW, `tenant/${ROW}`]) {
+  for (const key of [ROW, `tenant/${ROW}`, `tenants/7/team/${ROW}`]) {
     for (const shown of [
       redact({ key: Buffer.from(key), end: Buffer.from(key) }),
       redact({ json: JSON.stringify({ type: 'split', at: key }) }),

@@ -62,6 +62,10 @@ Connecting:
   Commands find the store at --endpoints or $COTERIE_ENDPOINTS. The default is where 'serve' and 'up' listen:
   127.0.0.1, ports 2379, 12379 and 22379.
 
+Namespaces:
+  With --namespace or $COTERIE_NAMESPACE, the commands for keys, leases, locks, elections, queues and crons work
+  under that key prefix. Commands that change or copy the whole store refuse both.
+
 Settings:
   The connection flags, and the flags of 'serve', 'up' and 'doctor', can also come from the environment or from the
   JSON file named by --config. For example, --record-to overrides $COTERIE_RECORD_TO, which overrides "record-to".

@@ -6,6 +6,7 @@ import type { ErrorCode } from '../store/client/kv/errors.ts';
 import { type Arguments, parse } from './arguments.ts';
 import { type Command, CommandFailure, EXIT, EXIT_OF, type ExitCode, UsageError } from './command.ts';
 import { allCommands, allSections, commandsOf } from './commands/index.ts';
+import { refusingNamespace } from './flags/namespace.ts';
 import { commandHelp, groupHelp, overview } from './help.ts';
 import { withoutCarriageReturns } from './input/environment.ts';
 import { withEscapedOutput } from './output/escaped-output.ts';
@@ -74,10 +75,11 @@ async function dispatch(
     return EXIT.ok;
   }
   if (isGroup(await commandsOf(first)) && second.startsWith('-')) return runGroup(first, typed, terminal);
-  const command = await find(typed);
+  const found = await find(typed);
+  const command = refusingNamespace(found);
   const given = parse(command, typed.slice(command.name.split(' ').length));
   if (given.has('help')) {
-    await terminal.write(commandHelp(command));
+    await terminal.write(commandHelp(found));
     return EXIT.ok;
   }
   return execute(command, given);
@@ -172,15 +174,15 @@ const SUGGESTED_COMMAND = /'(?:npx )?coterie ([^']+)'/g;
 
 /** Makes the commands in a message work as printed, by adding the program's real name and the user's connection flags. */
 async function completeCommands(message: string, suggest: SuggestedCommands | null): Promise<string> {
-  const connecting = new Set<string>();
+  const completed = new Map<string, string>();
   for (const [, words = ''] of message.matchAll(SUGGESTED_COMMAND)) {
     const commands = await commandsOf(words.replace(/ .*/, ''));
-    if (commands.some(connectsToStore) && !/--(?:help|endpoints)/.test(words)) connecting.add(words);
+    if (suggest === null || !commands.some(connectsToStore) || /--(?:help|endpoints)/.test(words)) continue;
+    const hasNamespace = commands.some(({ flags }) => 'namespace' in flags);
+    completed.set(words, `'${hasNamespace ? suggest.inNamespace(words) : suggest.client(words)}'`);
   }
   return withProgramName(
-    message.replaceAll(SUGGESTED_COMMAND, (quoted, words: string) =>
-      suggest !== null && connecting.has(words) ? `'${suggest.client(words)}'` : quoted,
-    ),
+    message.replaceAll(SUGGESTED_COMMAND, (quoted, words: string) => completed.get(words) ?? quoted),
   );
 }
 

@@ -12,6 +12,7 @@ import { formatUrl } from '../../store/etcd/urls.ts';
 import { publish } from '../../store/server/member/publish.ts';
 import { UsageError } from '../command.ts';
 import { parseMemory } from '../flags/memory.ts';
+import { parseMonitoredNamespaces } from '../flags/namespace.ts';
 import { AUDIT_LEVELS } from '../flags/request-log.ts';
 import { READ_MODES } from '../flags/timing.ts';
 import { onStartError, runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
@@ -25,6 +26,10 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
   const config = parseConfig(values, choiceOf(terminal, 'COTERIE_READS', READ_MODES));
   const console = memberConsole(choiceOf(terminal, 'COTERIE_CONSOLE', CONSOLE_MODES));
   const audit = choiceOf(terminal, 'COTERIE_AUDIT', AUDIT_LEVELS);
+  const monitoredNamespaces = parseMonitoredNamespaces(
+    terminal.env['COTERIE_MONITORED_NAMESPACES'],
+    'COTERIE_MONITORED_NAMESPACES',
+  );
   const hasDefaultMemory = !terminal.env['COTERIE_MEMORY'];
   const memoryBytes = parseMemory(terminal.env['COTERIE_MEMORY'] || undefined, 'COTERIE_MEMORY', terminal);
   const migration = await findEtcdData(values, config);
@@ -40,6 +45,7 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
     hasDefaultMemory,
     console,
     audit,
+    monitoredNamespaces,
     onFailed: failed.resolve,
   }).catch(onStartError(onLog, (error) => withRemedy(error, config)));
   if (server === null) return;

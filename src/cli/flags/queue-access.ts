@@ -1,12 +1,12 @@
 import { namePrefix } from '../../store/api/queue-keys.ts';
 import type { Selection } from '../../store/client/kv/selection.ts';
 import type { Queue, QueueOptions } from '../../store/client/recipes/queue/queue.ts';
-import type { Store } from '../../store/client/store.ts';
+import type { Namespace } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';
 import { UsageError } from '../command.ts';
 import type { Terminal } from '../terminal.ts';
 import { DAY_MS, type DurationRule, SECOND_MS } from '../values/duration.ts';
-import { withStore } from './store-access.ts';
+import { withNamespace } from './store-access.ts';
 
 /** The rule for a timeout or a deadline. A bare number is in seconds. */
 export const TIMEOUT: DurationRule = { bareMs: SECOND_MS, minMs: 1, maxMs: 24 * DAY_MS };
@@ -28,8 +28,8 @@ export function queueKeys(given: Arguments): Selection {
 export function withQueue<R>(
   given: Arguments,
   terminal: Terminal,
-  use: (queue: Queue<unknown>, store: Store) => Promise<R>,
+  use: (queue: Queue<unknown>, store: Namespace) => Promise<R>,
   options: QueueOptions = {},
 ): Promise<R> {
-  return withStore(given, terminal, (store) => use(store.queue(given.at(0), options), store));
+  return withNamespace(given, terminal, (store) => use(store.queue(given.at(0), options), store));
 }

@@ -2,11 +2,12 @@ import { schemesOf, splitList } from '../../runtimes/host/net/endpoint.ts';
 import { type ConnectOptions, connect } from '../../store/client/connect.ts';
 import type { Bytes } from '../../store/client/kv/bytes.ts';
 import type { Selection } from '../../store/client/kv/selection.ts';
-import type { Store } from '../../store/client/store.ts';
+import type { Namespace, Store } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Flag, settings, UsageError } from '../command.ts';
 import { diagnose } from '../output/diagnosis.ts';
 import type { Terminal } from '../terminal.ts';
+import { NAMESPACE_FLAG, parseNamespace } from './namespace.ts';
 import { parseTlsOptions, TLS_FLAGS } from './tls.ts';
 import { parseCredentials, USER_FLAG } from './user.ts';
 
@@ -22,6 +23,9 @@ export const ENDPOINT_FLAGS: Readonly<Record<string, Flag>> = settings({
   ...TLS_FLAGS,
   ...USER_FLAG,
 });
+
+/** The flags of a command that works on keys, and so can work inside a namespace. */
+export const DATA_FLAGS: Readonly<Record<string, Flag>> = { ...NAMESPACE_FLAG, ...ENDPOINT_FLAGS };
 
 export const HEX_FLAG: Readonly<Record<string, Flag>> = {
   hex: { help: 'Read and print keys and values in hexadecimal' },
@@ -48,6 +52,16 @@ export function parseConnectOptions(given: Arguments, env: Terminal['env']): Con
 /** Connects to the store that the flags select, runs `use`, and closes the connection. */
 export function withStore<T>(given: Arguments, terminal: Terminal, use: (store: Store) => Promise<T>): Promise<T> {
   return useStore(parseEndpoints(given, terminal.env), parseConnectOptions(given, terminal.env), use);
+}
+
+/** Like `withStore`, for a command with `DATA_FLAGS`: `use` gets the namespace that they select, or else the store. */
+export function withNamespace<T>(
+  given: Arguments,
+  terminal: Terminal,
+  use: (store: Namespace) => Promise<T>,
+): Promise<T> {
+  const prefix = parseNamespace(given);
+  return withStore(given, terminal, (store) => use(prefix === undefined ? store : store.namespace(prefix)));
 }
 
 /**

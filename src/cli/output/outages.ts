@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { UnavailableError } from '../../store/client/kv/errors.ts';
 import type { Selection } from '../../store/client/kv/selection.ts';
-import type { Store } from '../../store/client/store.ts';
+import type { Namespace } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';
 import { parseConnectOptions, parseEndpoints } from '../flags/store-access.ts';
 import { withProgramName } from '../program-name.ts';
@@ -18,7 +18,7 @@ const DIAGNOSIS_MS_MAX = 3_000;
  * For a command that waits, and whose client retries forever: reports on stderr when the store or a shard with some of
  * `keys` becomes unavailable, and when it is back, until the result is disposed.
  */
-export function reportOutages(store: Store, keys: Selection, given: Arguments, terminal: Terminal): Disposable {
+export function reportOutages(store: Namespace, keys: Selection, given: Arguments, terminal: Terminal): Disposable {
   const ended = new AbortController();
   const { signal } = ended;
   const report = (code: string, message: string): void => {
@@ -54,7 +54,7 @@ export function reportOutages(store: Store, keys: Selection, given: Arguments, t
 
 const NO_LEADER = new UnavailableError('the member in use has no leader');
 
-async function findProblem(store: Store, keys: Selection, signal: AbortSignal): Promise<UnavailableError | null> {
+async function findProblem(store: Namespace, keys: Selection, signal: AbortSignal): Promise<UnavailableError | null> {
   try {
     const { leader, leaderlessGroups = 0 } = await store.status({ signal });
     if (leader === null) return NO_LEADER;

@@ -19,7 +19,16 @@ export class SuggestedCommands implements Suggestions {
    * are not added, because they apply to the suggested command anyway.
    */
   client(command: string): string {
-    const flags = this.#given.typedWords(CONNECTION_FLAGS);
+    return this.#withTyped(command, CONNECTION_FLAGS);
+  }
+
+  /** Like `client`, for a command that accepts `--namespace`. */
+  inNamespace(command: string): string {
+    return this.#withTyped(command, ['namespace', ...CONNECTION_FLAGS]);
+  }
+
+  #withTyped(command: string, names: readonly string[]): string {
+    const flags = this.#given.typedWords(names);
     const suffix = flags.length === 0 ? '' : ` ${shellLine(flags)}`;
     // Flags must come before `--`.
     return `${programName()} ${command.replace(/(?= -- )|$/, () => suffix)}`;

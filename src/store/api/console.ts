@@ -4,6 +4,9 @@
 export type ConsoleMode = 'off' | 'read' | 'write';
 export const CONSOLE_MODES: readonly ConsoleMode[] = ['off', 'read', 'write'];
 
+/** The page from which a namespace is entered, and the first segment of the paths inside one. */
+export const CONSOLE_NAMESPACES = 'namespaces';
+
 /** The paths of the console besides `/`. They are all on one level, so relative links work under any mount path. */
 export const CONSOLE_PAGES = [
   'keys',
@@ -18,6 +21,7 @@ export const CONSOLE_PAGES = [
   'leases',
   'lease',
   'revoke',
+  'namespaces',
 ] as const;
 export type ConsolePage = (typeof CONSOLE_PAGES)[number];
 /** The only path that changes anything, and only by POST. */
@@ -25,7 +29,23 @@ export const CONSOLE_ACTION = 'action';
 /** The largest form that an action reads. */
 export const CONSOLE_BODY_BYTES_MAX: number = 1 << 20;
 
-const SECTIONS = { Cluster: './', Keys: 'keys', Queues: 'queues', Crons: 'crons', Locks: 'locks', Leases: 'leases' };
+const IN_NAMESPACE = new RegExp(`^${CONSOLE_NAMESPACES}/([^/]+)/([^/]*)$`);
+
+/** Splits a path without its leading slash. `segment` encodes the prefix in `namespaces/SEGMENT/PAGE`, and is otherwise null. */
+export function splitConsolePath(path: string): { readonly segment: string | null; readonly page: string } {
+  const [, segment = null, page = path] = IN_NAMESPACE.exec(path) ?? [];
+  return { segment, page };
+}
+
+const SECTIONS = {
+  Cluster: './',
+  Keys: 'keys',
+  Queues: 'queues',
+  Crons: 'crons',
+  Locks: 'locks',
+  Leases: 'leases',
+  Namespaces: 'namespaces',
+};
 export type ConsoleSection = keyof typeof SECTIONS;
 
 export const NAVIGATION_STYLE = `
@@ -35,9 +55,11 @@ nav a:hover, nav [aria-current] { color: var(--ink); }
 nav [aria-current] { border-color: var(--blue); }
 `;
 
-export function renderNavigation(current: ConsoleSection): string {
+/** In a namespace, the first page is an overview of that namespace, and shows nothing of the cluster. */
+export function renderNavigation(current: ConsoleSection, isInNamespace = false): string {
+  const label = (name: string): string => (name === 'Cluster' && isInNamespace ? 'Overview' : name);
   const links = Object.entries(SECTIONS).map(
-    ([name, path]) => `<a href="${path}"${name === current ? ' aria-current="page"' : ''}>${name}</a>`,
+    ([name, path]) => `<a href="${path}"${name === current ? ' aria-current="page"' : ''}>${label(name)}</a>`,
   );
   return `<nav aria-label="Console">${links.join(' ')}</nav>`;
 }

@@ -77,6 +77,17 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     return created;
   }
 
+  /** For one request of the console. The store does not keep this view, so it needs no closing. It is not part of `Store`. */
+  temporaryNamespace(prefix: Bytes): BackedStore {
+    if (this.isClosed) return this.namespace(prefix);
+    return new BackedNamespace(this.#shared, nestedPrefix(this.prefix, prefix));
+  }
+
+  /** The store of which this is a namespace, or else this store. It is not part of `Store`. */
+  get root(): BackedStore {
+    return this.#shared.root;
+  }
+
   override close(): Promise<void> {
     // A second call must not close the views that have replaced these.
     if (!this.isClosed) for (const view of this.#shared.namespaces.within(this.prefix)) view.#closeAlone();

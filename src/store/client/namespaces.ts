@@ -1,19 +1,25 @@
-import { toByteString } from '../api/byte-string.ts';
-import { SLASH } from '../api/lock-keys.ts';
+import { compareBytes, toByteString } from '../api/byte-string.ts';
+import { prefixProblem } from '../api/namespace-prefix.ts';
 import { type Bytes, toBytes, toText } from './kv/bytes.ts';
 import { InvalidArgumentError } from './kv/errors.ts';
 
 /** Validates the argument of `namespace()`, and returns a copy that follows the prefix of the outer namespace. */
 export function nestedPrefix(outer: Uint8Array, prefix: Bytes): Uint8Array {
   const inner = toBytes(prefix, 'the prefix of a namespace');
-  if (inner.at(-1) !== SLASH) {
-    const rule = 'the prefix of a namespace must end in "/", so that "t1" does not cover the keys of "t10"';
-    throw new InvalidArgumentError(`${rule}: got "${toText(inner)}"`);
-  }
+  const problem = prefixProblem(toText(inner));
+  if (problem !== null) throw new InvalidArgumentError(`the prefix of a namespace ${problem}`);
   const whole = new Uint8Array(outer.length + inner.length);
   whole.set(outer);
   whole.set(inner, outer.length);
   return whole;
+}
+
+/** Returns those of the store's `keys` that are in a namespace, without its prefix. */
+export function keysInside(prefix: Uint8Array, keys: readonly Uint8Array[]): Uint8Array[] {
+  const { length } = prefix;
+  return keys
+    .filter((key) => key.length > length && compareBytes(key.subarray(0, length), prefix) === 0)
+    .map((key) => key.subarray(length));
 }
 
 /** The open namespaces of one store, at all levels of nesting. */

@@ -1,5 +1,6 @@
 import { printable } from '../../kernel/text/printable.ts';
 import { formatEndpoint, schemesOf } from '../../runtimes/host/net/endpoint.ts';
+import { monitoredNamespacesProblem } from '../api/namespace-prefix.ts';
 import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
 import { type SecurityOptions, WITHOUT_TLS } from '../api/security/options.ts';
 import { checkName, checkNewName } from '../machine/member-checks.ts';
@@ -75,6 +76,11 @@ export interface OpenOptions
    * writes. Default: no port, but an instance of a `cluster` serves the console on its own port unless this is false.
    */
   readonly console?: number | OpenConsoleOptions | false | undefined;
+  /**
+   * The prefixes of up to 1,000 namespaces whose queues this member's `/metrics` and cluster page also cover. Default:
+   * only the queues outside namespaces.
+   */
+  readonly monitoredNamespaces?: readonly string[] | undefined;
 }
 
 const OPEN_OPTIONS: OptionNames<OpenOptions> = {
@@ -90,6 +96,7 @@ const OPEN_OPTIONS: OptionNames<OpenOptions> = {
   heartbeatIntervalMs: true,
   hashCheckIntervalMs: true,
   console: true,
+  monitoredNamespaces: true,
   ca: true,
   cert: true,
   key: true,
@@ -149,6 +156,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     heartbeatIntervalMs,
     hashCheckIntervalMs,
     console: consoleOption,
+    monitoredNamespaces = [],
     ...access
   } = options;
   if (typeof directory !== 'string' || directory === '') {
@@ -164,6 +172,8 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   const onConsole = (typeof consoleOption === 'object' && consoleOption.onListening) || (() => {});
   const hostsProblem = allowedHostsProblem(access.allowedHosts ?? []);
   if (hostsProblem !== null) throw new InvalidArgumentError(`allowedHosts ${hostsProblem}`);
+  const namespacesProblem = monitoredNamespacesProblem(monitoredNamespaces);
+  if (namespacesProblem !== null) throw new InvalidArgumentError(`monitoredNamespaces ${namespacesProblem}`);
   signal?.throwIfAborted();
   const simulated = simulatedConnect();
   const settings = {
@@ -192,7 +202,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
       await EmbeddedBackend.start(
         directory === MEMORY ? null : directory,
         name,
-        { keepHistory, memoryBytes, ...consensus },
+        { keepHistory, memoryBytes, monitoredNamespaces, ...consensus },
         listeners,
       ),
     );
@@ -240,6 +250,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
       hasDefaultMemory: memory === undefined,
       consensus,
       console: consoleSettings,
+      monitoredNamespaces,
     },
     signal,
     onConsole,

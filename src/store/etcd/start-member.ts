@@ -62,6 +62,7 @@ interface StartOptions {
   readonly hasDefaultMemory?: boolean;
   readonly console: MemberConsole | undefined;
   readonly audit?: AuditLevel | undefined;
+  readonly monitoredNamespaces?: readonly string[] | undefined;
   readonly onFailed: (error: Error) => void;
 }
 
@@ -101,7 +102,7 @@ export async function prepareMember(
 /** Starts the member and its listeners. It is ready for clients once the caller has published `advertised`. */
 export async function startEtcdMember(
   { values, config, advertised, initial, clientTls, peerTls, dialTls, dualStack, onLog }: PreparedMember,
-  { memoryBytes, hasDefaultMemory, console, audit, onFailed }: StartOptions,
+  { memoryBytes, hasDefaultMemory, console, audit, monitoredNamespaces, onFailed }: StartOptions,
 ): Promise<EtcdServer> {
   const { name, directory, peerListeners, metricsListeners } = config;
   const boundPorts = new Map<Url, number>();
@@ -117,6 +118,7 @@ export async function startEtcdMember(
     memoryBytes,
     hasDefaultMemory,
     audit,
+    monitoredNamespaces,
     slowRequestMs: values.durationMs('warning-unary-request-duration') || undefined,
     announces: false,
     tls: dialTls ?? undefined,

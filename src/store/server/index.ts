@@ -14,4 +14,4 @@ export type { MemberOptions } from './member/options.ts';
 export { needsInstanceRecord, recordInstance } from './member/record-instance.ts';
 export { startMember } from './member/start-member.ts';
 export type { MemberConsole } from './services/http/site.ts';
-export { type Listener, type Server, type ServerParts, startServer } from './start.ts';
+export { type Listener, type Server, type ServerOptions, type ServerParts, startServer } from './start.ts';

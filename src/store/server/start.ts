@@ -31,6 +31,8 @@ export interface PeerPortListener extends Listener {
 export interface ServerOptions
   extends Omit<MemberOptions, 'onClient' | 'sideChannel'>,
     Omit<RequestLogOptions, 'onLog'> {
+  /** Prefixes of the namespaces whose queues `/metrics` and the cluster page cover. Default: none. */
+  readonly monitoredNamespaces?: readonly string[] | undefined;
   /** Opened in order once the member runs, and closed in reverse order. Default: none. */
   readonly listeners?: readonly ((parts: ServerParts) => Promise<Listener>)[];
   /** Lets clients share the peer port, so that a service instance needs only one port. Default: peers only. */
@@ -93,13 +95,15 @@ function attachCheck(
 function attachMonitor(
   member: HostedMember,
   check: ConsistencyCheck,
-  { onLog, audit, slowRequestMs, listeners = [], peerPortListener }: ServerOptions,
+  { onLog, audit, slowRequestMs, monitoredNamespaces = [], listeners = [], peerPortListener }: ServerOptions,
 ): Monitor {
   const { node, core, keyspace, diskSpace } = member;
+  const namespaces = [...new Set(monitoredNamespaces)];
   const sources: MonitorSources = {
     host: node,
     stats: keyspace,
-    queues: new QueueSampler(member),
+    namespaces,
+    queues: new QueueSampler(member, namespaces),
     showsNames: () => member.isAuthLoaded && !member.auth.state.isEnabled,
     onLog,
     audit,

@@ -3,7 +3,7 @@ import type { CronStatus } from '../../../store/client/recipes/cron/cron-admin.t
 import { describeSkipped } from '../../../store/client/recipes/cron/skipped-runs.ts';
 import type { Command } from '../../command.ts';
 import { EXIT } from '../../command.ts';
-import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
+import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { printResult } from '../../output/json.ts';
 import { printListing } from '../../output/listing.ts';
 
@@ -13,7 +13,7 @@ const list: Command = {
   name: 'cron list',
   summary: 'List the crons, with their next run and last outcome',
   arguments: [],
-  flags: { prefix: { value: 'TEXT', help: 'List only crons whose name starts with TEXT' }, ...ENDPOINT_FLAGS },
+  flags: { prefix: { value: 'TEXT', help: 'List only crons whose name starts with TEXT' }, ...DATA_FLAGS },
   notes: `
 Programs create crons with store.cron(). INSTANCES is the number of live processes that run the cron. Times
 are in UTC. If a cron has skipped due times, because they were missed or passed during a run, the column
@@ -26,7 +26,7 @@ Example:
   $0 cron list
 `,
   async run(given, terminal) {
-    const crons = await withStore(given, terminal, (store) => store.crons({ prefix: given.text('prefix') ?? '' }));
+    const crons = await withNamespace(given, terminal, (store) => store.crons({ prefix: given.text('prefix') ?? '' }));
     const header = ['NAME', 'PATTERN', 'TIME ZONE', 'INSTANCES', 'NEXT RUN', 'LAST RUN', 'OUTCOME'];
     const hasSkipped = crons.some(({ skipped }) => skipped !== undefined);
     await printListing(given, terminal, crons, {
@@ -42,7 +42,7 @@ const trigger: Command = {
   name: 'cron trigger',
   summary: 'Run a cron once, now',
   arguments: ['NAME'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
 One instance starts the run at once, or when the current run has ended. The schedule does not change. The
 command does not wait for the run: 'cron list' shows its outcome. Exits with 4 if there is no such cron, and
@@ -53,7 +53,7 @@ Example:
   $0 cron trigger cleanup
 `,
   async run(given, terminal) {
-    await withStore(given, terminal, (store) => store.triggerCron(given.at(0)));
+    await withNamespace(given, terminal, (store) => store.triggerCron(given.at(0)));
     return printResult(given, terminal, { triggered: true }, 'triggered\n');
   },
 };
@@ -62,7 +62,7 @@ const remove: Command = {
   name: 'cron remove',
   summary: 'Delete a cron that no process runs any more',
   arguments: ['NAME'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
 Deletes the cron's schedule and last outcome. Exits with 4 if there is no such cron, and with 1 if a live
 process runs it.
@@ -73,7 +73,7 @@ Example:
 `,
   async run(given, terminal) {
     const name = given.at(0);
-    if (!(await withStore(given, terminal, (store) => store.removeCron(name)))) {
+    if (!(await withNamespace(given, terminal, (store) => store.removeCron(name)))) {
       throw new CronError('cronNotFound', `there is no cron "${name}": see 'coterie cron list'`);
     }
     return printResult(given, terminal, { removed: true }, 'removed\n');

@@ -1,8 +1,8 @@
 import { printable } from '../../../kernel/text/printable.ts';
 import type { KeyValue } from '../../../store/client/kv/key-value.ts';
-import type { Store } from '../../../store/client/store.ts';
+import type { Namespace } from '../../../store/client/store.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
-import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
+import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { parseTtlSeconds } from '../../flags/ttl.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { reportOutages } from '../../output/outages.ts';
@@ -15,7 +15,7 @@ export const elect: Command = {
     value: { value: 'TEXT', help: 'Value to publish while leading' },
     ttl: { value: 'TIME', help: 'Lease TTL: how long leadership outlasts a crash of this process (default: 10s)' },
     listen: { help: 'Print the current leader and every change instead of campaigning' },
-    ...ENDPOINT_FLAGS,
+    ...DATA_FLAGS,
   },
   notes: `
 Prints each leader's key and value, separated by a tab, or an empty line while there is no leader. With
@@ -33,7 +33,7 @@ Example:
     const { signal } = interrupted;
     const print = (leader: KeyValue | null): Promise<void> =>
       terminal.write(given.has('json') ? toJsonLine(leader) : lineOf(leader));
-    const lead = async (store: Store): Promise<void> => {
+    const lead = async (store: Namespace): Promise<void> => {
       await using term = await store.elect(name, { value: given.text('value') ?? '', ttlSeconds, signal });
       await print(await store.get(term.holds.key, { signal }));
       const until = AbortSignal.any([term.signal, signal]);
@@ -41,11 +41,11 @@ Example:
         if (type === 'delete') throw new CommandFailure('leadership was lost: the leader key was deleted');
       }
     };
-    const listen = async (store: Store): Promise<void> => {
+    const listen = async (store: Namespace): Promise<void> => {
       for await (const leader of store.leaders(name, { signal })) await print(leader);
     };
     try {
-      await withStore(given, terminal, async (store) => {
+      await withNamespace(given, terminal, async (store) => {
         using _ = reportOutages(store, { prefix: `${name}/` }, given, terminal);
         await (given.has('listen') ? listen : lead)(store);
       });

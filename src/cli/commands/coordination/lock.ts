@@ -1,6 +1,8 @@
 import type { Held } from '../../../store/client/recipes/lock/lock.ts';
+import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure } from '../../command.ts';
-import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
+import { namespaceEnvironment } from '../../flags/namespace.ts';
+import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { parseTtlSeconds } from '../../flags/ttl.ts';
 import { reportOutages } from '../../output/outages.ts';
 import { FATAL_SIGNALS, runChild } from '../../processes/child.ts';
@@ -14,7 +16,7 @@ export const lock: Command = {
   flags: {
     ttl: { value: 'TIME', help: 'Lease TTL: how long the lock outlasts a crash of this process (default: 10s)' },
     try: { help: 'Fail without running the command if the lock is held, instead of waiting' },
-    ...ENDPOINT_FLAGS,
+    ...DATA_FLAGS,
   },
   notes: `
 Exits with the command's exit code. If the lock is lost, for example because the store was unreachable for
@@ -23,7 +25,7 @@ later. Ctrl-C, SIGTERM and SIGHUP end them in the same way, before the lock is r
 
 The command gets the lock's key in $COTERIE_LOCK_KEY and its fencing token in $COTERIE_LOCK_TOKEN. A
 transaction with the condition 'if create KEY = TOKEN' writes only while the lock is held. Compatible with
-'etcdctl lock'.
+'etcdctl lock'. With --namespace, the command also gets $COTERIE_NAMESPACE, to which the key is relative.
 
 Example:
 
@@ -40,7 +42,7 @@ Example:
         ),
       );
     const { signal } = interrupted;
-    return withStore(given, terminal, async (store) => {
+    return withNamespace(given, terminal, async (store) => {
       const name = given.at(0);
       using _ = reportOutages(store, { prefix: `${name}/` }, given, terminal);
       const options = { ttlSeconds, signal };
@@ -49,7 +51,7 @@ Example:
         : await store.lock(name, options);
       if (held === null)
         throw new CommandFailure(`the lock '${name}' is held by another client: omit --try to wait for it`);
-      return await runUnder(held, given.rest, signal, terminal);
+      return await runUnder(held, given, signal, terminal);
     });
   },
 };
@@ -60,15 +62,19 @@ Example:
  */
 async function runUnder(
   { signal, holds, token }: Held,
-  command: readonly string[],
+  given: Arguments,
   interrupted: AbortSignal,
   terminal: Terminal,
 ): Promise<number> {
-  const env = { COTERIE_LOCK_KEY: Buffer.from(holds.key).toString(), COTERIE_LOCK_TOKEN: String(token) };
+  const env = {
+    ...namespaceEnvironment(given),
+    COTERIE_LOCK_KEY: Buffer.from(holds.key).toString(),
+    COTERIE_LOCK_TOKEN: String(token),
+  };
   const warn = (): void => terminal.warn('coterie: the lock was lost; terminating the command');
   signal.addEventListener('abort', warn, { once: true });
   try {
-    return await runChild(command, { env, signal: AbortSignal.any([signal, interrupted]) });
+    return await runChild(given.rest, { env, signal: AbortSignal.any([signal, interrupted]) });
   } finally {
     signal.removeEventListener('abort', warn);
   }

@@ -3,11 +3,11 @@ import { splitLines } from '../../../kernel/text/text-file.ts';
 import type { AddOptions, NewJob } from '../../../store/client/recipes/queue/producer/new-jobs.ts';
 import type { Queue } from '../../../store/client/recipes/queue/queue.ts';
 import { PRIORITY_MAX } from '../../../store/client/recipes/queue/records/job-keys.ts';
-import type { Store } from '../../../store/client/store.ts';
+import type { Namespace } from '../../../store/client/store.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';
 import { parseDeadLetter, queueKeys, TIMEOUT, withQueue } from '../../flags/queue-access.ts';
-import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
+import { DATA_FLAGS } from '../../flags/store-access.ts';
 import { parseJobValue } from '../../input/job-value.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { reportOutages } from '../../output/outages.ts';
@@ -29,7 +29,7 @@ export const add: Command = {
     'dead-letter': { value: 'QUEUE', help: "If the job fails for good, add the job's value to this other queue" },
     wait: { help: 'Wait until the job has ended, and print its result instead of its ID' },
     'with-options': { help: `Each line of stdin is an object with the fields ${JOB_FIELDS.join(', ')}` },
-    ...ENDPOINT_FLAGS,
+    ...DATA_FLAGS,
   },
   notes: `
 VALUE is JSON, so a string needs its own double quotes. If VALUE is -, adds one job for each line of stdin.
@@ -43,7 +43,7 @@ Example:
 `,
   async run(given, terminal) {
     const jobs = await parseJobs(given, terminal);
-    const addAll = async (queue: Queue<unknown>, store: Store): Promise<void> => {
+    const addAll = async (queue: Queue<unknown>, store: Namespace): Promise<void> => {
       const duplicates: string[] = [];
       const ids = await queue
         .addMany([...jobs.values()], { onDuplicate: (id) => duplicates.push(id) })
@@ -74,7 +74,7 @@ export const result: Command = {
   name: 'queue result',
   summary: 'Wait until a job has ended, and print its result',
   arguments: ['QUEUE', 'ID'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
 Prints the result as JSON, or null if the job completed without one. Exits with 1 if the job failed or was
 cancelled, and with 4 if the queue has no record of it. While the store is unavailable, it says so on stderr

@@ -7,8 +7,9 @@ import { describeFailure } from '../../../store/client/recipes/queue/worker/job-
 import { isFatal } from '../../../store/client/recipes/queue/worker/worker-errors.ts';
 import { type Arguments, wholeNumber } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
+import { namespaceEnvironment } from '../../flags/namespace.ts';
 import { parseDeadLetter, queueKeys, TIMEOUT, withQueue } from '../../flags/queue-access.ts';
-import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
+import { DATA_FLAGS } from '../../flags/store-access.ts';
 import { parseTtlSeconds } from '../../flags/ttl.ts';
 import { parseJobValue } from '../../input/job-value.ts';
 import { reportOutages } from '../../output/outages.ts';
@@ -46,13 +47,14 @@ export const work: Command = {
       value: 'TIME',
       help: 'Lease TTL: how long after a crash of this worker its jobs are reassigned (default: 10s)',
     },
-    ...ENDPOINT_FLAGS,
+    ...DATA_FLAGS,
   },
   notes: `
 Any number of workers can serve a queue, and each job goes to one of them. The command receives the job's
 value as JSON on stdin, the job ID in $COTERIE_JOB_ID, and its group, if any, in $COTERIE_JOB_GROUP. If the
 command exits with a non-zero code, the job is retried with exponential backoff until --attempts is reached.
 Use 'queue list' and 'queue retry' for failed jobs. Ctrl-C waits for running commands to finish.
+With --namespace, the command also gets $COTERIE_NAMESPACE.
 
 A command and all processes that it started get SIGTERM, and SIGKILL five seconds later, if its job times out
 or is cancelled, if the worker loses its lease, or when --shutdown-timeout has passed. In the last two cases
@@ -110,7 +112,12 @@ async function runJob(given: Arguments, job: Job<unknown>, noRetryCode: number |
     if (outputBytes <= RESULT_BYTES_MAX) output.push(chunk);
   };
   const code = await runChild(given.rest, {
-    env: { COTERIE_JOB_ID: id, COTERIE_JOB_ATTEMPT: String(attempt), COTERIE_JOB_GROUP: group },
+    env: {
+      ...namespaceEnvironment(given),
+      COTERIE_JOB_ID: id,
+      COTERIE_JOB_ATTEMPT: String(attempt),
+      COTERIE_JOB_GROUP: group,
+    },
     signal,
     input: JSON.stringify(value),
     onOutput: given.has('result') ? onOutput : undefined,

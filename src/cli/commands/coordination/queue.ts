@@ -7,7 +7,7 @@ import { JobState } from '../../../store/client/recipes/queue/records/job-keys.t
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { withQueue } from '../../flags/queue-access.ts';
-import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
+import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { columns } from '../../output/columns.ts';
 import { printResult, toJsonLine } from '../../output/json.ts';
 import { printListing } from '../../output/listing.ts';
@@ -24,7 +24,7 @@ const list: Command = {
     state: { value: 'STATE', help: `List only jobs in this state: ${JobState.join(', ')}` },
     long: { help: "Also print each job's group, times, host and pid" },
     prefix: { value: 'TEXT', help: 'Without QUEUE, list only queues whose name starts with TEXT' },
-    ...ENDPOINT_FLAGS,
+    ...DATA_FLAGS,
   },
   notes: `
 Without QUEUE, prints one line per queue, with its number of jobs in each state. With QUEUE, prints one line
@@ -66,7 +66,7 @@ const counts: Command = {
   name: 'queue counts',
   summary: 'Count the jobs in a queue by state',
   arguments: ['QUEUE'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
 Example:
 
@@ -83,7 +83,7 @@ const get: Command = {
   name: 'queue get',
   summary: "Show a job's state, progress, error or result",
   arguments: ['QUEUE', 'ID'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
 Exits with 4 if the queue has no record of the job. By default, a job that has ended is remembered for an hour.
 
@@ -103,7 +103,7 @@ const cancel: Command = {
   name: 'queue cancel',
   summary: 'Remove a waiting or delayed job, or abort a running one',
   arguments: ['QUEUE', 'ID'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
 Exits with 1 if the job has already ended, and with 4 if the queue has no record of it.
 
@@ -126,7 +126,7 @@ const drain: Command = {
   name: 'queue drain',
   summary: 'Empty a queue: remove all its waiting and delayed jobs',
   arguments: ['QUEUE'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
 Prints the number of jobs removed. Active and failed jobs stay, and so do jobs that are added meanwhile.
 Workers keep starting jobs unless you pause the queue first. It also works on a full store.
@@ -142,7 +142,7 @@ const pause: Command = {
   name: 'queue pause',
   summary: 'Stop all workers of a queue from starting jobs',
   arguments: ['QUEUE'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
 Running jobs finish, and jobs can still be added. Workers of Coterie 0.2 ignore the pause.
 
@@ -160,7 +160,7 @@ const resume: Command = {
   name: 'queue resume',
   summary: 'Let the workers of a paused queue start jobs again',
   arguments: ['QUEUE'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
 Example:
 
@@ -172,7 +172,7 @@ Example:
   },
 };
 
-const FAILED_FLAGS = { id: { value: 'ID', help: 'Only the job with this ID' }, ...ENDPOINT_FLAGS };
+const FAILED_FLAGS = { id: { value: 'ID', help: 'Only the job with this ID' }, ...DATA_FLAGS };
 
 const retry: Command = {
   name: 'queue retry',
@@ -236,7 +236,7 @@ async function changeJobs(
 async function listQueues(given: Arguments, terminal: Terminal): Promise<number> {
   if (given.has('state')) throw new UsageError('--state selects jobs, so it needs a QUEUE');
   if (given.has('long')) throw new UsageError('--long describes jobs, so it needs a QUEUE');
-  const queues = await withStore(given, terminal, (store) => store.queues({ prefix: given.text('prefix') ?? '' }));
+  const queues = await withNamespace(given, terminal, (store) => store.queues({ prefix: given.text('prefix') ?? '' }));
   const header = ['NAME', ...JobState.map((state) => state.toUpperCase()), 'WORKERS', 'OLDEST WAITING', 'PAUSED'];
   await printListing(given, terminal, queues, { header, toRow, whenEmpty: 'no queues' });
   return EXIT.ok;

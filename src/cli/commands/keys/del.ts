@@ -1,12 +1,12 @@
 import type { Command } from '../../command.ts';
-import { ENDPOINT_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withStore } from '../../flags/store-access.ts';
+import { DATA_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { printResult } from '../../output/json.ts';
 
 export const del: Command = {
   name: 'del',
   summary: 'Delete a key or a range of keys',
   arguments: ['KEY'],
-  flags: { ...SELECTION_FLAGS, ...HEX_FLAG, ...ENDPOINT_FLAGS },
+  flags: { ...SELECTION_FLAGS, ...HEX_FLAG, ...DATA_FLAGS },
   notes: `
 Prints the number of keys deleted. Deleting no keys is not an error.
 
@@ -16,7 +16,7 @@ Example:
 `,
   async run(given, terminal) {
     const keys = parseSelection(given);
-    const { deleted, revision } = await withStore(given, terminal, (store) => store.delete(keys));
+    const { deleted, revision } = await withNamespace(given, terminal, (store) => store.delete(keys));
     return printResult(given, terminal, { deleted, revision }, `deleted ${deleted}\n`);
   },
 };

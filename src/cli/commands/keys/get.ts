@@ -3,9 +3,9 @@ import { RefusedError } from '../../../store/client/kv/errors.ts';
 import type { KeyValue } from '../../../store/client/kv/key-value.ts';
 import { op, type RangeOptions } from '../../../store/client/kv/operations.ts';
 import type { Selection } from '../../../store/client/kv/selection.ts';
-import type { Store } from '../../../store/client/store.ts';
+import type { Namespace } from '../../../store/client/store.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
-import { ENDPOINT_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withStore } from '../../flags/store-access.ts';
+import { DATA_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { dataLine, toHex, valueLine } from '../../output/escaped-output.ts';
 import { toJsonLine } from '../../output/json.ts';
 import type { Terminal } from '../../terminal.ts';
@@ -34,7 +34,7 @@ export const get: Command = {
     limit: { value: 'N', help: 'Return at most N keys' },
     'keys-only': { help: 'Print only the keys' },
     ...HEX_FLAG,
-    ...ENDPOINT_FLAGS,
+    ...DATA_FLAGS,
   },
   notes: `
 For a single key, prints the value and a newline. With --prefix or --range, prints one line per key: the key,
@@ -62,7 +62,7 @@ Example:
       ...(limit === undefined ? {} : { limit }),
       ...(consistency === undefined ? {} : { consistency }),
     };
-    await withStore(given, terminal, async (store) => {
+    await withNamespace(given, terminal, async (store) => {
       if (given.has('json')) return terminal.write(toJsonLine(await jsonOf(store, keys, options)));
       const shown = keysOnly ? 'key' : 'key' in keys ? 'value' : 'both';
       for await (const kv of readAll(store, keys, options)) await terminal.write(lineOf(terminal, kv, shown, hex));
@@ -75,7 +75,7 @@ Example:
  * Reads the keys at one revision. The first keys are held back, so that a read that a compaction overtakes can start
  * again as a single request.
  */
-async function* readAll(store: Store, keys: Selection, options: RangeOptions): AsyncGenerator<KeyValue> {
+async function* readAll(store: Namespace, keys: Selection, options: RangeOptions): AsyncGenerator<KeyValue> {
   const held: KeyValue[] = [];
   let bytes = 0;
   try {
@@ -100,7 +100,7 @@ function isOvertaken(error: unknown, { revision }: RangeOptions): boolean {
 
 /** Reads the keys and their total count in one request. */
 async function readAtOnce(
-  store: Store,
+  store: Namespace,
   keys: Selection,
   { consistency = 'linearizable', ...shape }: RangeOptions,
 ): Promise<Found> {
@@ -120,7 +120,7 @@ function lineOf(terminal: Terminal, kv: KeyValue, shown: 'key' | 'value' | 'both
  * Returns the keys and their total count for `--json`. Both are read at the same revision: the one that the user
  * requested, or else the store's revision at the time of the count.
  */
-async function jsonOf(store: Store, keys: Selection, options: RangeOptions): Promise<Record<string, unknown>> {
+async function jsonOf(store: Namespace, keys: Selection, options: RangeOptions): Promise<Record<string, unknown>> {
   const readInPages = async (): Promise<Found> => {
     const counted = await readAtOnce(store, keys, { ...options, limit: 1, keysOnly: true });
     const all: KeyValue[] = [];

@@ -1,6 +1,6 @@
 import type { Command } from '../../command.ts';
 import { UsageError } from '../../command.ts';
-import { ENDPOINT_FLAGS, HEX_FLAG, parseBytes, withStore } from '../../flags/store-access.ts';
+import { DATA_FLAGS, HEX_FLAG, parseBytes, withNamespace } from '../../flags/store-access.ts';
 import { parseKeyTtlMs } from '../../flags/ttl.ts';
 import { printResult } from '../../output/json.ts';
 
@@ -12,7 +12,7 @@ export const incr: Command = {
     by: { value: 'N', help: 'Amount to add; write --by=-1 to subtract (default: 1)' },
     ttl: { value: 'DURATION', help: 'TTL of the key if this command creates it, such as 90s or 1h' },
     ...HEX_FLAG,
-    ...ENDPOINT_FLAGS,
+    ...DATA_FLAGS,
   },
   notes: `
 Prints the new value. A missing key counts as 0. Example:
@@ -23,7 +23,7 @@ Prints the new value. A missing key counts as 0. Example:
     const key = parseBytes(given, given.at(0), 'KEY');
     const by = parseAmount(given.text('by') ?? '1');
     const ttlMs = parseKeyTtlMs(given);
-    const value = await withStore(given, terminal, (store) => store.increment(key, by, { ttlMs }));
+    const value = await withNamespace(given, terminal, (store) => store.increment(key, by, { ttlMs }));
     return printResult(given, terminal, { value }, `${value}\n`);
   },
 };

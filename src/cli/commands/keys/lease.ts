@@ -11,12 +11,21 @@ import { isRefused } from '../../../store/api/refusal.ts';
 import type { ResponseTo } from '../../../store/api/response.ts';
 import type { EtcdRequest } from '../../../store/client/backends/backend.ts';
 import { connectBackend } from '../../../store/client/connect.ts';
-import { toText } from '../../../store/client/kv/bytes.ts';
+import { toBytes, toText } from '../../../store/client/kv/bytes.ts';
 import { RefusedError } from '../../../store/client/kv/errors.ts';
+import { keysInside } from '../../../store/client/namespaces.ts';
+import type { Namespace } from '../../../store/client/store.ts';
 import { leaseDigits } from '../../../store/machine/lease/leases.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
-import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints, parseLeaseId } from '../../flags/store-access.ts';
+import { parseNamespace } from '../../flags/namespace.ts';
+import {
+  DATA_FLAGS,
+  parseConnectOptions,
+  parseEndpoints,
+  parseLeaseId,
+  withNamespace,
+} from '../../flags/store-access.ts';
 import { diagnose } from '../../output/diagnosis.ts';
 import { printResult } from '../../output/json.ts';
 import type { Terminal } from '../../terminal.ts';
@@ -26,10 +35,11 @@ const grant: Command = {
   name: 'lease grant',
   summary: 'Create a lease',
   arguments: ['TTL'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
 Prints the lease ID. TTL is a duration such as 60 or 5m, and is raised to 2s if shorter. Unless the lease is
-kept alive, it expires after TTL and its keys are deleted.
+kept alive, it expires after TTL and its keys are deleted. A lease belongs to the whole store, also with
+--namespace.
 
 Example:
 
@@ -47,16 +57,27 @@ const revoke: Command = {
   name: 'lease revoke',
   summary: 'Revoke a lease and delete its keys',
   arguments: ['ID'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
-The keys are deleted atomically, at one revision.
+The keys are deleted atomically, at one revision. With --namespace, a lease that has keys outside the namespace
+is not revoked.
 
 Example:
 
   $0 lease revoke $($0 lease grant 60)
 `,
   async run(given, terminal) {
-    const { revision } = await send(given, terminal, LeaseRevokeRequest.of({ id: parseLeaseId(given.at(0)) }));
+    const id = parseLeaseId(given.at(0));
+    const namespace = parseNamespace(given);
+    if (namespace !== undefined) {
+      const { keys } = await send(given, terminal, LeaseTimeToLiveRequest.of({ id, keys: true }));
+      if (keysInside(toBytes(namespace, 'a prefix'), keys).length < keys.length) {
+        throw new CommandFailure(
+          `lease ${given.at(0)} was not revoked, because it has keys outside the namespace "${namespace}"`,
+        );
+      }
+    }
+    const { revision } = await send(given, terminal, LeaseRevokeRequest.of({ id }));
     return printResult(given, terminal, { revision }, `revision ${revision}\n`);
   },
 };
@@ -68,7 +89,7 @@ const keepAlive: Command = {
   name: 'lease keep-alive',
   summary: 'Keep a lease alive until Ctrl-C',
   arguments: ['ID'],
-  flags: { once: { help: 'Renew the lease once and exit' }, ...ENDPOINT_FLAGS },
+  flags: { once: { help: 'Renew the lease once and exit' }, ...DATA_FLAGS },
   notes: `
 Prints the TTL after each renewal. Exits with an error if the lease has expired or was revoked.
 
@@ -96,9 +117,10 @@ const ttl: Command = {
   name: 'lease ttl',
   summary: "Show a lease's remaining TTL and its keys",
   arguments: ['ID'],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
-Prints the remaining and the granted TTL, followed by one line per attached key.
+Prints the remaining and the granted TTL, followed by one line per attached key. With --namespace, prints
+only the keys inside the namespace.
 
 Example:
 
@@ -108,7 +130,7 @@ Example:
     const request = LeaseTimeToLiveRequest.of({ id: parseLeaseId(given.at(0)), keys: true });
     const { ttlSeconds, grantedTtlSeconds, keys } = await send(given, terminal, request);
     if (ttlSeconds < 0) throw leaseNotFound(given.at(0));
-    const names = keys.map(toText);
+    const names = keysInside(toBytes(parseNamespace(given) ?? '', 'a prefix'), keys).map(toText);
     const text = [`${ttlSeconds} s of ${grantedTtlSeconds} s`, ...names.map(printable), ''].join('\n');
     return printResult(given, terminal, { ttlSeconds, grantedTtlSeconds, keys: names }, text);
   },
@@ -118,30 +140,42 @@ const list: Command = {
   name: 'lease list',
   summary: 'List all lease IDs, in order of expiry',
   arguments: [],
-  flags: ENDPOINT_FLAGS,
+  flags: DATA_FLAGS,
   notes: `
+With --namespace, reads the names of all keys in the namespace, and lists their leases in the order of the keys.
+
 Example:
 
   $0 lease list
 `,
   async run(given, terminal) {
-    const { leases } = await send(given, terminal, LeasesRequest.of());
-    const ids = leases.map(({ id }) => leaseDigits(id));
+    const leases = given.has('namespace')
+      ? await withNamespace(given, terminal, leasesOfKeys)
+      : (await send(given, terminal, LeasesRequest.of())).leases.map(({ id }) => id);
+    const ids = leases.map((id) => leaseDigits(id));
     return printResult(given, terminal, { leases: ids }, ids.map((id) => `${id}\n`).join(''));
   },
 };
 
 export const lease: readonly Command[] = [grant, revoke, keepAlive, ttl, list];
 
+async function leasesOfKeys(store: Namespace): Promise<bigint[]> {
+  const ids = new Set<bigint>();
+  for await (const { lease } of store.range({ prefix: '' }, { keysOnly: true })) if (lease !== 0n) ids.add(lease);
+  return [...ids];
+}
+
 function leaseNotFound(id: string): CommandFailure {
   return new CommandFailure(`lease ${id} not found: it has expired, was revoked, or was never granted`);
 }
 
+/** Sends a request to the whole store, to which leases belong. */
 async function send<Request extends EtcdRequest>(
   given: Arguments,
   terminal: Terminal,
   request: Request,
 ): Promise<ResponseTo<Request>> {
+  parseNamespace(given); // a bad prefix is an error even where it has no effect
   const endpoints = parseEndpoints(given, terminal.env);
   const options = parseConnectOptions(given, terminal.env);
   const backend = connectBackend(endpoints, options);

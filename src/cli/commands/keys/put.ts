@@ -1,5 +1,5 @@
 import { type Command, EXIT, UsageError } from '../../command.ts';
-import { ENDPOINT_FLAGS, HEX_FLAG, parseBytes, parseLeaseId, withStore } from '../../flags/store-access.ts';
+import { DATA_FLAGS, HEX_FLAG, parseBytes, parseLeaseId, withNamespace } from '../../flags/store-access.ts';
 import { parseKeyTtlMs } from '../../flags/ttl.ts';
 import { printResult } from '../../output/json.ts';
 
@@ -12,7 +12,7 @@ export const put: Command = {
     'if-absent': { help: 'Write only if the key does not exist, and exit with 1 if it does' },
     lease: { value: 'ID', help: 'Attach the key to this lease, so that it is deleted when the lease expires' },
     ...HEX_FLAG,
-    ...ENDPOINT_FLAGS,
+    ...DATA_FLAGS,
   },
   notes: `
 Prints the revision of the write. Example:
@@ -28,7 +28,7 @@ Prints the revision of the write. Example:
     if (ttlMs !== undefined && typed !== undefined)
       throw new UsageError('--ttl and --lease cannot be combined: give only one');
     const ifAbsent = given.has('if-absent');
-    const { revision, succeeded } = await withStore(given, terminal, (store) =>
+    const { revision, succeeded } = await withNamespace(given, terminal, (store) =>
       store.put(key, value, { lease, ttlMs, ifAbsent }),
     );
     const text = succeeded ? `revision ${revision}\n` : 'not written: the key exists\n';

@@ -1,6 +1,6 @@
 import type { OperationResult } from '../../../store/client/kv/results.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
-import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
+import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { readBytes, SCRIPT_BYTES_MAX } from '../../input/files.ts';
 import { exactText } from '../../input/text-input.ts';
 import { parseTxn, TXN_SCRIPT_HELP } from '../../input/txn-script.ts';
@@ -11,7 +11,7 @@ export const txn: Command = {
   name: 'txn',
   summary: 'Execute a transaction read from stdin or a file',
   arguments: [],
-  flags: { file: { value: 'FILE', help: 'Read the transaction from FILE instead of stdin' }, ...ENDPOINT_FLAGS },
+  flags: { file: { value: 'FILE', help: 'Read the transaction from FILE instead of stdin' }, ...DATA_FLAGS },
   notes: `
 ${TXN_SCRIPT_HELP}
 
@@ -29,7 +29,7 @@ Example:
         : exactText(await readBytes(file, 'the transaction', CommandFailure, SCRIPT_BYTES_MAX), `'${file}'`),
       file,
     );
-    const result = await withStore(given, terminal, (store) => store.commit(script));
+    const result = await withNamespace(given, terminal, (store) => store.commit(script));
     if (given.has('json')) {
       await terminal.write(toJsonLine(txnToJson(result)));
     } else {

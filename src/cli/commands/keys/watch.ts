@@ -2,7 +2,7 @@ import { bytesToJson } from '../../../store/client/kv/bytes.ts';
 import type { Change, WatchOptions } from '../../../store/client/kv/change.ts';
 import { RefusedError, UnavailableError } from '../../../store/client/kv/errors.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
-import { ENDPOINT_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withStore } from '../../flags/store-access.ts';
+import { DATA_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { dataLine, toHex } from '../../output/escaped-output.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { reportOutages } from '../../output/outages.ts';
@@ -16,7 +16,7 @@ export const watch: Command = {
     rev: { value: 'N', help: 'Start at revision N, which may be in the past (default: now)' },
     initial: { help: 'Print the current values first' },
     ...HEX_FLAG,
-    ...ENDPOINT_FLAGS,
+    ...DATA_FLAGS,
   },
   notes: `
 Prints one tab-separated line per event: 'put' or 'delete', the key and, for a put, the value. With --json,
@@ -41,7 +41,7 @@ Example:
     const line = given.has('json')
       ? jsonLineOf
       : (change: Change) => dataLine(terminal, fieldsOf(change, given.has('hex')));
-    await withStore(given, terminal, async (store) => {
+    await withNamespace(given, terminal, async (store) => {
       using _ = reportOutages(store, keys, given, terminal);
       // A watch retries unreachable members forever. Fail now on a TLS error, which retrying cannot fix. The watch
       // does not wait for this check, which is slow while a shard is down, or it would miss the changes made meanwhile.

@@ -24,6 +24,7 @@ import { parseCluster, parseHostPort, parseMemberName, refuseHttps } from '../..
 import { parseListenAddress } from '../../flags/listen-address.ts';
 import { MAINTENANCE_FLAGS, parseMaintenance } from '../../flags/maintenance.ts';
 import { MEMORY_FLAG, parseMemory } from '../../flags/memory.ts';
+import { MONITORED_NAMESPACES_FLAG, parseMonitoredNamespaces } from '../../flags/namespace.ts';
 import { AUDIT_LEVELS, REQUEST_LOG_FLAGS } from '../../flags/request-log.ts';
 import {
   ADVERTISE_FLAG,
@@ -70,6 +71,7 @@ export const serve: Command = {
       value: 'HOST:PORT',
       help: 'Additional address that serves only /metrics and health probes, without TLS',
     },
+    ...MONITORED_NAMESPACES_FLAG,
     ...CONSOLE_FLAG,
     ...SECURITY_FLAGS,
     ...SERVE_USER_FLAGS,
@@ -127,6 +129,7 @@ Example:
     const watchProgressIntervalMs = given.duration('watch-progress-interval', WATCH_PROGRESS_INTERVAL);
     const audit = given.oneOf('audit', AUDIT_LEVELS);
     const slowRequestMs = given.duration('slow-request', { minMs: 1, maxMs: DAY_MS });
+    const monitoredNamespaces = parseMonitoredNamespaces(given.text('monitored-namespaces'), '--monitored-namespaces');
     const maintenance = parseMaintenance(given);
     const domains = parseDomains(given);
     const timing = parseTiming(given);
@@ -173,6 +176,7 @@ Example:
       tokenTtlMs,
       audit,
       slowRequestMs,
+      monitoredNamespaces,
       watchProgressIntervalMs,
       ...domains,
       onLog,

@@ -19,6 +19,7 @@ import { type Command, CommandFailure, EXIT, settings, UsageError } from '../../
 import { CONSOLE_FLAG, parseConsoleMode } from '../../flags/console.ts';
 import { parseHostPort } from '../../flags/host-port.ts';
 import { MAINTENANCE_FLAGS, parseMaintenance } from '../../flags/maintenance.ts';
+import { MONITORED_NAMESPACES_FLAG, parseMonitoredNamespaces } from '../../flags/namespace.ts';
 import {
   ADVERTISE_FLAG,
   advertisedHost,
@@ -43,6 +44,7 @@ export const up: Command = {
     nodes: { value: 'N', help: 'Number of members, from 1 to 7 (default: 3)' },
     data: { value: 'DIR', help: "Keep each member's data in DIR/NAME (default: ./coterie-data/up)" },
     'client-port': { value: 'PORT', help: 'Client port of the first member (default: 2379)' },
+    ...MONITORED_NAMESPACES_FLAG,
     ...CONSOLE_FLAG,
     ...SECURITY_FLAGS,
     ...REQUEST_REPLY_FLAGS,
@@ -101,11 +103,13 @@ async function servingOf(given: Arguments): Promise<LocalServing> {
   const read = await parseRequestReply(given, LOCAL_HOST, advertisedHost(given));
   parseMaintenance(given);
   parseConsoleMode(given);
+  parseMonitoredNamespaces(given.text('monitored-namespaces'), '--monitored-namespaces');
   const flags = Object.keys({
     ...REQUEST_REPLY_FLAGS,
     ...MAINTENANCE_FLAGS,
     ...ADVERTISE_FLAG,
     ...CONSOLE_FLAG,
+    ...MONITORED_NAMESPACES_FLAG,
   }).flatMap((flag) => {
     const value = flag === 'request-reply' ? undefined : given.text(flag);
     return value === undefined ? [] : flagWords(flag, value);

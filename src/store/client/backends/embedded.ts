@@ -7,7 +7,7 @@ import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
-import type { Listener, Member, MemberOptions, ServerParts } from '../../server/index.ts';
+import type { Listener, Member, ServerOptions, ServerParts } from '../../server/index.ts';
 import { type Clock, localClock } from '../kv/clock.ts';
 import {
   DirectoryError,
@@ -50,7 +50,7 @@ export class EmbeddedBackend implements Backend {
   static async start(
     directory: string | null,
     name: string,
-    settings: Pick<MemberOptions, 'keepHistory' | 'memoryBytes' | 'reads' | 'timing'> = {},
+    settings: Pick<ServerOptions, 'keepHistory' | 'memoryBytes' | 'reads' | 'timing' | 'monitoredNamespaces'> = {},
     listeners: readonly ((parts: ServerParts) => Promise<Listener>)[] = [],
   ): Promise<EmbeddedBackend> {
     // Load LMDB before anything is written to the directory, because loading fails if a bundler has inlined this

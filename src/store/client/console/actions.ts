@@ -3,7 +3,7 @@
 import { type Content, html } from '../../../kernel/html/template.ts';
 import { CONSOLE_ACTION } from '../../api/console.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
-import type { Store } from '../store.ts';
+import type { Namespace } from '../store.ts';
 import { requiredParameter, type Viewer } from './context.ts';
 import { type Parameters, url } from './html.ts';
 
@@ -14,7 +14,7 @@ interface Action {
   readonly page: 'crons';
   readonly notice: string;
   /** Resolves with false or 0 if there was nothing to do. */
-  run(store: Store, name: string): Promise<unknown>;
+  run(store: Namespace, name: string): Promise<unknown>;
 }
 
 type ActionName = 'trigger' | 'remove';
@@ -53,7 +53,7 @@ export function actionButton({ allowWrites }: Viewer, name: ActionName, paramete
 }
 
 /** Resolves with the URL of the page to show next. */
-export async function runAction(store: Store, query: URLSearchParams): Promise<string> {
+export async function runAction(store: Namespace, query: URLSearchParams): Promise<string> {
   const action = requiredParameter(query, 'do');
   if (!isActionName(action))
     throw new InvalidArgumentError(

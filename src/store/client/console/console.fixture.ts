@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
-import type { Store } from '../../../exports/coterie.ts';
+import type { Namespace } from '../../../exports/coterie.ts';
 
 export interface Reply {
   readonly status: number;
@@ -50,7 +50,13 @@ export function toForm(text: string): string {
   return `value=${text.replace(/\r\n?|\n/g, '\r\n')}\r\n`;
 }
 
-export async function failJob(store: Store, name: string, id: string, value: unknown, message: string): Promise<void> {
+export async function failJob(
+  store: Namespace,
+  name: string,
+  id: string,
+  value: unknown,
+  message: string,
+): Promise<void> {
   const queue = store.queue(name, { attempts: 1 });
   await queue.add(value, { id });
   await using _worker = queue.work(() => Promise.reject(new Error(message)), { onError: () => {} });

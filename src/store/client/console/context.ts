@@ -2,10 +2,11 @@ import type { Span } from '../../api/span.ts';
 import { covers } from '../../machine/auth/permissions.ts';
 import type { BackedStore } from '../backed-store.ts';
 import { InvalidArgumentError, RefusedError } from '../kv/errors.ts';
-import type { Store } from '../store.ts';
+import type { Namespace } from '../store.ts';
 
-/** A store that can also read leases. Every store of this package can. */
-export type ConsoleStore = Store & Pick<BackedStore, 'queryLeases' | 'queryPermissions'>;
+/** A store or namespace with the calls that only the console needs. Every one of this package has them. */
+export type ConsoleStore = Namespace &
+  Pick<BackedStore, 'prefix' | 'root' | 'temporaryNamespace' | 'queryLeases' | 'queryPermissions'>;
 
 /** Who is looking at the console, and what they may do. */
 export interface Viewer {
@@ -23,6 +24,11 @@ export interface Viewer {
   readonly allowWrites: boolean;
 }
 
+/** Whether the console is mounted on a namespace, or the viewer has entered one. */
+export function isInNamespace({ store }: Viewer): boolean {
+  return store.prefix.length > 0;
+}
+
 export function mayRead({ readable }: Viewer, span: Span): boolean {
   return readable === null || covers(readable, span);
 }
@@ -34,6 +40,8 @@ export function mayWrite({ allowWrites, readable, writable = null }: Viewer, spa
 
 export interface PageContext extends Viewer {
   readonly query: URLSearchParams;
+  /** The prefix that the viewer has entered, relative to the console's own store or namespace. */
+  readonly entered: Uint8Array | null;
 }
 
 export function requiredParameter(query: URLSearchParams, name: string): string {

@@ -6,7 +6,7 @@ import { keysRead } from '../kv/results.ts';
 import { scan } from '../kv/scan.ts';
 import { firstKeys } from '../recipes/queue/batches.ts';
 import type { JobKeys, StateKey } from '../recipes/queue/records/job-keys.ts';
-import type { Store } from '../store.ts';
+import type { Namespace } from '../store.ts';
 import { errorGroupOf } from './error-groups.ts';
 import { URL_KEY_BYTES_MAX } from './key-links.ts';
 import { prefixSpan } from './key-scan.ts';
@@ -42,7 +42,7 @@ export interface FailedJobs {
 }
 
 /** Reads the newest jobs that failed before a position, or the newest of all if `before` is empty. */
-export async function readFailedJobs(store: Store, keys: JobKeys, before: string): Promise<FailedJobs> {
+export async function readFailedJobs(store: Namespace, keys: JobKeys, before: string): Promise<FailedJobs> {
   const { readJobs, readBytes } = FAILED_LIMITS;
   // One request for each range, because etcd reads a whole range to return any part of it in descending order.
   const success = failedPrefixes(keys).map((prefix) => {
@@ -84,7 +84,7 @@ export interface FailedSelection {
 
 /** Applies `change` to the selected jobs, oldest first. `next` is the `start` of the remaining work, if there is any. */
 export async function changeFailedJobs(
-  store: Store,
+  store: Namespace,
   keys: JobKeys,
   { group, revision, start }: FailedSelection,
   change: (job: StateKey) => Promise<boolean>,

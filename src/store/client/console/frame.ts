@@ -4,7 +4,9 @@ import { renderPage } from '../../../kernel/html/page.ts';
 import { type Content, Html, html } from '../../../kernel/html/template.ts';
 import { type ConsoleSection, NAVIGATION_STYLE, renderNavigation } from '../../api/console.ts';
 import { CLUSTER_STYLE } from '../../pages/cluster.ts';
+import { link } from './html.ts';
 import { QUEUE_STYLE } from './queue-style.ts';
+import { escapeBytes, inline } from './text.ts';
 
 export interface View {
   readonly title: string;
@@ -15,6 +17,16 @@ export interface View {
   readonly status?: number;
   /** False for the response to a POST, which cannot be fetched again. Default: true. */
   readonly isLive?: boolean;
+}
+
+/** What surrounds a view. */
+export interface Frame {
+  readonly section: ConsoleSection;
+  /** Says who is looking, and whether they may write. */
+  readonly mode: Content;
+  readonly notice: string | null;
+  /** Null outside a namespace. `leaveUrl` is null if the console is mounted on this one. */
+  readonly namespace: { readonly prefix: Uint8Array; readonly leaveUrl: string | null } | null;
 }
 
 export interface ConsoleResponse {
@@ -30,6 +42,8 @@ h1 .data { font-size: 20px; }
 h2 { color: var(--quiet); font-weight: 400; margin-top: 28px; }
 a { text-decoration: none; }
 main a:hover, header a:hover { text-decoration: underline; }
+.namespace { display: flex; gap: 16px; justify-content: space-between; max-width: none; margin: 0 0 8px; padding: 8px 16px; border-left: 3px solid var(--blue); border-radius: 6px; background: var(--new); }
+.namespace a { white-space: nowrap; }
 .mode { display: flex; flex-wrap: wrap; gap: 0 8px; max-width: none; }
 .mode label { margin-left: auto; }
 .mode input { margin: 0; vertical-align: -2px; }
@@ -145,10 +159,13 @@ export const SECURITY_HEADERS: Readonly<Record<string, string>> = {
   'referrer-policy': 'same-origin',
 };
 
-/** @param mode  says who is looking, and whether they may write */
-export function renderView(view: View, section: ConsoleSection, mode: Content, notice: string | null): ConsoleResponse {
+export function renderView(view: View, { section, mode, notice, namespace }: Frame): ConsoleResponse {
   const { isLive = true } = view;
-  const { markup } = html`${new Html(renderNavigation(section))}
+  const banner =
+    namespace &&
+    html`<p class="namespace"><span>Namespace <b>${inline(namespace.prefix)}</b></span> ${namespace.leaveUrl !== null && link(namespace.leaveUrl, 'Leave')}</p>`;
+  const title = [view.title, ...(namespace === null ? [] : [escapeBytes(namespace.prefix)]), 'Coterie'].join(' · ');
+  const { markup } = html`${banner}${new Html(renderNavigation(section, namespace !== null))}
 <p class="quiet mode"><span>${mode}</span> ${isLive && html`<span id="age" class="wrong"></span> <label><input type="checkbox" id="live" checked> Live updates</label>`}</p>
 <p id="lost" class="wrong" role="alert" hidden>✕ The server is not responding, so this page is out of date.</p>
 ${notice !== null && html`<p class="notice" role="status">${notice}</p>`}
@@ -158,6 +175,6 @@ ${notice !== null && html`<p class="notice" role="status">${notice}</p>`}
   return {
     status: view.status ?? 200,
     headers: { ...SECURITY_HEADERS, 'content-type': 'text/html; charset=utf-8' },
-    body: renderPage({ title: `${view.title} · Coterie`, style: STYLE, body }),
+    body: renderPage({ title, style: STYLE, body }),
   };
 }

@@ -1,12 +1,13 @@
 /** The web console as a request handler for an application's own HTTP server. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Permission } from '../../api/auth_pb.ts';
+import { splitConsolePath } from '../../api/console.ts';
 import { allowedHostsProblem } from '../../api/security/allowed-hosts.ts';
 import { checkCrossSite, hostCheck } from '../../api/security/host-check.ts';
 import { describe } from '../kv/bytes.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../kv/options/unknown-options.ts';
-import type { Store } from '../store.ts';
+import type { Namespace } from '../store.ts';
 import type { ConsoleStore } from './context.ts';
 import { readForm } from './form.ts';
 import type { ConsoleResponse } from './frame.ts';
@@ -37,6 +38,7 @@ const COMMON_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 
 
 /**
  * Returns a request handler that serves the web console of `store`, for `node:http`, Express, Fastify or Hono.
+ * The console of a namespace shows and changes only that namespace.
  *
  * The handler authenticates nobody: whoever reaches it sees everything that `store` may read. Put your application's
  * own authentication in front of it. It holds no resources, so there is nothing to close.
@@ -50,11 +52,13 @@ const COMMON_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 
  * server.close();
  * ```
  */
-export function createConsole(store: Store, options: ConsoleOptions = {}): ConsoleHandler {
+export function createConsole(store: Namespace, options: ConsoleOptions = {}): ConsoleHandler {
   warnOfUnknownOptions('createConsole', options, CONSOLE_OPTIONS);
   const { path = '/', allowWrites = false, allowedHosts = [] } = options;
   if (!isConsoleStore(store))
-    throw new InvalidArgumentError(`store must be the awaited result of open() or connect(): got ${describe(store)}`);
+    throw new InvalidArgumentError(
+      `store must be the awaited result of open() or connect(), or a namespace of it: got ${describe(store)}`,
+    );
   if (typeof path !== 'string' || !/^\/(?!\/)[^?#]*$/.test(path))
     throw new InvalidArgumentError(`path must be a path such as "/admin": got ${describe(path)}`);
   if (typeof allowWrites !== 'boolean')
@@ -78,7 +82,7 @@ export function createConsole(store: Store, options: ConsoleOptions = {}): Conso
     // The links are relative, so the first page needs its trailing slash.
     if (page === '' && !whole.pathname.endsWith('/'))
       return plain(302, '', { location: `./${whole.pathname.split('/').at(-1)}/` });
-    if (page.includes('/') && mountPath === '')
+    if (splitConsolePath(page).page.includes('/') && mountPath === '')
       return plain(404, 'page not found: if the console is mounted below a path, pass it as the option "path"\n');
     const viewer = { store, user: null, ...permittedKeys(await readPermissions(store)), allowWrites };
     return respond(viewer, method, page, target.searchParams, () => readForm(request));
@@ -104,7 +108,7 @@ async function readPermissions(store: ConsoleStore): Promise<readonly Permission
     .finally(cancel);
 }
 
-function isConsoleStore(store: Store): store is ConsoleStore {
+function isConsoleStore(store: Namespace): store is ConsoleStore {
   return typeof store === 'object' && store !== null && 'queryLeases' in store;
 }
 

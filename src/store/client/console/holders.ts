@@ -2,7 +2,7 @@
 import { type Content, html } from '../../../kernel/html/template.ts';
 import type { KeyValue } from '../kv/key-value.ts';
 import { candidateKey, type Holder, parseHolder } from '../recipes/lock/holder.ts';
-import type { Store } from '../store.ts';
+import type { Namespace } from '../store.ts';
 import { orRefusal } from './context.ts';
 import { inline } from './text.ts';
 import { yieldIfDue } from './time-slice.ts';
@@ -21,7 +21,7 @@ export interface Waiter {
 export type WaiterReader = (waiter: Pick<KeyValue, 'key' | 'lease'>) => Promise<Waiter>;
 
 /** Returns a reader for one page. */
-export function waiterReader(store: Store): WaiterReader {
+export function waiterReader(store: Namespace): WaiterReader {
   let bytes = 0;
   return async ({ key, lease }) => {
     const unknown = (why: string, value: Uint8Array | null = null): Waiter => ({

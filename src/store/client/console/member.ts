@@ -33,9 +33,9 @@ export function memberConsole(mode?: ConsoleMode): MemberConsole | undefined {
       const track: Track = (request, pending) => calls?.track(request, pending, { ...origin, principal });
       return respond(viewerFor(member, principal, track), method, url.pathname.slice(1), url.searchParams, form);
     },
-    async findProblems(member, principal) {
+    async findProblems(member, principal, namespaces) {
       const { findProblems } = await import('./problems.ts');
-      return findProblems(viewerFor(member, principal), member.status());
+      return findProblems(viewerFor(member, principal), member.status(), namespaces);
     },
   };
 }

@@ -7,10 +7,10 @@ import { formatTime } from '../../pages/elements.ts';
 import { type DataProblems, notChecked } from '../../pages/problems.ts';
 import { RefusedError } from '../kv/errors.ts';
 import { type CronStatus, OVERRUN_DUE_TIMES, readCronStatus } from '../recipes/cron/cron-admin.ts';
-import type { Store } from '../store.ts';
 import { mayRead, orRefusal, type Viewer } from './context.ts';
 import { link, url } from './html.ts';
 import { findSubprefixes, prefixSpan } from './key-scan.ts';
+import { namespaceUrl, viewerInside } from './namespace-paths.ts';
 import { queueProblems, readQueueHealth } from './queue-health.ts';
 import { inline } from './text.ts';
 import { yieldIfDue } from './time-slice.ts';
@@ -26,36 +26,71 @@ const MISSED_SHOWN_MS = 24 * 60 * 60 * 1_000;
 /** How late a live instance may be in starting a run. */
 const LATE_MS_MAX = 60_000;
 
-export async function findProblems(viewer: Viewer, { leader }: MemberStatus): Promise<DataProblems> {
+/** The viewer's own keys, or those of a namespace. */
+interface Scope {
+  readonly viewer: Viewer;
+  /** Precedes the URLs of its pages. */
+  readonly baseUrl: string;
+  /** Follows the name of a queue or cron. */
+  readonly suffix: Content;
+}
+
+/** @param namespaces  prefixes that are checked too, within the same limits */
+export async function findProblems(
+  viewer: Viewer,
+  { leader }: MemberStatus,
+  namespaces: readonly string[] = [],
+): Promise<DataProblems> {
   if (leader === null) return notChecked('there is no leader');
-  const both = await Promise.all([checkAll(viewer, 'queue', checkQueue), checkAll(viewer, 'cron', checkCron)]);
+  const both = await Promise.all([
+    checkAll(viewer, namespaces, 'queue', checkQueue),
+    checkAll(viewer, namespaces, 'cron', checkCron),
+  ]);
   return { found: both.flatMap(({ found }) => found), unchecked: both.flatMap(({ unchecked }) => unchecked) };
+}
+
+function* scopesOf(viewer: Viewer, namespaces: readonly string[]): Generator<Scope> {
+  yield { viewer, baseUrl: '', suffix: null };
+  for (const namespace of namespaces) {
+    const prefix = Buffer.from(namespace);
+    yield { viewer: viewerInside(viewer, prefix), baseUrl: namespaceUrl(prefix), suffix: html` in ${inline(prefix)}` };
+  }
 }
 
 async function checkAll(
   viewer: Viewer,
+  namespaces: readonly string[],
   kind: 'queue' | 'cron',
-  check: (store: Store, name: string) => Promise<Content[]>,
+  check: (scope: Scope, name: string) => Promise<Content[]>,
 ): Promise<DataProblems> {
   const { store } = viewer;
   const found: Content[] = [];
   const reasons = new Set<string>();
   const denied = 'your roles do not allow reading all of them';
-  if (!mayRead(viewer, prefixSpan(`${kind}/`))) reasons.add(denied);
   let isOver = false;
-  const scan = async (): Promise<void> => {
-    const { prefixes, next } = await findSubprefixes(viewer, `${kind}/`, NAMES_MAX);
+  let namesLeft = NAMES_MAX;
+  const scanScope = async (scope: Scope): Promise<void> => {
+    if (!mayRead(scope.viewer, prefixSpan(`${kind}/`))) reasons.add(denied);
+    const { prefixes, next } = await findSubprefixes(scope.viewer, `${kind}/`, namesLeft);
+    namesLeft -= prefixes.length;
     const names = prefixes.flatMap((prefix) => nameIn(kind, prefix) ?? []);
     if (next !== null) reasons.add(`this page checks at most ${NAMES_MAX}`);
     for (let at = 0; at < names.length && !isOver; at += NAMES_PER_BATCH) {
       await yieldIfDue(store);
       const batch = names
         .slice(at, at + NAMES_PER_BATCH)
-        .map((name) => orRefusal('permissionDenied', check(store, name)));
+        .map((name) => orRefusal('permissionDenied', check(scope, name)));
       for (const result of await Promise.all(batch)) {
         if (result === 'permissionDenied') reasons.add(denied);
         else found.push(...result);
       }
+    }
+  };
+  const scan = async (): Promise<void> => {
+    for (const scope of scopesOf(viewer, namespaces)) {
+      if (isOver) return;
+      await scanScope(scope);
+      await yieldIfDue(store);
     }
   };
   const outcome = Promise.withResolvers<string | null>();
@@ -82,19 +117,21 @@ async function checkAll(
   };
 }
 
-async function checkQueue(store: Store, name: string): Promise<Content[]> {
-  const health = await readQueueHealth(store, name);
+async function checkQueue({ viewer, baseUrl, suffix }: Scope, name: string): Promise<Content[]> {
+  const health = await readQueueHealth(viewer.store, name);
   if (health === null) return [];
-  return queueProblems(health).map(({ text, href }) => link(href, html`Queue ${inline(name)} ${text}`));
+  return queueProblems(health).map(({ text, href }) =>
+    link(baseUrl + href, html`Queue ${inline(name)}${suffix} ${text}`),
+  );
 }
 
-async function checkCron(store: Store, name: string): Promise<Content[]> {
+async function checkCron({ viewer: { store }, baseUrl, suffix }: Scope, name: string): Promise<Content[]> {
   const status = await readCronStatus(store, name, {});
   if (status === null) return [];
   const { lastRun, nextRun, skipped = [], instances, overrunningSince } = status;
   const nowMs = store.clock.date().getTime();
   const problem = (text: string, detail: Content): Content =>
-    html`${link(url('crons', { prefix: name }), html`Cron ${inline(name)} ${text}`)} <span class="quiet">${detail}</span>`;
+    html`${link(baseUrl + url('crons', { prefix: name }), html`Cron ${inline(name)}${suffix} ${text}`)} <span class="quiet">${detail}</span>`;
   const problems: Content[] = [];
   if (overrunningSince !== undefined) {
     const text = `may be hung: its run has outlasted at least ${OVERRUN_DUE_TIMES} due times`;

@@ -6,7 +6,7 @@ import { keyPrefix } from '../recipes/names.ts';
 import { firstKeys } from '../recipes/queue/batches.ts';
 import { JobKeys, timeMs } from '../recipes/queue/records/job-keys.ts';
 import { parseWorkerName } from '../recipes/queue/worker/worker-name.ts';
-import type { Store } from '../store.ts';
+import type { Namespace } from '../store.ts';
 import { url } from './html.ts';
 
 const WORKERS_READ_MAX = 100;
@@ -33,7 +33,7 @@ export interface QueueProblem {
 }
 
 /** Resolves with null if there is no such queue. */
-export async function readQueueHealth(store: Store, name: string): Promise<QueueHealth | null> {
+export async function readQueueHealth(store: Namespace, name: string): Promise<QueueHealth | null> {
   const nowMs = (): number => store.clock.date().getTime();
   const status = await readQueueStatus(reader(store, {}), name, nowMs);
   if (status === null) return null;

@@ -4,10 +4,11 @@ import { type Content, html } from '../../../kernel/html/template.ts';
 import { errorMessage, isError } from '../../../kernel/realms.ts';
 import { CONSOLE_ACTION, CONSOLE_PAGES, type ConsolePage, type ConsoleSection } from '../../api/console.ts';
 import { noticeFor, runAction } from './actions.ts';
-import type { PageContext, Viewer } from './context.ts';
+import { isInNamespace, type PageContext, type Viewer } from './context.ts';
 import type { Form } from './form.ts';
-import { type ConsoleResponse, renderView, SECURITY_HEADERS, type View } from './frame.ts';
+import { type ConsoleResponse, type Frame, renderView, SECURITY_HEADERS, type View } from './frame.ts';
 import { link } from './html.ts';
+import { OUTSIDE_URL, parsePath, viewerInside } from './namespace-paths.ts';
 import { clusterPage } from './pages/cluster.ts';
 import { cronsHeader, cronsPage } from './pages/crons.ts';
 import { editPage, saveKey } from './pages/edit.ts';
@@ -16,13 +17,15 @@ import { downloadValue, keyPage } from './pages/key.ts';
 import { keysHeader, keysPage } from './pages/keys.ts';
 import { leasePage, leasesHeader, leasesPage, revokeLease, revokePage } from './pages/leases.ts';
 import { locksHeader, locksPage } from './pages/locks.ts';
+import { namespacesHeader, namespacesPage } from './pages/namespaces.ts';
 import { queuePage, queuesHeader, queuesPage } from './pages/queues.ts';
 import { isQueueAction, queueNotice, runQueueAction } from './queue-actions.ts';
 import { inline } from './text.ts';
 
 interface Route {
   readonly section: ConsoleSection;
-  readonly render: (context: PageContext) => Promise<View | ConsoleResponse>;
+  /** A string is a URL to redirect to. */
+  readonly render: (context: PageContext) => Promise<View | ConsoleResponse | string>;
   /** Shown above an error, so that the viewer can ask for something else. Default: the section's name. */
   readonly header?: (context: PageContext) => Content;
   /** What the viewer's roles do not allow, if the store denies permission. */
@@ -58,6 +61,7 @@ const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
   },
   lease: { section: 'Leases', render: leasePage, denied: 'reading all keys of this lease' },
   revoke: { section: 'Leases', render: revokePage, denied: 'reading all keys of this lease' },
+  namespaces: { section: 'Namespaces', render: namespacesPage, header: namespacesHeader, denied: 'this page' },
 };
 
 const READ_ONLY = 'this console is read-only: enable writes with --console write, or with the option allowWrites\n';
@@ -81,15 +85,23 @@ export async function respond(
   query: URLSearchParams,
   readForm: () => Promise<Form> = async () => ({ type: undefined, body: '' }),
 ): Promise<ConsoleResponse> {
-  const context = { ...viewer, query };
-  if (path === CONSOLE_ACTION) return method === 'POST' ? act(context, readForm) : notAllowed('POST');
-  const page = path === '' ? path : CONSOLE_PAGES.find((each) => each === path);
+  let target: ReturnType<typeof parsePath>;
+  try {
+    target = parsePath(path);
+  } catch (error) {
+    return plain(400, `${errorMessage(error)}\n`);
+  }
+  const { page: name, entered } = target;
+  const context = { ...(entered === null ? viewer : viewerInside(viewer, entered)), query, entered };
+  if (name === CONSOLE_ACTION) return method === 'POST' ? act(context, readForm) : notAllowed('POST');
+  const page = name === '' ? name : CONSOLE_PAGES.find((each) => each === name);
   if (page === undefined) return plain(404, '404 page not found\n');
   if (method !== 'GET' && method !== 'HEAD') return notAllowed('GET, HEAD');
   const route = ROUTES[page];
   const result = await route.render(context).catch((error: unknown) => errorView(context, route, error));
+  if (typeof result === 'string') return plain(303, '', { location: result });
   const notice = queueNotice(query) ?? noticeFor(query);
-  return 'body' in result ? result : renderView(result, route.section, describeMode(viewer), notice);
+  return 'body' in result ? result : renderView(result, frameOf(context, route.section, notice));
 }
 
 async function act(context: PageContext, readForm: () => Promise<Form>): Promise<ConsoleResponse> {
@@ -106,10 +118,10 @@ async function act(context: PageContext, readForm: () => Promise<Form>): Promise
     const next = await run();
     return typeof next === 'string'
       ? plain(303, '', { location: next })
-      : renderView({ ...next, isLive: false }, section, describeMode(context), null);
+      : renderView({ ...next, isLive: false }, frameOf(context, section));
   } catch (error) {
     const view = errorView(context, { section, denied: 'this change' }, error);
-    return renderView({ ...view, isLive: false }, section, describeMode(context), null);
+    return renderView({ ...view, isLive: false }, frameOf(context, section));
   }
 }
 
@@ -121,12 +133,18 @@ function errorView(context: PageContext, { section, header, denied }: Omit<Route
     title: section,
     status: STATUS_BY_CODE[code] ?? 503,
     header: header?.(context) ?? html`<h1>${section}</h1>`,
-    main: html`<p class="empty" role="alert">${code === 'unavailable' && html`<b class="wrong">The store is unavailable.</b> ${link('./', 'Show the cluster')}<br>`}${message}</p>`,
+    main: html`<p class="empty" role="alert">${code === 'unavailable' && html`<b class="wrong">The store is unavailable.</b> ${!isInNamespace(context) && link('./', 'Show the cluster')}<br>`}${message}</p>`,
   };
 }
 
-function describeMode({ user, allowWrites }: Viewer): Content {
-  return [user !== null && html`User ${inline(user)} · `, allowWrites ? 'Writes enabled' : 'Read-only'];
+function frameOf(context: PageContext, section: ConsoleSection, notice: string | null = null): Frame {
+  const { store, user, allowWrites, entered } = context;
+  return {
+    section,
+    notice,
+    mode: [user !== null && html`User ${inline(user)} · `, allowWrites ? 'Writes enabled' : 'Read-only'],
+    namespace: isInNamespace(context) ? { prefix: store.prefix, leaveUrl: entered && OUTSIDE_URL } : null,
+  };
 }
 
 function notAllowed(allow: string): ConsoleResponse {

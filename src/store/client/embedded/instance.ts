@@ -53,6 +53,7 @@ export interface InstanceOptions {
   readonly hasDefaultMemory?: boolean;
   readonly consensus?: Pick<MemberOptions, 'reads' | 'timing' | 'hashCheckIntervalMs' | 'domain' | 'leaderDomain'>;
   readonly console?: ConsoleSettings;
+  readonly monitoredNamespaces?: readonly string[];
   /** Receives the URL of the console's own port, if it has one. */
   readonly onConsole: (url: string) => void;
   /** Receives the reason why start-up is slow, once for each new reason. */
@@ -109,6 +110,7 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     keepHistory: options.keepHistory,
     memoryBytes: options.memoryBytes,
     hasDefaultMemory: options.hasDefaultMemory,
+    monitoredNamespaces: options.monitoredNamespaces,
     onFailed: (cause) => {
       const error = withInstanceAdvice(cause, directory);
       failed.reject(error);

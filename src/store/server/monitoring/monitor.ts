@@ -139,6 +139,8 @@ interface PeerHealth {
 export interface MonitorSources extends RequestLogOptions {
   readonly host: Host;
   readonly stats: KeyspaceStats;
+  /** Distinct prefixes of the namespaces that the operator has listed. */
+  readonly namespaces: readonly string[];
   readonly queues: QueueSampler;
   /** Whether pages that need no credentials may show the names of queues. */
   readonly showsNames: () => boolean;
@@ -187,6 +189,10 @@ export class Monitor implements Monitoring {
       ? repeat(SAMPLE_MS, onInterval)
       : sources.host.activity.repeat({ intervalMs: () => SAMPLE_MS, onInterval });
     this.#warnings = new WarningLog((line, fields) => sources.onLog?.(line, fields));
+  }
+
+  get namespaces(): readonly string[] {
+    return this.sources.namespaces;
   }
 
   /** Logs the warnings that are due. It runs with each sample, which a short-lived process may not reach. */

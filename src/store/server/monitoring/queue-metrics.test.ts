@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
-import { connect, op } from '../../../exports/coterie.ts';
+import { connect, op, open } from '../../../exports/coterie.ts';
 import { realEnvironment } from '../real-environment.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../served.fixture.ts';
+import { queueMetrics } from './queue-metrics.ts';
 import { QueueSampler } from './queue-sampler.ts';
 
 /** Returns the queue series of a complete scrape. */
-function scrape({ address }: Served): Promise<Map<string, number>> {
+function scrape({ address }: Pick<Served, 'address'>): Promise<Map<string, number>> {
   return until(
     async () => {
       const text = await (await fetch(`http://${address}/metrics`)).text();
@@ -64,6 +65,60 @@ for (const partitions of [0, 3]) {
     assert.equal(values.get(String.raw`jobs{queue="b\\u001b",state="waiting"}`), 2);
   });
 }
+
+test('/metrics shows the queues of the listed namespaces, and keeps equal names apart', async () => {
+  let address = '';
+  await using store = await open(':memory:', {
+    console: { port: 0, onListening: (url) => (address = new URL(url).host) },
+    monitoredNamespaces: ['t1/', 't1/', 't1/é"/', 'empty/'],
+  });
+  for (const [index, view] of [store, ...['t1/', 't1/é"/', 't10/'].map((each) => store.namespace(each))].entries())
+    await view.queue('mail').addMany(Array.from({ length: index + 1 }, () => ({ value: 0 })));
+  const done = store.namespace('t1/').queue('done');
+  await using _worker = done.work(async () => {});
+  await done.result(await done.add(0));
+
+  const values = await scrape({ address });
+  assert.deepEqual(
+    [...values].filter(([name]) => name.endsWith('queue="mail",state="waiting"}')).sort(([, a], [, b]) => a - b),
+    [
+      ['jobs{queue="mail",state="waiting"}', 1],
+      ['jobs{key_namespace="t1/",queue="mail",state="waiting"}', 2],
+      ['jobs{key_namespace="t1/é\\"/",queue="mail",state="waiting"}', 3],
+    ],
+  );
+  assert.equal(values.get('jobs_completed_total{key_namespace="t1/",queue="done"}'), 1);
+  assert.equal(values.get('workers{key_namespace="t1/",queue="done"}'), 1);
+
+  for (const monitoredNamespaces of ['t1/', ['t1'], [''], [1], Array(1_001).fill('t1/')])
+    await assert.rejects(open(':memory:', { monitoredNamespaces } as never), /monitoredNamespaces (must|has|may)/);
+});
+
+test('a namespace that cannot be read hides no other, and without names the queues of all are summed', async () => {
+  await using served = await serveMember();
+  await using store = connect(served.address, LONG_TIMEOUT);
+  const namespaces = Array.from({ length: 20 }, (_, at) => `t${at}/`);
+  await Promise.all(namespaces.map((prefix) => store.namespace(prefix).queue('mail').add(0)));
+  const sampler = new QueueSampler(
+    {
+      hasLeader: false,
+      isSharded: false,
+      catchUp: assert.fail,
+      environment: { ...realEnvironment, setTimer: () => () => {} },
+      async call(request) {
+        const [range] = request.type === 'txn' ? request.success : [];
+        if (range?.type === 'range' && /^(t0|queue)\//.test(Buffer.from(range.key).toString())) throw new Error('down');
+        return served.member.call(request, LONG_TIMEOUT);
+      },
+    },
+    namespaces,
+  );
+  const sample = await sampler.sample();
+  assert.deepEqual([sample.queues.length, sample.isComplete], [19, false]);
+  const anonymous = JSON.stringify(queueMetrics(sample, false));
+  assert.doesNotMatch(anonymous, /t1\/|mail/);
+  assert.match(anonymous, /\[\{"state":"waiting"\},19\]/);
+});
 
 test('a collection costs the same for any number of jobs, and is bounded and reused for many queues', async () => {
   await using served = await serveMember();

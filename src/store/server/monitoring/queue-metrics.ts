@@ -2,13 +2,13 @@ import { printableLines } from '../../../kernel/text/printable.ts';
 import type { QueueStatus } from '../../api/calls/queue-stats.ts';
 import { JobState } from '../../api/queue-keys.ts';
 import type { Family, Labels, Series } from './metrics.ts';
-import type { QueueSample } from './queue-sampler.ts';
+import type { InNamespace, QueueSample } from './queue-sampler.ts';
 
 const NAME_LENGTH_MAX = 256;
 
 /**
  * @param showsNames  false while authentication is enabled. `/metrics` needs no credentials and a queue's name is part
- *   of its keys, so each metric then has one value for all queues.
+ *   of its keys, so each metric then has one value for all queues of all namespaces.
  */
 export function queueMetrics({ queues, totals, isComplete }: QueueSample, showsNames: boolean): Family[] {
   const groups = showsNames ? byLabel(queues) : [[{}, queues] as const];
@@ -54,11 +54,24 @@ export function queueMetrics({ queues, totals, isComplete }: QueueSample, showsN
 }
 
 /** Queues whose names are equal once they are shortened and escaped share a series, because duplicates are invalid. */
-function byLabel<Queue extends { readonly name: string }>(
+function byLabel<Queue extends InNamespace & { readonly name: string }>(
   queues: readonly Queue[],
 ): (readonly [Labels, readonly Queue[]])[] {
-  const groups = Map.groupBy(queues, ({ name }) => printableLines(name.slice(0, NAME_LENGTH_MAX).toWellFormed()));
-  return [...groups].map(([queue, members]) => [{ queue }, members]);
+  const groups = new Map<string, readonly [Labels, Queue[]]>();
+  for (const queue of queues) {
+    const labels = labelsOf(queue.namespace, queue.name);
+    const id = JSON.stringify(labels);
+    const group = groups.get(id) ?? [labels, []];
+    group[1].push(queue);
+    groups.set(id, group);
+  }
+  return [...groups.values()];
+}
+
+/** The label is not `namespace`, which Prometheus sets to the Kubernetes namespace of the pod that it scrapes. */
+function labelsOf(namespace: string, name: string): Labels {
+  const queue = printableLines(name.slice(0, NAME_LENGTH_MAX).toWellFormed());
+  return namespace === '' ? { queue } : { key_namespace: printableLines(namespace), queue };
 }
 
 function sum(values: readonly number[]): number {

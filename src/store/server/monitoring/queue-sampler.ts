@@ -2,6 +2,7 @@
  * Reads the state of the queues for `/metrics`. Anyone who can connect may scrape, so the work is bounded: it starts
  * only on a scrape, one collection runs at a time, and a collection makes a limited number of small reads.
  */
+import { concatBytes } from '../../../kernel/data/concat-bytes.ts';
 import {
   findNames,
   type QueueStatus,
@@ -13,17 +14,29 @@ import { TxnRequest } from '../../api/kv_pb.ts';
 import { isRefused } from '../../api/refusal.ts';
 import type { Member } from '../api.ts';
 
+export interface InNamespace {
+  /** The prefix of the queue's namespace, or '' if it is in none. */
+  readonly namespace: string;
+}
+
 export interface QueueSample {
-  readonly queues: readonly QueueStatus[];
-  readonly totals: readonly QueueTotals[];
+  readonly queues: readonly (QueueStatus & InNamespace)[];
+  readonly totals: readonly (QueueTotals & InNamespace)[];
   /** False if a read failed, a limit was reached, or the scrape could not wait for the collection. */
   readonly isComplete: boolean;
 }
 
+interface Found {
+  readonly queues: (QueueStatus & InNamespace)[];
+  readonly totals: (QueueTotals & InNamespace)[];
+}
+
 type Source = Pick<Member, 'call' | 'catchUp' | 'hasLeader' | 'isSharded' | 'environment'>;
 
+/** Both limits apply to all namespaces together. */
 const QUEUES_MAX = 1_000;
 const READS_MAX = 4_000;
+const NAMESPACES_PER_BATCH = 8;
 const CATCH_UP_TIMEOUT_MS = 250;
 const READ_TIMEOUT_MS = 2_000;
 const SCRAPE_WAIT_MS = 2_000;
@@ -36,11 +49,14 @@ const NOTHING: QueueSample = { queues: [], totals: [], isComplete: false };
 
 export class QueueSampler {
   readonly #member: Source;
+  readonly #namespaces: readonly string[];
   #collecting: Promise<QueueSample> | null = null;
   #last = { sample: NOTHING, atMs: Number.NEGATIVE_INFINITY, reads: 0 };
 
-  constructor(member: Source) {
+  /** @param namespaces  distinct prefixes whose queues are read too */
+  constructor(member: Source, namespaces: readonly string[] = []) {
     this.#member = member;
+    this.#namespaces = namespaces;
   }
 
   /** Waits at most `SCRAPE_WAIT_MS`, and never rejects. */
@@ -61,8 +77,7 @@ export class QueueSampler {
 
   async #collect(): Promise<QueueSample> {
     const member = this.#member;
-    const queues: QueueStatus[] = [];
-    const totals: QueueTotals[] = [];
+    const found: Found = { queues: [], totals: [] };
     let reads = 0;
     const read: ReadRanges = async (ranges) => {
       reads += 1;
@@ -74,23 +89,50 @@ export class QueueSampler {
       if (isRefused(response)) throw new Error(response.message);
       return response.responses.filter((each) => each.type === 'range');
     };
-    const isComplete = await this.#readQueues(read, queues, totals).catch(() => false);
-    const sample = { queues, totals, isComplete };
+    const isComplete = await this.#readNamespaces(read, found).catch(() => false);
+    const sample = { ...found, isComplete };
     this.#last = { sample, atMs: member.environment.realNow(), reads };
     return sample;
   }
 
-  /** Appends to the lists, so that a failure keeps what was read. Returns false if there are too many queues. */
-  async #readQueues(read: ReadRanges, queues: QueueStatus[], totals: QueueTotals[]): Promise<boolean> {
+  /** A namespace that cannot be read, as when its shard is down, does not hide the others. Returns whether all were read. */
+  async #readNamespaces(read: ReadRanges, found: Found): Promise<boolean> {
     if (this.#member.hasLeader) await this.#member.catchUp(CATCH_UP_TIMEOUT_MS);
-    for await (const names of findNames(read, 'queue')) {
-      for (const queue of await Promise.all(names.map((name) => readQueue(read, name, Date.now)))) {
-        if (queue.totals !== null && totals.length < QUEUES_MAX) totals.push(queue.totals);
-        if (queue.status === null) continue;
-        if (queues.length === QUEUES_MAX) return false;
-        queues.push(queue.status);
-      }
+    const readOne = (namespace: string): Promise<boolean> => readQueues(read, namespace, found).catch(() => false);
+    // The queues outside namespaces come first, so that listing a namespace never displaces them.
+    const results = [await readOne('')];
+    for (let at = 0; at < this.#namespaces.length; at += NAMESPACES_PER_BATCH) {
+      const batch = this.#namespaces.slice(at, at + NAMESPACES_PER_BATCH);
+      results.push(...(await Promise.all(batch.map(readOne))));
     }
-    return true;
+    return !results.includes(false);
   }
+}
+
+/** Appends to the lists, so that a failure keeps what was read. Returns false if there are too many queues. */
+async function readQueues(readStore: ReadRanges, namespace: string, { queues, totals }: Found): Promise<boolean> {
+  const read = inNamespace(readStore, Buffer.from(namespace));
+  for await (const names of findNames(read, 'queue')) {
+    for (const queue of await Promise.all(names.map((name) => readQueue(read, name, Date.now)))) {
+      if (queue.totals !== null && totals.length < QUEUES_MAX) totals.push({ ...queue.totals, namespace });
+      if (queue.status === null) continue;
+      if (queues.length === QUEUES_MAX) return false;
+      queues.push({ ...queue.status, namespace });
+    }
+  }
+  return true;
+}
+
+/** The ranges of a queue are never open-ended, so both bounds only need the prefix. */
+function inNamespace(read: ReadRanges, prefix: Uint8Array): ReadRanges {
+  const prefixed = (key: Uint8Array): Uint8Array => (key.length === 0 ? key : concatBytes([prefix, key]));
+  return async (ranges) => {
+    const results = await read(
+      ranges.map((range) => ({ ...range, key: prefixed(range.key), end: prefixed(range.end) })),
+    );
+    return results.map((result) => ({
+      ...result,
+      kvs: result.kvs.map(({ key, version }) => ({ key: key.subarray(prefix.length), version })),
+    }));
+  };
 }

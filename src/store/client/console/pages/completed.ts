@@ -8,7 +8,7 @@ import type { KeyValue } from '../../kv/key-value.ts';
 import { keysRead } from '../../kv/results.ts';
 import { firstKeys } from '../../recipes/queue/batches.ts';
 import { type JobOutcome, outcomeFormat } from '../../recipes/queue/records/job-record.ts';
-import type { Store } from '../../store.ts';
+import type { Namespace } from '../../store.ts';
 import { link } from '../html.ts';
 import { jobUrl, queueKeys } from '../job-links.ts';
 import type { QueueHealth } from '../queue-health.ts';
@@ -30,7 +30,7 @@ interface Completion {
   readonly outcome: JobOutcome;
 }
 
-export async function completedJobs(store: Store, { name }: QueueHealth): Promise<Content> {
+export async function completedJobs(store: Namespace, { name }: QueueHealth): Promise<Content> {
   const keys = queueKeys(name);
   const { sortedKeys } = COMPLETED_LIMITS;
   const range = { prefix: keys.outcome('') };
@@ -51,7 +51,7 @@ ${note(html`At most ${JOBS_PER_PAGE} jobs are shown. Others can be found by id f
 }
 
 /** Adds the first page of completed jobs among `candidates` to `found`. Resolves with false if a limit comes first. */
-async function readCompleted(store: Store, candidates: readonly string[], found: Completion[]): Promise<boolean> {
+async function readCompleted(store: Namespace, candidates: readonly string[], found: Completion[]): Promise<boolean> {
   let bytes = 0;
   for (let at = 0; at < candidates.length && found.length < JOBS_PER_PAGE; at += OUTCOMES_PER_READ) {
     if (at >= COMPLETED_LIMITS.readOutcomes || bytes > JOB_BYTES_MAX) return false;

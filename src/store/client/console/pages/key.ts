@@ -6,7 +6,7 @@ import { figures, note } from '../../../pages/elements.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
-import type { Store } from '../../store.ts';
+import type { Namespace } from '../../store.ts';
 import { mayWrite, numberParameter, orRefusal, type PageContext } from '../context.ts';
 import { renderDiff } from '../diff.ts';
 import { toEditable } from '../editable.ts';
@@ -106,7 +106,12 @@ interface History {
  * Walks back from `newest`, the key at `revision`, with one read per version. A watch from the oldest revision would be
  * exact across deletions, but it would scan the history of the whole store.
  */
-async function readHistory(store: Store, key: Uint8Array, newest: KeyValue | null, revision: number): Promise<History> {
+async function readHistory(
+  store: Namespace,
+  key: Uint8Array,
+  newest: KeyValue | null,
+  revision: number,
+): Promise<History> {
   const changes: History['changes'][number][] = [];
   let [at, bytes, searches] = [revision, 0, 0];
   let kv: KeyValue | null | 'compacted' = newest;
@@ -135,7 +140,7 @@ async function readHistory(store: Store, key: Uint8Array, newest: KeyValue | nul
  * Looks for a revision that deleted the key, which does not exist at `absentAt`. Probes backwards in growing steps until
  * the key exists or history ends, and then bisects. It can step over a key that existed only briefly.
  */
-async function findDeletion(store: Store, key: Uint8Array, absentAt: number): Promise<number | null | 'compacted'> {
+async function findDeletion(store: Namespace, key: Uint8Array, absentAt: number): Promise<number | null | 'compacted'> {
   const probe = async (revision: number): Promise<'present' | 'absent' | 'compacted'> => {
     await yieldIfDue(store);
     const read = await orRefusal('compacted', store.commit({ success: [op.get(key, { revision, keysOnly: true })] }));

@@ -10,6 +10,7 @@ import type { View } from '../frame.ts';
 import { link, pager, table, url } from '../html.ts';
 import { keyLink, keyParameters, resolveStart, URL_KEY_BYTES_MAX } from '../key-links.ts';
 import { findSubprefixes, readableParts, scanKeys } from '../key-scan.ts';
+import { canEnter, enterUrl } from '../namespace-paths.ts';
 import { escapeBytes, inline, unescapeBytes } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';
 
@@ -31,7 +32,8 @@ export function keysHeader({ query }: PageContext): Html {
 export async function keysPage(context: PageContext): Promise<View> {
   const { query, store, readable } = context;
   const search = { prefix: query.get('prefix') ?? '', contains: query.get('contains') ?? '' };
-  const prefix = toByteString(unescapeBytes(search.prefix));
+  const prefixBytes = unescapeBytes(search.prefix);
+  const prefix = toByteString(prefixBytes);
   const contains = Buffer.from(unescapeBytes(search.contains));
   const frame = { title: 'Keys', header: keysHeader(context) };
   const parts = readableParts(context, prefix);
@@ -70,6 +72,7 @@ ${note([
   html`${count} ${count === 1 ? 'key' : 'keys'}${prefix !== '' && ' with this prefix'}.`,
   isSearch && html` This page searched ${examined} of them.`,
   readable !== null && ' Only the keys that your roles may read are shown.',
+  canEnter(context, prefixBytes) && html` ${link(enterUrl(context, prefixBytes), 'Open as a namespace')}`,
 ])}
 ${table(['Key', 'Value', 'Size', 'Revision'], rows, ifEmpty)}
 ${pager(start === '' ? null : url('keys', search), next, isSearch ? 'Continue the search' : 'Next page')}`;

@@ -6,10 +6,9 @@
 import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import { isWaiter, SLASH, waiterPrefix } from '../../../api/lock-keys.ts';
-import { leaseDigits } from '../../../machine/lease/leases.ts';
 import { note } from '../../../pages/elements.ts';
 import { CANDIDATES } from '../../recipes/lock/holder.ts';
-import { orRefusal, type PageContext } from '../context.ts';
+import { isInNamespace, orRefusal, type PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
 import { waiterReader } from '../holders.ts';
 import { link, pager, table, url } from '../html.ts';
@@ -27,8 +26,8 @@ const KEYS_OF_LOCK = 10_000;
 const WAITERS_SHOWN = 100;
 const LOCKS_PER_SCAN = 50;
 const PREVIEW_BYTES = 100;
-/** The keys of a queue's or cron's workers look like those of a lock. */
-const WORKERS = /^(?:queue|cron)\/[^/]+\/workers$/;
+/** The keys of a queue's or cron's workers, and the records of candidates, look like those of a lock, in any namespace. */
+const NOT_LOCKS = new RegExp(`(?:^|/)(?:(?:queue|cron)/[^/]+/workers|${CANDIDATES})$`);
 const SEMAPHORES =
   'Elections and semaphores are locks too. Clients of etcd and of releases before 0.4 record neither their process nor the permits of a semaphore.';
 
@@ -45,13 +44,13 @@ export async function locksPage(context: PageContext): Promise<View> {
 
 async function listLocks(context: PageContext): Promise<Content> {
   const { waiterKeys, next, isCut } =
-    context.readable === null ? await findInLeases(context) : await findInKeys(context);
+    context.readable === null && !isInNamespace(context) ? await findInLeases(context) : await findInKeys(context);
   const names = new Set(waiterKeys.map((key) => toByteString(key.subarray(0, key.lastIndexOf(SLASH)))));
   const readWaiter = waiterReader(context.store);
   const rows: Content[][] = [];
   let isRestricted = context.readable !== null;
   for (const text of [...names].sort()) {
-    if (WORKERS.test(text) || text === CANDIDATES) continue;
+    if (NOT_LOCKS.test(text)) continue;
     const name = fromByteString(text);
     const scan = await orRefusal('permissionDenied', readWaiters(context, name, KEYS_IN_LIST));
     if (scan === 'permissionDenied') {
@@ -99,15 +98,15 @@ interface FoundWaiters {
 }
 
 async function findInLeases(context: PageContext): Promise<FoundWaiters> {
-  const { leases, last } = await readLeasePage(context, LEASES_PER_PAGE, KEYS_PER_LEASE);
+  const { leases, next } = await readLeasePage(context, LEASES_PER_PAGE, KEYS_PER_LEASE);
   return {
     waiterKeys: leases.flatMap(({ id, keys }) => keys.filter((key) => isWaiter({ key, lease: id }))),
-    next: last === null ? null : url('locks', { after: leaseDigits(last) }),
+    next: next && url('locks', next),
     isCut: leases.some(({ keys }) => keys.length > KEYS_PER_LEASE),
   };
 }
 
-/** For a user who may read only some keys, and so may not list leases. */
+/** For a namespace, and for a user who may read only some keys, and so may not list leases. */
 async function findInKeys(context: PageContext): Promise<FoundWaiters> {
   const { found, last } = await scanKeys(context, {
     prefix: '',

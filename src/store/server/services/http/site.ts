@@ -1,6 +1,6 @@
 import { isLoopback } from '../../../../runtimes/host/net/endpoint.ts';
 import { countRefusal } from '../../../../runtimes/host/net/refusals.ts';
-import { CONSOLE_ACTION, CONSOLE_BODY_BYTES_MAX, CONSOLE_PAGES } from '../../../api/console.ts';
+import { CONSOLE_ACTION, CONSOLE_BODY_BYTES_MAX, CONSOLE_PAGES, splitConsolePath } from '../../../api/console.ts';
 import type { MemberStatus } from '../../../api/member-status.ts';
 import { checkCrossSite } from '../../../api/security/host-check.ts';
 import { UNAUTHENTICATED } from '../../../machine/auth/principal.ts';
@@ -14,6 +14,8 @@ import { probe } from './probes.ts';
 /** What the services need from a member's monitor. `start.ts` supplies it, so that they do not import `monitoring/`. */
 export interface Monitoring {
   readonly calls: CallCounts;
+  /** Prefixes of the namespaces whose queues and crons the cluster page also checks. */
+  readonly namespaces: readonly string[];
   /** Returns the metrics in Prometheus's text format. */
   renderMetrics(status: MemberStatus): Promise<string>;
   /** Returns the cluster's status page, with links to the console's other pages if it is served. */
@@ -27,10 +29,10 @@ export interface MemberConsole {
   /** Answers an authenticated request, with the permissions of `principal`. */
   respond(member: Member, principal: string, request: HttpRequest, calls?: CallCounts): Promise<HttpResponse>;
   /** Checks the queues and crons that `principal` may read. It never rejects, and waits only a few seconds. */
-  findProblems(member: Member, principal: string): Promise<DataProblems>;
+  findProblems(member: Member, principal: string, namespaces: readonly string[]): Promise<DataProblems>;
 }
 
-const CONSOLE_PATHS = new Set([...CONSOLE_PAGES, CONSOLE_ACTION].map((page) => `/${page}`));
+const CONSOLE_PATHS = new Set<string>([...CONSOLE_PAGES, CONSOLE_ACTION]);
 const ANONYMOUS_REMOTE = {
   status: 403,
   body:
@@ -87,11 +89,11 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
       return notChecked('the console shows no data under this host name, or to other sites');
     if (isExposed(principal, request))
       return notChecked("without authentication, the console shows data only on the member's machine");
-    return console.findProblems(member, principal);
+    return console.findProblems(member, principal, monitor?.namespaces ?? []);
   };
   const site: Site = async (request) => {
     const { url, host } = request;
-    if (console !== undefined && CONSOLE_PATHS.has(url.pathname)) {
+    if (console !== undefined && isConsolePath(url.pathname)) {
       return asUser(request, checkBrowser(request), async (principal) =>
         isExposed(principal, request) ? ANONYMOUS_REMOTE : console.respond(member, principal, request, monitor?.calls),
       );
@@ -104,5 +106,14 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
   };
   return console === undefined
     ? site
-    : Object.assign(site, { post: { path: `/${CONSOLE_ACTION}`, bodyBytesMax: CONSOLE_BODY_BYTES_MAX } });
+    : Object.assign(site, { post: { accepts: isActionPath, bodyBytesMax: CONSOLE_BODY_BYTES_MAX } });
+}
+
+function isConsolePath(path: string): boolean {
+  const { segment, page } = splitConsolePath(path.slice(1));
+  return segment !== null || CONSOLE_PATHS.has(page);
+}
+
+function isActionPath(path: string): boolean {
+  return splitConsolePath(path.slice(1)).page === CONSOLE_ACTION;
 }

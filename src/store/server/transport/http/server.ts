@@ -66,7 +66,7 @@ export class HttpServer {
     };
     const arrived = Promise.withResolvers<void>();
     const { post } = this.#site;
-    const isPost = exchange.method === 'POST' && post !== undefined && url?.pathname === post.path;
+    const isPost = exchange.method === 'POST' && post !== undefined && url !== null && post.accepts(url.pathname);
     const chunks: Buffer[] = [];
     let bodyBytes = 0;
     const onData = (bytes: Buffer): void => {

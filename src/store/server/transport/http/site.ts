@@ -28,6 +28,6 @@ export interface HttpResponse {
 /** Handles a GET or HEAD request. Resolves with null for an unknown path, which becomes a 404. */
 export interface Site {
   (request: HttpRequest): Promise<HttpResponse | null>;
-  /** A path that also gets POST requests, and the largest body that is kept for it. */
-  readonly post?: { readonly path: string; readonly bodyBytesMax: number };
+  /** The paths that also get POST requests, and the largest body that is kept for them. */
+  readonly post?: { readonly accepts: (path: string) => boolean; readonly bodyBytesMax: number };
 }
