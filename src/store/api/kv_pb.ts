@@ -62,17 +62,25 @@ export interface RangeRequest {
    */
   readonly workerCount?: number;
   readonly workerIndex?: number;
+  /**
+   * Replaces `worker_count` for a queue whose keys follow a prefix of `namespace_length` bytes. It is a field of its
+   * own, so that members of 0.5, which would hash the wrong part of each key, leave out no job.
+   */
+  readonly namespaceWorkerCount?: number;
+  readonly namespaceLength?: number;
 }
 export const RangeRequest: Codec<RangeRequest> = message(() => ({
   type: 'range', key: read.bytes(1), end: read.bytes(2), limit: read.whole(3), revision: read.whole(4),
   order: read.name(5, SortOrder, 'order'), sortBy: read.name(6, SortTarget, 'sortBy'), stale: read.bool(7),
   keysOnly: read.bool(8), countOnly: read.bool(9), minModRevision: read.whole(10), maxModRevision: read.whole(11),
   minCreateRevision: read.whole(12), maxCreateRevision: read.whole(13), uncounted: read.bool(100),
-  ...read.optional('workerCount', read.whole, 101), ...read.optional('workerIndex', read.whole, 102)
+  ...read.optional('workerCount', read.whole, 101), ...read.optional('workerIndex', read.whole, 102),
+  ...read.optional('namespaceWorkerCount', read.whole, 103), ...read.optional('namespaceLength', read.whole, 104)
 }), (m) => {
-  write.whole(102, m.workerIndex); write.whole(101, m.workerCount); write.bool(100, m.uncounted);
-  write.whole(13, m.maxCreateRevision); write.whole(12, m.minCreateRevision); write.whole(11, m.maxModRevision);
-  write.whole(10, m.minModRevision); write.bool(9, m.countOnly); write.bool(8, m.keysOnly); write.bool(7, m.stale);
+  write.whole(104, m.namespaceLength); write.whole(103, m.namespaceWorkerCount); write.whole(102, m.workerIndex);
+  write.whole(101, m.workerCount); write.bool(100, m.uncounted); write.whole(13, m.maxCreateRevision);
+  write.whole(12, m.minCreateRevision); write.whole(11, m.maxModRevision); write.whole(10, m.minModRevision);
+  write.bool(9, m.countOnly); write.bool(8, m.keysOnly); write.bool(7, m.stale);
   write.name(6, SortTarget, m.sortBy, 'sortBy'); write.name(5, SortOrder, m.order, 'order'); write.whole(4, m.revision);
   write.whole(3, m.limit); write.bytes(2, m.end); write.bytes(1, m.key);
 });

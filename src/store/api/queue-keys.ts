@@ -124,9 +124,16 @@ export function preferredWorker(id: string, workerCount: number): number {
 /**
  * Returns a test for the state keys, as byte strings, in a range of one state that starts at `from`. The test fails only
  * for a job for which another worker is first in line.
+ * @param namespaceLength  the number of bytes before `queue/`
  */
-export function workerFilter(from: string, workerIndex: number, workerCount: number): (key: string) => boolean {
-  const statePrefixLength = from.split('/', 3).join('/').length + 1; // `queue/NAME/STATE/`
+export function workerFilter(
+  from: string,
+  workerIndex: number,
+  workerCount: number,
+  namespaceLength: number,
+): (key: string) => boolean {
+  const statePrefix = from.slice(namespaceLength).split('/', 3).join('/'); // `queue/NAME/STATE`
+  const statePrefixLength = namespaceLength + statePrefix.length + 1;
   return (key) => {
     const id = key.slice(key.indexOf('/', statePrefixLength) + 1);
     return preferredWorker(id, workerCount) === workerIndex || NOT_ASCII.test(id);

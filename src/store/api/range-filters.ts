@@ -7,6 +7,11 @@ export function isFiltered(request: RangeRequest): boolean {
     request.maxModRevision !== 0 ||
     request.minCreateRevision !== 0 ||
     request.maxCreateRevision !== 0 ||
-    (request.workerCount ?? 0) > 1
+    workerCountOf(request) > 1
   );
+}
+
+/** Returns the number of workers among which the request divides a queue's jobs. Below 2, it leaves out no job. */
+export function workerCountOf({ workerCount, namespaceWorkerCount }: RangeRequest): number {
+  return namespaceWorkerCount ?? workerCount ?? 0;
 }

@@ -6,7 +6,7 @@ import { assert } from '../../../kernel/assert.ts';
 import type { Permission } from '../../api/auth_pb.ts';
 import { compareBytes } from '../../api/byte-string.ts';
 import type { StoreRefusal, StoreResponse } from '../../api/command_pb.ts';
-import type { KeyValue, Operation, OperationResponse } from '../../api/kv_pb.ts';
+import type { KeyValue, Operation, OperationResponse, RangeRequest } from '../../api/kv_pb.ts';
 import { refuse } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
@@ -87,6 +87,7 @@ export class PrefixedBackend implements Backend {
   #operation(operation: Operation): Operation {
     switch (operation.type) {
       case 'range':
+        return this.#range(this.#withWorkerFilter(operation));
       case 'delete':
         return this.#range(operation);
       case 'put':
@@ -105,6 +106,13 @@ export class PrefixedBackend implements Backend {
     const key = this.#withPrefix(range.key);
     if (range.end.length === 0) return { ...range, key };
     return { ...range, key, end: isUnbounded(range.end) ? this.#end : this.#withPrefix(range.end) };
+  }
+
+  /** The store finds a job's id by its place in the key, so it must be told how much of the key is the prefix. */
+  #withWorkerFilter(request: RangeRequest): RangeRequest {
+    if (request.workerCount === undefined) return request;
+    const { workerCount, ...others } = request;
+    return { ...others, namespaceWorkerCount: workerCount, namespaceLength: this.#prefix.length };
   }
 
   #response(response: StoreResponse): StoreResponse {

@@ -184,3 +184,19 @@ test("a worker's range leaves out other workers' jobs, except those whose id is 
   }
   for (const workerCount of [-1, 0, 1]) assert.deepEqual(idsFor({ workerCount, workerIndex: 5 }), ids);
 });
+
+test("a worker's range in a namespace leaves out the same jobs as outside", () => {
+  const store = new StoreMachine(new MemoryStorage());
+  const ids = ['a', 'b', 'c', 'd/e', 'f/', 'g', 'h', 'i'];
+  for (const namespace of ['t/', 'a/b/c/d/é/']) {
+    const [from, end] = [bytes(`${namespace}queue/q/waiting/`), bytes(`${namespace}queue/q/waiting0`)];
+    for (const [at, id] of ids.entries()) execute(store, put(bytes(`${text(from)}${at}/${id}`), bytes(id)));
+    const share = { namespaceWorkerCount: 3, workerIndex: 1, namespaceLength: bytes(namespace).length };
+    const response = ask(store, range(from, { end, ...share }));
+    assert.ok(response.type === 'range');
+    assert.deepEqual(
+      response.kvs.map(({ value }) => text(value)),
+      ids.filter((id) => preferredWorker(id, 3) === 1),
+    );
+  }
+});

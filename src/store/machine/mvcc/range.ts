@@ -1,7 +1,7 @@
 import { compareBytes, toByteString } from '../../api/byte-string.ts';
 import type { KeyValue, RangeRequest, RangeResponse, SortTarget } from '../../api/kv_pb.ts';
 import { workerFilter } from '../../api/queue-keys.ts';
-import { isFiltered } from '../../api/range-filters.ts';
+import { isFiltered, workerCountOf } from '../../api/range-filters.ts';
 import { spanOf } from '../../api/span.ts';
 import type { HistoryReader, Slices } from './history-reader.ts';
 import type { Version } from './index-nodes.ts';
@@ -50,8 +50,10 @@ function isCutBeforeSorted(request: RangeRequest): boolean {
 
 export function keyFilter(request: RangeRequest): (found: Version) => boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
-  const { workerCount = 0, workerIndex = 0 } = request;
-  const isForWorker = workerCount > 1 ? workerFilter(toByteString(request.key), workerIndex, workerCount) : null;
+  const { workerIndex = 0, namespaceLength = 0 } = request;
+  const workerCount = workerCountOf(request);
+  const isForWorker =
+    workerCount > 1 ? workerFilter(toByteString(request.key), workerIndex, workerCount, namespaceLength) : null;
   return ({ key, modRevision, createRevision }) =>
     (isForWorker === null || isForWorker(key)) &&
     (maxModRevision === 0 || modRevision <= maxModRevision) &&

@@ -9,9 +9,9 @@ const calm = (program) => simulate({ seed: 1, members: 1, faults: [], shrink: fa
 const times = (length, make) => Array.from({ length }, (_, index) => make(index));
 
 /** Has three workers work a backlog beside `full` others. */
-function workBacklog(t, full, optionsOf) {
+function workBacklog(t, full, optionsOf, viewOf = (store) => store) {
   return calm(async ({ store, connect }) => {
-    const [queue, own] = [store.queue('q'), connect('free')];
+    const [queue, own] = [viewOf(store).queue('q'), viewOf(connect('free'))];
     await queue.addMany(times(full, (value) => ({ value })));
     const workers = times(full, () => queue.work(() => new Promise(() => {})));
     while ((await queue.counts()).waiting > 0) await store.clock.wait(100);
@@ -45,4 +45,10 @@ for (const [kind, optionsOf] of sample(Object.entries(BACKLOGS), ([kind]) => kin
 test('full workers do not slow the free ones if the store does not filter by share, like etcd', (t) => {
   t.mock.getter(Peers.prototype, 'share', () => ({ workerIndex: 0, workerCount: 1 }));
   return checkBacklog(t, BACKLOGS.plain);
+});
+
+test('a backlog in a namespace costs as many requests as outside', async (t) => {
+  const outside = await workBacklog(t, 5, BACKLOGS.plain);
+  for (const prefix of ['t/', 'a/b/c/d/é/'])
+    assert.deepEqual(await workBacklog(t, 5, BACKLOGS.plain, (store) => store.namespace(prefix)), outside);
 });
