@@ -16,6 +16,7 @@ import {
 } from '../../src/store/api/election_pb.ts';
 import { LeaseGrantRequest, leaseService } from '../../src/store/api/lease_pb.ts';
 import { LockRequest, lockService, UnlockRequest } from '../../src/store/api/lock_pb.ts';
+import { storeInNamespace } from '../../src/store/client/namespace.fixture.ts';
 import { embedded } from '../../src/store/client/recipes/embedded.fixture.ts';
 import { lockSuite } from '../../src/store/client/recipes/lock/lock.suite.ts';
 import { queueSuite } from '../../src/store/client/recipes/queue/queue.suite.ts';
@@ -94,6 +95,7 @@ for (const { name, skip, start } of SERVERS) {
       await store.delete({ prefix: '' });
       return { store, tearDown: () => store.close() };
     });
+    if (name === 'a real etcd') storeSuite('a namespace', () => storeInNamespace(connectTo(), connectTo()));
 
     it('serves locks to clients that have no recipe of their own', async () => {
       using client = new TestClient(address);

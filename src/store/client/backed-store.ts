@@ -8,7 +8,7 @@ import type { KeyValue } from './kv/key-value.ts';
 import { positive } from './kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions } from './kv/options/call-options.ts';
 import { warnOfUnknownOptions } from './kv/options/unknown-options.ts';
-import { describeScope, prefixOf, setScope } from './kv/scope.ts';
+import { describePrefix, prefixOf, setScope } from './kv/scope.ts';
 import { backgroundIterator, traced } from './kv/traces.ts';
 import { warnOnce } from './kv/warnings.ts';
 import { nestedPrefix, OpenNamespaces } from './namespaces.ts';
@@ -102,7 +102,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
 
   protected override closedMessage(): string {
     if (this.#shared.root.isClosed) return super.closedMessage();
-    return `${describeScope(this)} is closed: call namespace() on an open store or namespace to get a new view`;
+    return `${describePrefix(this.prefix)} is closed: call namespace() on an open store or namespace to get a new view`;
   }
 
   lock(name: string, options: IfAvailable): Promise<Held | null>;
@@ -209,7 +209,7 @@ class BackedNamespace extends BackedStore {
   }
 
   #notOffered(call: string): InvalidArgumentError {
-    const problem = `${describeScope(this)} has no ${call}(), because that acts on the whole store`;
+    const problem = `${describePrefix(this.prefix)} has no ${call}(), because that acts on the whole store`;
     return new InvalidArgumentError(`${problem}: call it on the result of open() or connect()`);
   }
 }

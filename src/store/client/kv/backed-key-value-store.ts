@@ -37,6 +37,7 @@ import {
 } from './conditional-writes.ts';
 import { ClosedError, InvalidArgumentError, RefusedError, UnknownOutcomeError } from './errors.ts';
 import { getMany } from './get-many.ts';
+import { requireOwnOperations } from './handles.ts';
 import { Counters } from './increment.ts';
 import type { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
@@ -214,6 +215,7 @@ export class BackedKeyValueStore implements KeyValueStore {
   async commit(txn: Txn, options: ReadOptions = {}): Promise<TxnResult> {
     const request = op.txn(txn);
     checkCommitOptions(request, options, READ_OPTIONS);
+    requireOwnOperations(this, [request]);
     if (nestingDepth(this) > 0 && !isReadOnly(request))
       warnIfInBody(this, 'store.txn(), store.commit() or a recipe that writes');
     try {

@@ -24,7 +24,6 @@ export function prefixOf(store: object): Uint8Array {
 }
 
 /** Names a store or a namespace in an error. */
-export function describeScope(store: object): string {
-  const prefix = prefixOf(store);
+export function describePrefix(prefix: Uint8Array): string {
   return prefix.length === 0 ? 'the whole store' : `namespace "${toText(prefix)}"`;
 }

@@ -184,8 +184,8 @@ export class Attempt implements OpenTransaction {
     this.#commitListeners.push(listener);
   }
 
-  belongsTo(store: object): boolean {
-    return this.#store === store;
+  get store(): object {
+    return this.#store;
   }
 
   /** Runs the body, and waits for the calls that it has left running. */

@@ -8,8 +8,10 @@ import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { describe } from '../bytes.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import { ConditionFailedError, InvalidArgumentError, RefusedError, UnavailableError } from '../errors.ts';
+import { requireOwnConditions, requireSamePrefix } from '../handles.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
 import type { OptionNames } from '../options/unknown-options.ts';
+import { prefixOf, rootOf } from '../scope.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { commitIf, WRITES_MAX } from './commit-if.ts';
 import { asBody, asWrite, isCalledByBody, nestingDepth, warnOfOutsideWrite } from './outside-writes.ts';
@@ -61,6 +63,7 @@ export async function retryOnConflict<R>(
   { signal, commit, if: condition = [] }: RunOptions<R>,
 ): Promise<R> {
   const conditions = [condition].flat().map(validCondition);
+  requireOwnConditions(store, conditions);
   const queue = queueOf(store);
   const turn = new Turn(queue, store.clock);
   const tryCommit = async (attempt: Attempt, result: R): Promise<boolean> => {
@@ -119,12 +122,19 @@ export function joinTransaction(store: KeyValueStore, transaction: Transaction, 
     const expected = 'the tx that store.transact() or job.transact() passes to its function';
     throw new InvalidArgumentError(`in() of ${recipe} takes ${expected}: got ${describe(transaction)}`);
   }
-  if (!transaction.belongsTo(store)) {
+  if (transaction.store !== store) refuseOtherStore(store, transaction.store, recipe);
+  transaction.checkOpen();
+  return transaction;
+}
+
+function refuseOtherStore(ofRecipe: object, ofTransaction: object, recipe: string): never {
+  if (rootOf(ofRecipe) !== rootOf(ofTransaction)) {
     const remedy = 'create both from the same result of open() or connect()';
     throw new InvalidArgumentError(`${recipe} belongs to another store than this transaction: ${remedy}`);
   }
-  transaction.checkOpen();
-  return transaction;
+  requireSamePrefix(recipe, prefixOf(ofRecipe), prefixOf(ofTransaction));
+  const problem = `${recipe} and this transaction belong to different views of a namespace, one of which is closed`;
+  throw new InvalidArgumentError(`${problem}: create both from the view that is open`);
 }
 
 /** Rejects the transactions that wait for their turn. Call it when the store closes. */

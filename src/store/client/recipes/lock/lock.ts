@@ -11,6 +11,7 @@ import type { Compare } from '../../../api/kv_pb.ts';
 import { type Bytes, toBytes, toKey } from '../../kv/bytes.ts';
 import { rejectForCaller } from '../../kv/caller-stack.ts';
 import { LeaseLostError, RefusedError } from '../../kv/errors.ts';
+import { asHandleOf } from '../../kv/handles.ts';
 import { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import type { Lease } from '../../kv/lease.ts';
@@ -175,7 +176,7 @@ class HeldLock implements Term {
     this.#lease = lease;
     this.token = entry.createRevision;
     this.signal = lease.signal;
-    this.holds = entryExists(entry);
+    this.holds = asHandleOf(store, 'lock.holds', entryExists(entry));
     // An operator can break a lock by deleting its key. The lease survives that, so poll to check that the key still
     // exists.
     this.#stopNextCheck = inBackground(() => this.#checkLater());

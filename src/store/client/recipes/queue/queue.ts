@@ -1,6 +1,7 @@
 import type { Operation } from '../../../api/kv_pb.ts';
 import { describe } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
+import { asHandleOf } from '../../kv/handles.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive } from '../../kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, READ_OPTIONS } from '../../kv/options/call-options.ts';
@@ -144,7 +145,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   adds(value: T, options: AddOptions = {}): Operation {
-    return op.txn(this.#newJobs.one(value, options).txn());
+    return asHandleOf(this.#store, 'the result of queue.adds()', op.txn(this.#newJobs.one(value, options).txn()));
   }
 
   in(transaction: Transaction): QueueInTransaction<T> {

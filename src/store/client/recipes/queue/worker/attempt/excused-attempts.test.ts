@@ -65,6 +65,19 @@ test('after a pause of the store, only the errors that it has caused are excused
     assert.deepEqual(await failedAmong(store, { ...excused, ...charged }), Object.keys(charged));
   }));
 
+test("an outage excuses the errors of all views of the queue's store", () =>
+  run([pause('a')], async ({ store, connect }) => {
+    const [sibling, other] = [store.namespace('b/'), connect('other').namespace('a/')];
+    const readInPause = (view) => () => store.clock.wait(3_000).then(() => view.get('k'));
+    const handlers = {
+      root: readInPause(store),
+      sibling: readInPause(sibling),
+      siblingLock: () => sibling.lock('lock', (lock) => untilLost(store, lock)),
+      otherStore: readInPause(other),
+    };
+    assert.deepEqual(await failedAmong(store.namespace('a/'), handlers), ['otherStore']);
+  }));
+
 test('a lock that was lost to a blocked event loop uses up the attempt', () =>
   run([pause('own')], async ({ connect }) => {
     const own = connect('own');

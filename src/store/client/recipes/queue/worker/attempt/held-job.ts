@@ -3,6 +3,7 @@ import type { Compare, Operation } from '../../../../../api/kv_pb.ts';
 import { toKey } from '../../../../kv/bytes.ts';
 import { rejectForCaller } from '../../../../kv/caller-stack.ts';
 import { InvalidArgumentError, JobError, LeaseLostError, RefusedError } from '../../../../kv/errors.ts';
+import { asHandleOf, requireOwnOperations } from '../../../../kv/handles.ts';
 import { toJson } from '../../../../kv/json-value.ts';
 import type { Lease } from '../../../../kv/lease.ts';
 import { compare, op } from '../../../../kv/operations.ts';
@@ -93,7 +94,7 @@ export class HeldJob<T> implements Job<T> {
     this.attempt = stateKey.progress.attempts;
     this.signal = this.#abort.signal;
     this.token = stateKey.revision;
-    this.holds = compare.createRevision(stateKey.key).equals(stateKey.revision);
+    this.holds = asHandleOf(context.store, 'job.holds', compare.createRevision(stateKey.key).equals(stateKey.revision));
   }
 
   get value(): T {
@@ -304,6 +305,7 @@ export class HeldJob<T> implements Job<T> {
 
   #endByHandler(outcome: AttemptOutcome, options: EndOptions = {}): Promise<void> {
     this.#requireUnfenced();
+    requireOwnOperations(this.#context.store, options.operations ?? []);
     this.#refuseOwnId(options.operations ?? []);
     return this.end(outcome, options);
   }

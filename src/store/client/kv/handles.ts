@@ -1,0 +1,50 @@
+/**
+ * Refuses the conditions and operations of another namespace. A handle such as `lock.holds` or `queue.adds()` names its
+ * keys without the prefix, so in another namespace it would silently test or write other keys. It stays valid in every
+ * client and view that has the same prefix.
+ */
+import { compareBytes } from '../../api/byte-string.ts';
+import type { Compare, Operation, TxnRequest } from '../../api/kv_pb.ts';
+import { InvalidArgumentError } from './errors.ts';
+import { describePrefix, prefixOf } from './scope.ts';
+
+interface Origin {
+  readonly prefix: Uint8Array;
+  /** Names the handle in errors. */
+  readonly name: string;
+}
+
+/** By condition, or by the `success` branch of a transaction, which `op.txn` keeps when it copies the rest. */
+const origins = new WeakMap<Compare | readonly Operation[], Origin>();
+
+/** Records that a condition or transaction, which a recipe gives to its user, names keys of `store`. */
+export function asHandleOf<Handle extends Compare | TxnRequest>(store: object, name: string, handle: Handle): Handle {
+  origins.set('success' in handle ? handle.success : handle, { prefix: prefixOf(store), name });
+  return handle;
+}
+
+/** @throws InvalidArgumentError if a condition is a handle of another namespace than `store` */
+export function requireOwnConditions(store: object, conditions: readonly Compare[]): void {
+  for (const condition of conditions) requireOwn(store, origins.get(condition));
+}
+
+/** @throws InvalidArgumentError if the operations contain, at any depth, a handle of another namespace than `store` */
+export function requireOwnOperations(store: object, operations: readonly Operation[]): void {
+  for (const operation of operations) {
+    if (operation.type !== 'txn') continue;
+    requireOwn(store, origins.get(operation.success));
+    requireOwnConditions(store, operation.compares);
+    requireOwnOperations(store, operation.success);
+    requireOwnOperations(store, operation.failure);
+  }
+}
+
+function requireOwn(store: object, origin: Origin | undefined): void {
+  if (origin !== undefined) requireSamePrefix(origin.name, origin.prefix, prefixOf(store));
+}
+
+export function requireSamePrefix(name: string, handlePrefix: Uint8Array, transactionPrefix: Uint8Array): void {
+  if (compareBytes(handlePrefix, transactionPrefix) === 0) return;
+  const problem = `${name} belongs to ${describePrefix(handlePrefix)}, but this transaction to ${describePrefix(transactionPrefix)}`;
+  throw new InvalidArgumentError(`${problem}: a transaction stays in one namespace, so get both from the same one`);
+}
