@@ -441,8 +441,15 @@ export type GroupQuery =
   /**
    * Waits for a conflicting request: the group replies once the request named `holder` neither holds nor awaits a lock.
    * With an empty `holder` it is a health probe. `listsParticipants` is ignored by members before format 7.
+   * `waiter` names a refused request, whose reply also waits for its turn (`shard/retry-queue.ts`). Members before
+   * format 10 ignore it.
    */
-  | { readonly type: 'released'; readonly holder: string; readonly listsParticipants?: boolean }
+  | {
+      readonly type: 'released';
+      readonly holder: string;
+      readonly listsParticipants?: boolean;
+      readonly waiter?: string;
+    }
   /** Asks the source of a merge to reply once it has no votes left, so that it can be deleted. */
   | { readonly type: 'retirable' }
   /** Asks for the latest revision that is complete for the keys of `span`. Members before format 8 ignore `span`. */

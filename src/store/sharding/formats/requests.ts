@@ -220,7 +220,11 @@ const GROUP_QUERIES: Variants<GroupQuery> = {
   },
   usedLeases: { epoch: ['epoch', number], leases: ['leases', list(bigint)] },
   expiredLeases: { ids: ['ids', list(bigint)] },
-  released: { holder: ['holder', text], listsParticipants: ['listsParticipants', optional(flag)] },
+  released: {
+    holder: ['holder', text],
+    listsParticipants: ['listsParticipants', optional(flag)],
+    waiter: ['waiter', optional(text)],
+  },
   retirable: {},
   watermark: { epoch: ['epoch', number], span: ['span', optional(spanV6)] },
 };

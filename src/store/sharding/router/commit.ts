@@ -37,17 +37,18 @@ const KEPT_REFUSAL_TIMEOUTS = 15;
 export type ShardResult = { readonly shard: Shard; readonly result: CommandResult };
 
 /**
- * Waits before a write is retried. After a lock conflict, it waits until the lock is released. Otherwise it pauses
- * briefly, so that a newer shard map or newer permissions can reach this node.
+ * Waits before a write is retried. After a lock conflict, it waits until the lock is released, and if it was refused,
+ * for its turn (`shard/retry-queue.ts`). Otherwise it pauses briefly, so that a newer shard map or newer permissions
+ * can reach this node.
  *
  * It also pauses if the write is queued behind another router's attempt of the same request. A `released` query would
  * then wait for the write itself.
  */
 export function waitBeforeRetry({ shard, result }: ShardResult, requestId: RequestId): Effect<unknown> {
-  if (result.type === 'waiting' && result.behind === lockHolderName({ requestId })) return PAUSE;
-  return 'behind' in result && result.behind !== null
-    ? sendQuery(shard.group, { type: 'released', holder: result.behind })
-    : PAUSE;
+  if (!('behind' in result) || result.behind === null) return PAUSE;
+  const [holder, waiter] = [result.behind, lockHolderName({ requestId })];
+  if (result.type === 'refused') return sendQuery(shard.group, { type: 'released', holder, waiter });
+  return holder === waiter ? PAUSE : sendQuery(shard.group, { type: 'released', holder });
 }
 
 /**

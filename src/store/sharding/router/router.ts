@@ -31,6 +31,7 @@ import { CoordinatorTask, FinishTask } from './commit.ts';
 import { CoordinatorHeartbeats } from './coordinator-heartbeats.ts';
 import { GroupHealth } from './health.ts';
 import { createTask, isBackupStep, type Job } from './jobs.ts';
+import { Latches } from './latches.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
 import { LeaseNarrowing } from './lease-narrowing.ts';
 import { GroupLinks } from './links.ts';
@@ -95,6 +96,10 @@ const CREDIT_WAIT_MAX = { ms: 3_500, fraction: 0.7 };
 /** Resolution of `ageFraction`. It is coarse so that the sum with a revision stays exact. */
 const AGE_FRACTIONS = 4_096;
 const PAUSE_MS = { min: 2, max: 10 };
+
+function giveUpMarginMs(timeoutMs: number): number {
+  return Math.min(GIVE_UP_MARGIN.ms, GIVE_UP_MARGIN.fraction * timeoutMs);
+}
 
 /**
  * A suspended task. It waits for the results of its effects (calls to groups, subtasks, pauses), which have consecutive
@@ -166,6 +171,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   readonly heartbeats: CoordinatorHeartbeats = new CoordinatorHeartbeats();
   readonly credits: Map<GroupId, number> = new Map();
   readonly backlog: WriteBacklog = new WriteBacklog();
+  readonly latches: Latches = new Latches();
   /** Top-level tasks by id, oldest first. */
   roots: Map<number, RootTask> = new Map();
   named: Map<RootTask['name'], number> = new Map();
@@ -261,7 +267,10 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
 
   override onTimer(timer: RouterTimer): void {
     this.dropRequestsAfterPause();
-    if (timer === 'batch') return this.links.onBatchTimer(this);
+    if (timer === 'batch') {
+      this.latches.resumeReady(this);
+      return this.links.onBatchTimer(this);
+    }
     if (timer === 'admit') return this.backlog.admit(this);
     if (timer === 'pause') return this.onPauseTimer();
     if (timer === 'fetch') return this.querySequencer();
@@ -273,6 +282,8 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     this.health.onTick(this);
     this.reviewBlockedRequests();
     this.failThrottledWrites();
+    this.failLatchWaiters();
+    this.latches.onTick(this);
     this.backlog.admit(this);
     this.heartbeats.onTick(this);
     this.links.onTick(this);
@@ -412,9 +423,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     if (isBackupStep(job)) return this.start(id, task, timeoutMs, backupCaller(this.now()));
     if (job.type !== 'request') return this.start(id, task, timeoutMs);
     const { principal, bytes = 0, retriesWhenBlocked = false } = job;
-    const waitMs = retriesWhenBlocked
-      ? 0
-      : timeoutMs - Math.min(GIVE_UP_MARGIN.ms, GIVE_UP_MARGIN.fraction * timeoutMs);
+    const waitMs = retriesWhenBlocked ? 0 : timeoutMs - giveUpMarginMs(timeoutMs);
     this.start(id, task, timeoutMs, { principal, bytes, retriesWhenBlocked, giveUpAtMs: this.now() + waitMs });
   }
 
@@ -488,6 +497,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     else if (effect.type === 'position') this.fetch({ id, count: 0, group: null });
     else if (effect.type === 'leader') this.health.wait(id, effect.group, this);
     else if (effect.type === 'turn') this.backlog.add(id, { root, group: effect.group, bytes: effect.bytes });
+    else if (effect.type === 'latches') this.latches.acquire(id, root, effect.locks, this);
     else if (effect.type !== 'pause') this.links.begin(id, effect, this);
     else if (this.paused.set(id, effect.rounds).size === 1) this.setTimer('pause', PAUSE_MS.min, PAUSE_MS.max);
   }
@@ -610,6 +620,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     this.named.delete(name);
     this.roots.delete(root);
     this.backlog.release(root);
+    this.latches.release(root);
     if (phase === 'fencing') return this.fail(name, reply !== true, blocker);
     if (typeof name === 'number') return this.output({ type: 'answered', id: name, reply });
     this.leaseExpiry.onTaskEnded(name, reply, this, this.now());
@@ -684,14 +695,29 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
       root.admitByMs ??=
         frame.sinceMs + Math.min(CREDIT_WAIT_MAX.ms, CREDIT_WAIT_MAX.fraction * (deadlineMs - frame.sinceMs));
       if (this.now() + transferMs < root.admitByMs) continue;
-      this.stop(name);
-      this.output({ type: 'unavailable', reason: 'overloaded', id: name });
+      this.failAsOverloaded(name);
     }
+  }
+
+  /** Gives up the transactions that still wait for a latch shortly before their timeout, and that no group has seen. */
+  private failLatchWaiters(): void {
+    for (const id of this.latches.waiters.keys()) {
+      const [{ name, deadlineMs, hasCommandResult }, frame] = [this.rootTask(id), this.frames.get(id)];
+      if (frame === undefined || hasCommandResult || typeof name !== 'number') continue;
+      const marginMs = Math.max(this.timing.heartbeatMs, giveUpMarginMs(deadlineMs - frame.sinceMs));
+      if (this.now() >= deadlineMs - marginMs) this.failAsOverloaded(name);
+    }
+  }
+
+  private failAsOverloaded(name: number): void {
+    this.stop(name);
+    this.output({ type: 'unavailable', reason: 'overloaded', id: name });
   }
 
   private onBlocked({ root: id, caller, blocker, isOverBudget, hasCommandInFlight }: BlockedRequest): void {
     const root = this.rootTask(id);
     root.blocker = blocker;
+    this.latches.onBlocked(id);
     if (root.isDetached) {
       // The outage is more than an election, so the participants recover the transaction anyway.
       if (this.health.silenceMs(blocker.group) >= this.limits.recoveryTimeoutMs) this.discard(id);
@@ -722,6 +748,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     this.named.delete(name);
     this.roots.delete(id);
     this.backlog.release(id);
+    this.latches.release(id);
     return mayHaveExecuted;
   }
 

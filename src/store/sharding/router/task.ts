@@ -1,3 +1,4 @@
+import type { Lock } from '../../api/read-write-set.ts';
 import type { GroupId, Shard } from '../../api/shard.ts';
 import type { Auth } from '../../machine/auth/auth.ts';
 import type { ShardingLimits } from '../limits.ts';
@@ -34,6 +35,8 @@ export interface TaskContext {
   readonly credits: Map<GroupId, number>;
   /** The writes that wait for their turn because of a copy or a slow link; see `write-backlog.ts`. */
   readonly backlog: { hasWaiting(group: GroupId): boolean };
+  /** The keys of this router's cross-shard transactions; see `latches.ts`. */
+  readonly latches: { release(root: number): void };
   readonly links: { isSlowToSend(group: GroupId, bytes: number): boolean };
   /** Returns a name that is unique across all routers and restarts. */
   uniqueName(): string;
@@ -71,6 +74,7 @@ export type Effect<Result> = { readonly result?: Result } & (
   | { readonly type: 'position' }
   | { readonly type: 'leader'; readonly group: GroupId }
   | { readonly type: 'turn'; readonly group: GroupId; readonly bytes: number }
+  | { readonly type: 'latches'; readonly locks: readonly Lock[] }
   | { readonly type: 'pause'; readonly rounds: number }
   | { readonly type: 'never' }
   | { readonly type: 'task'; readonly task: Task<unknown> }
@@ -180,6 +184,11 @@ export function sendQuery<Sent extends Query>(
 /** Sends a query to all replicas of a group, and takes the first reply, which may be stale. */
 export function broadcastQuery<Sent extends Query>(group: GroupId, query: Sent): Effect<QueryReplies[Sent['type']]> {
   return { type: 'question', group, query, isStale: true, isBroadcast: true };
+}
+
+/** Waits for the router's other transactions that need these locks. The result is the id with which to release the latches. */
+export function acquireLatches(locks: readonly Lock[]): Effect<number> {
+  return { type: 'latches', locks };
 }
 
 export function subtask<Result>(task: Task<Result>): Effect<Result> {

@@ -5,6 +5,7 @@ import { readWriteSetOf } from '../../api/read-write-set.ts';
 import { LEASES, type Shard } from '../../api/shard.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
 import { readsKeys, refusalIn } from '../../machine/outcome.ts';
+import { txn } from '../../machine/requests.ts';
 import { isOperation, needsSpace } from '../../machine/validate.ts';
 import { rowCostBytes } from '../limits.ts';
 import { shardsForSpan, successorsOf, uniqueInMapOrder } from '../map.ts';
@@ -15,7 +16,17 @@ import { CoordinatorTask, type ShardResult, waitBeforeRetry } from './commit.ts'
 import { FenceTask } from './fence.ts';
 import { findViolation, type LeaseHolders, LeaseHoldersTask } from './leases.ts';
 import { ResponseTask, type RouterReply } from './read.ts';
-import { type Continuation, done, NEVER, PAUSE, sendCommand, subtask, Task, type TaskContext } from './task.ts';
+import {
+  acquireLatches,
+  type Continuation,
+  done,
+  NEVER,
+  PAUSE,
+  sendCommand,
+  subtask,
+  Task,
+  type TaskContext,
+} from './task.ts';
 import { CreditTask, findThrottled } from './write-credits.ts';
 
 /** The result of a task without a caller, which the router discards. */
@@ -33,7 +44,8 @@ export class WriteTask extends Task<RouterReply> {
   readonly requestId: RequestId;
   /**
    * Priority in lock conflicts, where the older request wins (wait-die). It is kept across retries, so the request
-   * eventually becomes the oldest and cannot starve.
+   * eventually becomes the oldest and cannot starve. It does not count the wait for latches: a request from another
+   * router would otherwise lose to this router's whole queue.
    */
   age: number | null = null;
   authRevision = 0;
@@ -43,7 +55,7 @@ export class WriteTask extends Task<RouterReply> {
   conditions: readonly LeaseCondition[] = [];
   /** Whether a shard has replied that the request needs a prepare: for its leases, or because it is a large delete. */
   needsLeases = false;
-  /** The shard to which the last single-shard command was sent. */
+  /** The shard to which the last single-shard command was sent, or that has refused the last attempt. */
   target: Shard = LEASES;
   /** The cross-shard attempt in progress, or null if there is none. */
   attempt: Attempt | null = null;
@@ -55,8 +67,10 @@ export class WriteTask extends Task<RouterReply> {
   turn: 'optional' | 'required' | 'taken' = 'optional';
   /** Whether the caller has gone. The task then ends as soon as it neither holds nor awaits a lock. */
   isDetached = false;
-  /** Whether a shard has queued the request for a lock, ahead of younger transactions. */
+  /** Whether `target` has queued the request for a lock, ahead of younger transactions. */
   isQueued = false;
+  /** The id with which to release the request's latches (`latches.ts`). Null until it has taken them, which it does once. */
+  latchHolder: number | null = null;
 
   constructor(
     request: StoreRequest,
@@ -113,14 +127,15 @@ export class WriteTask extends Task<RouterReply> {
     if (throttled.length > 0) {
       if (this.turn === 'optional') this.turn = 'required';
       this.encoded ??= StoreRequest.encode(request);
+      this.releaseLatches(context);
       return this.after(subtask(new CreditTask(throttled, this.encoded.length)), 'onCredit');
     }
+    const isCrossShard = rejection === null && isOperation(request) && (shards.length > 1 || this.needsLeases);
+    if (isCrossShard && this.latchHolder === null && !this.isQueued)
+      return this.after(acquireLatches(readWriteSetOf(request).keys), 'onLatches');
     this.age ??= knownRevision + context.ageFraction;
     const { age } = this;
-    if (
-      rejection === null &&
-      (request.type === 'leaseRevoke' || (isOperation(request) && (shards.length > 1 || this.needsLeases)))
-    ) {
+    if (isCrossShard || (rejection === null && request.type === 'leaseRevoke')) {
       const leaseShards =
         leasesOf(request).length > 0 ? [LEASES, ...holders.flatMap((shard) => successorsOf(map, shard))] : [];
       const participants = uniqueInMapOrder([...shards, ...leaseShards]);
@@ -131,6 +146,7 @@ export class WriteTask extends Task<RouterReply> {
         participants,
       };
       this.attempt = attempt;
+      if (participants.some(({ group }) => context.isDown(group))) this.releaseLatches(context);
       return this.after(
         subtask(
           new CoordinatorTask(request, {
@@ -163,10 +179,10 @@ export class WriteTask extends Task<RouterReply> {
     return this.after(sendCommand(group, command), 'onResult');
   }
 
-  /** Sends the write with an impossible epoch, so that its shard takes it out of the lock's queue and does not execute it. */
+  /** Sends an empty write with an impossible epoch, so that the shard takes the request out of its queue and executes nothing. */
   private leaveQueue(): Continuation<RouterReply> {
-    const { requestId, age, authRevision, encoded: body, target } = this;
-    assert(age !== null && body !== null, 'a write that a shard has queued must have been sent');
+    const { requestId, age, authRevision, target } = this;
+    assert(age !== null, 'a write that a shard has queued must have been sent');
     const write = {
       type: 'write',
       requestId,
@@ -174,7 +190,7 @@ export class WriteTask extends Task<RouterReply> {
       authRevision,
       epoch: -1,
       rejection: null,
-      body,
+      body: StoreRequest.encode(txn([], [])),
     } as const;
     return this.after(sendCommand(target.group, write), 'onResult');
   }
@@ -182,6 +198,15 @@ export class WriteTask extends Task<RouterReply> {
   onCredit(context: TaskContext, isAdmitted: boolean): Continuation<RouterReply> {
     this.hasCredit = isAdmitted;
     return isAdmitted ? this.begin(context) : this.after(this.backOff(context), 'begin');
+  }
+
+  onLatches(context: TaskContext, holder: number): Continuation<RouterReply> {
+    this.latchHolder = holder;
+    return context.authRevision === this.authRevision ? this.send(context) : this.begin(context);
+  }
+
+  private releaseLatches({ latches }: TaskContext): void {
+    if (this.latchHolder !== null) latches.release(this.latchHolder);
   }
 
   onTurn(context: TaskContext): Continuation<RouterReply> {
@@ -193,11 +218,14 @@ export class WriteTask extends Task<RouterReply> {
   }
 
   onShardResult(context: TaskContext, shardResult: ShardResult): Continuation<RouterReply> {
-    const { result } = shardResult;
+    const { shard, result } = shardResult;
+    const hasLostConflict = result.type === 'refused' && result.behind !== null;
+    if (hasLostConflict) this.target = shard;
+    else this.releaseLatches(context);
     this.attempt = null;
     this.hasCredit = false;
     this.turn = 'taken'; // the request can no longer be refused as not executed, so waiting would not help
-    this.isQueued = result.type === 'waiting';
+    this.isQueued = result.type === 'waiting' || (hasLostConflict && !this.isDetached);
     if (this.isDetached && !this.isQueued) return done(UNREAD);
     if (result.type === 'executed')
       return result.response === null ? this.respond(result.outcome) : done(result.response);

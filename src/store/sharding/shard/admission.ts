@@ -100,6 +100,8 @@ export class Admission {
       );
     }
     const older = conflicts.find((conflict) => !isOlder(lockRequest, conflict));
+    // The queue does not know which locks a wide revocation may skip.
+    if (older !== undefined && !isWideRevocation) group.retryQueue.onRefused(lockRequest);
     if (older !== undefined || this.hasStaleLeaseReferences(group, prepare))
       return { type: 'refused', number: revision, behind: older?.holder ?? null };
     const [younger] = conflicts;
@@ -123,12 +125,13 @@ export class Admission {
    * @param epoch  the shard's epoch in the router's map, or null if the command does not name this group
    */
   protected checkPreconditions(
-    { participant, deduplication, shard, state }: GroupMachine,
+    { participant, retryQueue, deduplication, shard, state }: GroupMachine,
     routed: RoutedRequest,
     epoch: number | null,
     revision: number,
   ): CommandResult | null {
     if (participant.waiting.size > 0) participant.waiting.delete(lockHolderName(routed));
+    if (!retryQueue.isEmpty) retryQueue.onCommand(lockHolderName(routed));
     const outcome = deduplication.find(routed.requestId);
     if (outcome === 'acknowledged' || !deduplication.hasCapacityFor(routed.requestId)) return { type: 'unwanted' };
     if (outcome !== null) return { type: 'executed', outcome, response: null };

@@ -43,6 +43,7 @@ import { openShard } from './inherited-state.ts';
 import { executeLeaseCommand } from './lease-group.ts';
 import { NarrowingTriggers, narrowReferences } from './lease-narrowing.ts';
 import { widenLeaseReferences } from './lease-references.ts';
+import { RetryQueue } from './retry-queue.ts';
 import { type GroupState, initialGroupState, type StampedCommand } from './state.ts';
 
 /**
@@ -90,6 +91,8 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   readonly compactionHolds: CompactionHolds = new CompactionHolds();
   readonly admission: Admission = new Admission();
   readonly narrowingTriggers: NarrowingTriggers = new NarrowingTriggers();
+  /** Empty except on the leader. Not replicated. */
+  readonly retryQueue: RetryQueue = new RetryQueue();
   readonly shardingLimits: ShardingLimits;
   /** Ballot of this replica's latest term as leader. Not replicated. */
   leaderBallot: Ballot = NO_BALLOT;
@@ -415,6 +418,7 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   /** Returns the requests to recover overdue transactions and to revoke expired leases, and schedules the next review. */
   private review({ timeMs }: Moment): GroupRequest[] {
     const { state, participant, shardingLimits } = this;
+    this.retryQueue.expireRefusals(timeMs, shardingLimits);
     const requests: GroupRequest[] = participant
       .review(timeMs, shardingLimits)
       .map((attempt) => ({ type: 'recover', attempt }) as const);

@@ -42,6 +42,8 @@ export function isBlockedByPrepared(query: GroupQuery, machine: GroupMachine): b
       if (query.epoch !== machine.shard.epoch) return query.epoch > machine.shard.epoch;
       return findPendingWrites(machine, query).lowest <= query.revision;
     case 'released':
+      if (query.waiter !== undefined && machine.retryQueue.waiters.has(query.waiter)) return true;
+      if (query.waiter !== undefined && machine.retryQueue.woken.has(query.waiter)) return false;
       return participant.holdsOrAwaitsLocks(query.holder);
     case 'retirable':
       return participant.hasVotes;

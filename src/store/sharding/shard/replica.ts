@@ -182,7 +182,15 @@ export class GroupReplica extends Replica {
     if (this.mayFetch && leaderState.fetch === null && leaderState.unstamped.length > 0)
       this.fetchRevisions(leaderState);
     if (this.throttle.waiting.size > 0) this.throttle.admit(this);
+    this.advanceRetryQueue();
     if (leaderState.pendingQueries.size > 0) this.withSoundRows(() => this.answerPendingQueries(leaderState));
+  }
+
+  private advanceRetryQueue(): void {
+    const { retryQueue, participant, shardingLimits, isMidCommand } = this.machine;
+    if (retryQueue.isEmpty || isMidCommand) return;
+    retryQueue.expireWaiters(this.now() - QUERY_TIMEOUT_MS);
+    retryQueue.advance(participant, shardingLimits, this.now());
   }
 
   /** Runs work that executes no command. Returns false if it has found a damaged row, whose repair has then begun. */
@@ -222,6 +230,7 @@ export class GroupReplica extends Replica {
     };
     this.leaderState = leaderState;
     this.machine.leaderBallot = ballot;
+    this.machine.retryQueue.setLeading(true);
     this.machine.narrowingTriggers.isSweepDue = true;
     const body = encodeEnvelope(groupCommandV6, { type: 'noop' });
     this.onCommand(
@@ -233,6 +242,7 @@ export class GroupReplica extends Replica {
 
   private endTerm({ unstamped, fetch, pendingQueries }: LeaderState): void {
     this.leaderState = null;
+    this.machine.retryQueue.setLeading(false);
     for (const command of [...(fetch?.commands ?? []), ...unstamped]) this.leader.refuse(command, 'noLeader', true);
     for (const { client, id } of [...pendingQueries.values(), ...this.throttle.waiting.values()])
       this.send(client, { type: 'refused', of: id, session: NO_SESSION, reason: 'noLeader', definite: true }, EARLY);
@@ -323,6 +333,10 @@ export class GroupReplica extends Replica {
     if (leaderState !== null && this.reader.isConfirmedByLease(this)) {
       leaderState.confirmedSequence = pending.sequence;
       this.quiescence?.wake(this); // stay awake to keep the leader lease while there are reads
+    }
+    if (query.type === 'released' && query.waiter !== undefined) {
+      this.machine.retryQueue.onQuery(query.waiter, query.holder, this.now());
+      this.setTimer('propose', 0); // its turn may have come already, which `advance` finds out
     }
     if (this.tryAnswer(pending)) return;
     if (leaderState === null) return super.onMessage(from, consult);

@@ -197,7 +197,8 @@ export class Participant {
   }
 
   holdsOrAwaitsLocks(holder: string): boolean {
-    return this.waiting.has(holder) || this.prepared.values().some((other) => other.holder === holder);
+    if (this.waiting.has(holder)) return true;
+    return this.lockCounts.has(holder) && this.prepared.values().some((other) => other.holder === holder);
   }
 
   /** Expires old waiters and refusals, and returns the attempts that are overdue and need recovery. */

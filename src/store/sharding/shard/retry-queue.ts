@@ -1,0 +1,124 @@
+/**
+ * Decides when the transactions that wait-die has refused may try again. Each waits with a `released` query. If all
+ * were answered when the lock is released, one would get it, and the others would be refused again at every release.
+ *
+ * So the leader wakes a transaction only when no older one holds a conflicting lock, waits for one in the lock table,
+ * or has been woken and is on its way. Conflicting transactions thus retry one at a time, oldest first.
+ *
+ * A transaction in this queue holds no lock and delays no other, and it waits only for older ones, so the queue adds no
+ * deadlock. It is not replicated and changes no command's result. A query that it does not know, as after an election,
+ * is answered when the request that it names has released its locks.
+ */
+import type { ShardingLimits } from '../limits.ts';
+import { isOlder, type LockRequest, type Participant } from '../txn/participant.ts';
+import { locksConflict } from '../txn/read-write-set.ts';
+
+/** Each waiter is compared with those that have been woken. Any beyond this number hold up no others. */
+const WOKEN_MAX = 256;
+
+interface Waiter {
+  readonly request: LockRequest;
+  /** The older request that it waits for. */
+  behind: string;
+  askedAtMs: number;
+}
+
+/** All maps are keyed by the name of the request; see `lockHolderName`. */
+export class RetryQueue {
+  isLeading = false;
+  /** Refused requests whose query has yet to arrive, oldest first. */
+  readonly refused: Map<string, LockRequest> = new Map();
+  readonly waiters: Map<string, Waiter> = new Map();
+  /** Requests that have been woken, and whose next command has yet to be executed. */
+  readonly woken: Map<string, { readonly request: LockRequest; readonly atMs: number }> = new Map();
+
+  get isEmpty(): boolean {
+    return this.refused.size + this.waiters.size + this.woken.size === 0;
+  }
+
+  setLeading(isLeading: boolean): void {
+    this.isLeading = isLeading;
+    this.refused.clear();
+    this.waiters.clear();
+    this.woken.clear();
+  }
+
+  onRefused(request: LockRequest): void {
+    if (this.isLeading) this.refused.set(request.holder, request);
+  }
+
+  /** Called for each write or prepare, before it is admitted. */
+  onCommand(name: string): void {
+    this.refused.delete(name);
+    this.waiters.delete(name);
+    this.woken.delete(name);
+  }
+
+  /** Called for each copy of the query with which the request `name` waits for the request `behind`. */
+  onQuery(name: string, behind: string, nowMs: number): void {
+    const [request, waiter] = [this.refused.get(name), this.waiters.get(name)];
+    this.refused.delete(name);
+    if (request !== undefined) this.waiters.set(name, { request, behind, askedAtMs: nowMs });
+    else if (waiter !== undefined) waiter.askedAtMs = nowMs;
+  }
+
+  /**
+   * Forgets the refusals after which no query has come.
+   * @param timeMs  the time of the group's log
+   */
+  expireRefusals(timeMs: number, { recoveryTimeoutMs }: ShardingLimits): void {
+    for (const [name, { sinceMs }] of this.refused) {
+      if (timeMs - sinceMs < recoveryTimeoutMs) return;
+      this.refused.delete(name);
+    }
+  }
+
+  /** Forgets the waiters whose routers have not asked since this time. */
+  expireWaiters(sinceMs: number): void {
+    for (const [name, { askedAtMs }] of this.waiters) if (askedAtMs < sinceMs) this.waiters.delete(name);
+  }
+
+  /** Takes the requests whose turn has come out of `waiters`. */
+  advance(participant: Participant, limits: ShardingLimits, nowMs: number): void {
+    this.expireWoken(nowMs - limits.recoveryTimeoutMs);
+    for (const waiter of this.findUnblocked(participant)) {
+      const { request } = waiter;
+      const older =
+        this.findOlderWoken(request) ??
+        participant.findConflicts(request, limits).find((other) => !isOlder(request, other));
+      if (older !== undefined) {
+        waiter.behind = older.holder;
+        continue;
+      }
+      this.waiters.delete(request.holder);
+      if (this.woken.size < WOKEN_MAX) this.woken.set(request.holder, { request, atMs: nowMs });
+    }
+  }
+
+  /**
+   * If a woken request does not come, its router may have crashed, and with it many of the waiters. All those behind it
+   * are then woken together, so that the live ones wait out one timeout and not one for each.
+   */
+  private expireWoken(sinceMs: number): void {
+    const missing = new Set<string>();
+    for (const [name, { atMs }] of this.woken) if (atMs <= sinceMs) missing.add(name);
+    if (missing.size === 0) return;
+    for (const name of missing) this.woken.delete(name);
+    for (const [name, { behind }] of this.waiters) if (missing.has(behind)) this.waiters.delete(name);
+  }
+
+  /** Returns the waiters whose `behind` has finished, oldest first. */
+  private findUnblocked(participant: Participant): Waiter[] {
+    return this.waiters
+      .values()
+      .filter(({ behind }) => !this.woken.has(behind) && !participant.holdsOrAwaitsLocks(behind))
+      .toArray()
+      .sort((a, b) => (isOlder(a.request, b.request) ? -1 : 1));
+  }
+
+  private findOlderWoken(request: LockRequest): LockRequest | undefined {
+    for (const { request: other } of this.woken.values())
+      if (isOlder(other, request) && locksConflict(request.locks, other.locks)) return other;
+    return undefined;
+  }
+}
