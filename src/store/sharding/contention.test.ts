@@ -135,6 +135,22 @@ describe('a transaction that waits at its router', () => {
     assertNothingIsLeft(store);
   });
 
+  test('keeps its place however long it takes, until callers that have waited for seconds give up', () => {
+    const store = sharded();
+    const links = NODES.flatMap((from) => NODES.filter((to) => to !== from).map((to) => [from, to]));
+    store.simulation.degrade(links, { loss: 0, extraMs: 40 });
+    const begin = () => store.begin(job(setAll('a', 'j'), { retriesWhenBlocked: true }), 'a', 30_000);
+    const ids = Array.from({ length: 100 }, begin);
+    const failures = [];
+    for (const id of ids) store.onOutcome(id, ({ type, reason }) => type === 'answered' || failures.push(reason));
+    store.wait(4_500);
+    const recent = begin();
+    assert.deepEqual(failures, []);
+    store.simulation.deliver('a', ROUTER, { type: 'cancel', id: ids.at(-1) });
+    assertCommitWithin(store, [recent], 1_000);
+    assert.deepEqual(new Set(failures), new Set(['overloaded']));
+  });
+
   test('commits once through a split and a merge, also if its client retries it at another router', () => {
     const store = sharded();
     const ids = Array.from({ length: 60 }, (_, index) => {

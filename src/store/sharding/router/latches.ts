@@ -19,6 +19,16 @@ import type { Router } from './router.ts';
 
 /** Transactions that are resumed in one step. */
 const RESUMED_MAX = 256;
+/**
+ * A transaction is refused if it still waits this long before its timeout, or this fraction of the timeout if that is
+ * less. An overloaded queue would otherwise serve only callers that are about to give up.
+ */
+const TIMEOUT_MARGIN = { ms: 1_500, fraction: 0.3 };
+/**
+ * The router does not know a native client's timeout. It applies the margin to the default one, but only once a caller
+ * has waited longer than that and then given up, so that patient callers keep their places.
+ */
+const NATIVE_WAIT_MS = 3_500;
 
 /** Whether each latch is needed exclusively, by the latch's name. */
 type LatchModes = ReadonlyMap<string, boolean>;
@@ -35,6 +45,7 @@ interface Waiter {
   readonly modes: LatchModes;
   /** The latch in whose queue the task waits. */
   readonly name: string;
+  readonly sinceMs: number;
 }
 
 export class Latches extends Part<never, 'batch'> {
@@ -46,6 +57,8 @@ export class Latches extends Part<never, 'batch'> {
   readonly waiters: Map<number, Waiter> = new Map();
   /** Maps each top-level task that has left its queue, and has yet to be resumed, to the effect that it waits for. */
   readonly ready: Map<number, number> = new Map();
+  /** The latches in whose queues a caller has given up since the last tick, after more than `NATIVE_WAIT_MS`. */
+  readonly overloaded: Set<string> = new Set();
 
   /** Settles the effect with `root` once the task may send its prepares, which is at once if all its latches are free. */
   acquire(effectId: number, root: number, locks: readonly Lock[], router: Router): void {
@@ -58,7 +71,7 @@ export class Latches extends Part<never, 'batch'> {
     const latch = this.latchOf(name);
     latch.queue ??= new Set();
     latch.queue.add(root);
-    this.waiters.set(root, { effectId, modes, name });
+    this.waiters.set(root, { effectId, modes, name, sinceMs: this.now() });
   }
 
   /** Releases the latches of a top-level task, or takes it out of its queue. Does nothing for any other task. */
@@ -92,12 +105,19 @@ export class Latches extends Part<never, 'batch'> {
     this.release(root);
   }
 
-  /** Takes the latches from the tasks that have held them for the recovery timeout. */
-  onTick({ limits }: Router): void {
+  onCancel(root: number): void {
+    const waiter = this.waiters.get(root);
+    if (waiter !== undefined && this.now() - waiter.sinceMs > NATIVE_WAIT_MS) this.overloaded.add(waiter.name);
+  }
+
+  /** Refuses the tasks that have waited too long, and takes the latches from those that have held them too long. */
+  onTick(router: Router): void {
     this.latches = renewed(this.latches);
     this.holders = renewed(this.holders);
+    for (const [root, waiter] of this.waiters) this.refuseIfOverdue(root, waiter, router);
+    this.overloaded.clear();
     for (const [root, { sinceMs }] of this.holders) {
-      if (this.now() - sinceMs < limits.recoveryTimeoutMs) return;
+      if (this.now() - sinceMs < router.limits.recoveryTimeoutMs) return;
       this.release(root);
     }
   }
@@ -113,6 +133,15 @@ export class Latches extends Part<never, 'batch'> {
       router.settle(effectId, root);
     }
     if (this.ready.size > 0) this.setTimer('batch', 0);
+  }
+
+  private refuseIfOverdue(root: number, waiter: Waiter, router: Router): void {
+    const { name, deadlineMs, hasCommandResult, caller } = router.rootTask(root);
+    if (hasCommandResult || typeof name !== 'number') return;
+    const marginMs = Math.min(TIMEOUT_MARGIN.ms, TIMEOUT_MARGIN.fraction * (deadlineMs - waiter.sinceMs));
+    const isNearTimeout = this.now() >= deadlineMs - marginMs;
+    const mayTimeOut = caller?.retriesWhenBlocked === true && this.now() - waiter.sinceMs > NATIVE_WAIT_MS;
+    if (isNearTimeout || (mayTimeOut && this.overloaded.has(waiter.name))) router.failAsOverloaded(name);
   }
 
   /** Returns the latch with the longest queue among those that cannot be taken now, or null if all can. */

@@ -97,10 +97,6 @@ const CREDIT_WAIT_MAX = { ms: 3_500, fraction: 0.7 };
 const AGE_FRACTIONS = 4_096;
 const PAUSE_MS = { min: 2, max: 10 };
 
-function giveUpMarginMs(timeoutMs: number): number {
-  return Math.min(GIVE_UP_MARGIN.ms, GIVE_UP_MARGIN.fraction * timeoutMs);
-}
-
 /**
  * A suspended task. It waits for the results of its effects (calls to groups, subtasks, pauses), which have consecutive
  * ids starting at `first`.
@@ -282,7 +278,6 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     this.health.onTick(this);
     this.reviewBlockedRequests();
     this.failThrottledWrites();
-    this.failLatchWaiters();
     this.latches.onTick(this);
     this.backlog.admit(this);
     this.heartbeats.onTick(this);
@@ -423,7 +418,9 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     if (isBackupStep(job)) return this.start(id, task, timeoutMs, backupCaller(this.now()));
     if (job.type !== 'request') return this.start(id, task, timeoutMs);
     const { principal, bytes = 0, retriesWhenBlocked = false } = job;
-    const waitMs = retriesWhenBlocked ? 0 : timeoutMs - giveUpMarginMs(timeoutMs);
+    const waitMs = retriesWhenBlocked
+      ? 0
+      : timeoutMs - Math.min(GIVE_UP_MARGIN.ms, GIVE_UP_MARGIN.fraction * timeoutMs);
     this.start(id, task, timeoutMs, { principal, bytes, retriesWhenBlocked, giveUpAtMs: this.now() + waitMs });
   }
 
@@ -576,7 +573,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     if (root.outdated?.group !== group) root.outdated = { group, sinceMs: this.now() };
   }
 
-  private rootTask(id: number): RootTask {
+  rootTask(id: number): RootTask {
     const root = this.roots.get(id);
     assert(root !== undefined, () => `top-level task ${id} must exist while it or one of its subtasks runs`);
     return root;
@@ -629,7 +626,9 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
 
   private onCancel({ id: name }: Cancel): void {
     const id = this.named.get(name);
-    if (id !== undefined && !this.rootTask(id).isDetached && !this.detach(id)) this.discard(id);
+    if (id === undefined) return;
+    this.latches.onCancel(id);
+    if (!this.rootTask(id).isDetached && !this.detach(id)) this.discard(id);
   }
 
   /** Tells the caller, if it still waits, that its task has failed. */
@@ -699,17 +698,8 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     }
   }
 
-  /** Gives up the transactions that still wait for a latch shortly before their timeout, and that no group has seen. */
-  private failLatchWaiters(): void {
-    for (const id of this.latches.waiters.keys()) {
-      const [{ name, deadlineMs, hasCommandResult }, frame] = [this.rootTask(id), this.frames.get(id)];
-      if (frame === undefined || hasCommandResult || typeof name !== 'number') continue;
-      const marginMs = Math.max(this.timing.heartbeatMs, giveUpMarginMs(deadlineMs - frame.sinceMs));
-      if (this.now() >= deadlineMs - marginMs) this.failAsOverloaded(name);
-    }
-  }
-
-  private failAsOverloaded(name: number): void {
+  /** Gives up a write that has had to wait too long, and that no group has seen. */
+  failAsOverloaded(name: number): void {
     this.stop(name);
     this.output({ type: 'unavailable', reason: 'overloaded', id: name });
   }
