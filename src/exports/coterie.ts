@@ -55,6 +55,7 @@ export {
   MemberError,
   type MemberErrorCode,
   NonRetryableError,
+  OutOfBoundsError,
   RefusedError,
   UnavailableError,
   UnknownOutcomeError,

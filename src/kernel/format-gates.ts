@@ -81,4 +81,6 @@ export const FIRST_FORMAT = {
   nativeEchoes: 10,
   /** The membership records each member's instance, and successors; see `replication/succession.ts`. */
   successors: 10,
+  /** A transaction can add to a number, and compare numbers; see `store/machine/txn/numbers.ts`. */
+  numericTransactions: 10,
 } as const;

@@ -41,6 +41,17 @@ for (const version of ['this version', '0.2']) {
       assert.ok(kv?.valueText === '4' && kv.lease !== 0n);
     });
 
+    await t.test('both protocols add within the permissions', async () => {
+      for (const store of [native, grpc]) {
+        await store.transact((tx) => tx.add('shop/sold', 1, TTL));
+        await assert.rejects(
+          store.transact((tx) => tx.add('other', 1)),
+          { code: 'permissionDenied' },
+        );
+      }
+      assert.equal((await native.get('shop/sold'))?.valueText, '2');
+    });
+
     await t.test(
       'a shared lease is replaced once it is revoked, or has a key that the user may not write',
       async () => {

@@ -94,6 +94,8 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
       if ('increment' in client) assert.equal(await client.increment(`rounds/${name}`), round);
       assert.equal((await local.get('zoo/yak'))?.valueText, value);
     }
+    await newClient.transact((tx) => tx.add('rounds/added', 1, { max: round }));
+    assert.equal((await local.get('rounds/added'))?.valueText, String(round));
   };
   const restart = async (node: TestNode, program: string, how: 'stop' | 'kill' = 'stop'): Promise<void> => {
     round += 1;

@@ -115,13 +115,19 @@ export interface PutRequest {
   readonly previous: boolean;
   readonly ignoreValue: boolean;
   readonly ignoreLease: boolean;
+  /**
+   * Coterie extension, from format 10 on: adds `value`, a decimal integer, to the key's value. A missing key is created
+   * with `lease`, and an existing key keeps its lease. It counts only together with `ignore_value`, which makes a store
+   * without the extension refuse the request. A value that is no integer counts as 0, so compare the NUMBER first.
+   */
+  readonly adds?: boolean;
 }
 export const PutRequest: Codec<PutRequest> = message(() => ({
   type: 'put', key: read.bytes(1), value: read.bytes(2), lease: read.int64(3), previous: read.bool(4),
-  ignoreValue: read.bool(5), ignoreLease: read.bool(6)
+  ignoreValue: read.bool(5), ignoreLease: read.bool(6), ...read.optional('adds', read.bool, 100)
 }), (m) => {
-  write.bool(6, m.ignoreLease); write.bool(5, m.ignoreValue); write.bool(4, m.previous); write.int64(3, m.lease);
-  write.bytes(2, m.value); write.bytes(1, m.key);
+  write.bool(100, m.adds); write.bool(6, m.ignoreLease); write.bool(5, m.ignoreValue); write.bool(4, m.previous);
+  write.int64(3, m.lease); write.bytes(2, m.value); write.bytes(1, m.key);
 });
 
 export interface PutResponse extends ResponseHeader { readonly type: 'put'; readonly previous: KeyValue | null }
@@ -155,7 +161,7 @@ export const DeleteResponse: Codec<DeleteResponse> = message(() => ({
 export const CompareRelation = ['equal', 'greater', 'less', 'notEqual'] as const;
 export type CompareRelation = (typeof CompareRelation)[number];
 
-export const CompareTarget = ['version', 'create', 'mod', 'value', 'lease'] as const;
+export const CompareTarget = ['version', 'create', 'mod', 'value', 'lease', 'number'] as const;
 export type CompareTarget = (typeof CompareTarget)[number];
 
 /**

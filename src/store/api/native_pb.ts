@@ -1,7 +1,7 @@
 // Generated from proto/store/native.proto by scripts/generate-wire.ts (npm run wire). Do not edit.
 import { message, method, read, type Codec, type Method, write } from './codec.ts';
 import { IncrementRequest, IncrementResponse } from './command_pb.ts';
-import { Operation, OperationResponse } from './kv_pb.ts';
+import { Operation, OperationResponse, TxnRequest, TxnResponse } from './kv_pb.ts';
 
 export interface TellRequest {
   readonly operation: Operation | null;
@@ -17,4 +17,5 @@ export const nativeService = {
   tell: method('/coterie.Native/Tell', TellRequest, OperationResponse) as Method<TellRequest, OperationResponse>,
   increment: method('/coterie.Native/Increment', IncrementRequest, IncrementResponse) as
     Method<IncrementRequest, IncrementResponse>,
+  numericTxn: method('/coterie.Native/NumericTxn', TxnRequest, TxnResponse) as Method<TxnRequest, TxnResponse>,
 };

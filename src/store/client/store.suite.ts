@@ -4,6 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { type Change, compare, type KeyValue, op, type Store } from '../../exports/coterie.ts';
 import { watchUntilRefused } from './kv/compaction.fixture.ts';
 import { keysSuite } from './kv/keys.suite.ts';
+import { additionSuite } from './kv/transact/addition.suite.ts';
 
 /** Gives an empty store of its own, and takes it down again. */
 export interface StoreFixture {
@@ -27,6 +28,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
     afterEach(() => fixture.tearDown());
 
     keysSuite(() => store);
+    additionSuite(() => store);
 
     function assertRevision(revision: number, dense: number): void {
       assert.equal(fixture.hasGaps ? Math.min(revision, dense) : revision, dense);

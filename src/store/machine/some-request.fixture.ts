@@ -29,9 +29,37 @@ const anIncrement = fc
   .tuple(someKey, fc.constantFrom(1n, -1n, 2n ** 62n, -(2n ** 63n), 2n ** 63n - 1n))
   .map(([of, by]) => increment(of, by));
 
+const aNumber = fc.oneof(value, fc.constantFrom(utf8('0'), utf8('-1'), utf8('007'), utf8(String(2n ** 63n - 1n))));
+const aNumericCompare = fc
+  .record({ key, end, relation: fc.constantFrom('equal', 'notEqual', 'greater', 'less'), value: aNumber })
+  .map((fields) => Compare.of({ ...fields, target: 'number' }));
+const anAddition = fc
+  .record({
+    key,
+    by: aNumber,
+    previous: flag,
+    ignoreLease: flag,
+    isMalformed: flag,
+    lease: fc.option(lease, { nil: 0n }),
+  })
+  .map(({ key: at, by, isMalformed, ...options }) =>
+    put(at, by, { ...options, adds: true, ignoreValue: !isMalformed }),
+  );
+const aNumericTxn = fc
+  .tuple(
+    fc.array(aNumericCompare, { maxLength: 2 }),
+    fc.array(anAddition, { maxLength: 2 }),
+    fc.array(anAddition, { maxLength: 1 }),
+  )
+  .map((lists) => txn(...lists));
+
 /** Makes requests of every kind over few keys, some of them invalid. Revisions that they ask for are from `least` on. */
 export function someRequest(least = 0): fc.Arbitrary<StoreRequest> {
-  return fc.oneof({ weight: 16, arbitrary: someEtcdRequest(least) }, { weight: 2, arbitrary: anIncrement });
+  return fc.oneof(
+    { weight: 16, arbitrary: someEtcdRequest(least) },
+    { weight: 2, arbitrary: anIncrement },
+    { weight: 2, arbitrary: aNumericTxn },
+  );
 }
 
 /** Makes requests that etcd understands too. */

@@ -13,6 +13,7 @@ import type { LeaseKeepAliveRequest, LeasesRequest, LeaseTimeToLiveRequest } fro
 import { refuse } from '../api/refusal.ts';
 import { TTL_SECONDS_MAX } from './lease/leases.ts';
 import { isInt64 } from './txn/decimal.ts';
+import { isAddition, usesNumbers } from './txn/numbers.ts';
 import { findDuplicateKey } from './txn/overlap.ts';
 
 export interface RequestLimits {
@@ -72,13 +73,11 @@ export function isIdempotent(request: StoreRequest): boolean {
   return isReadOnly(request) || isLeaseQuery(request);
 }
 
-/** Returns whether some member of a cluster of this format would ignore the checks that an increment asks for. */
-export function isUnsupportedIncrement(request: StoreRequest, format: number): boolean {
-  return (
-    request.type === 'increment' &&
-    (request.safeInteger || request.mustExist) &&
-    format < FIRST_FORMAT.checkedIncrements
-  );
+/** Returns whether some member of a cluster of this format may lack an operation on numbers that the request uses. */
+export function needsNewerFormat(request: StoreRequest, format: number): boolean {
+  if (request.type === 'increment')
+    return (request.safeInteger || request.mustExist) && format < FIRST_FORMAT.checkedIncrements;
+  return format < FIRST_FORMAT.numericTransactions && usesNumbers(request);
 }
 
 /** Returns whether a request may use more disk space, and so is refused when the store is full. */
@@ -134,8 +133,10 @@ function validateRange({ key, order, sortBy }: RangeRequest): StoreRefusal | nul
   return SortOrder.includes(order) && SortTarget.includes(sortBy) ? null : refuse('invalidSortOption');
 }
 
-function validatePut({ key, value, lease, ignoreValue, ignoreLease }: PutRequest): StoreRefusal | null {
+function validatePut(request: PutRequest): StoreRefusal | null {
+  const { key, value, lease, ignoreValue, ignoreLease } = request;
   if (key.length === 0) return refuse('emptyKey');
+  if (request.adds) return isAddition(request) ? null : refuse('malformedRequest');
   if (ignoreValue && value.length > 0) return refuse('valueProvided');
   return ignoreLease && lease !== 0n ? refuse('leaseProvided') : null;
 }

@@ -16,7 +16,10 @@ import type { CallOptions } from '../kv/options/call-options.ts';
 /** The requests that both Coterie and etcd support. */
 export type EtcdRequest = Exclude<StoreRequest, AuthRequest | IncrementRequest | SetAlarmRequest>;
 
-/** The requests that a `Store` sends. A backend refuses an increment as `malformedRequest` if the store lacks it. */
+/**
+ * The requests that a `Store` sends. A backend refuses an increment, or a transaction that uses numbers, as
+ * `malformedRequest` if the store lacks that operation.
+ */
 export type ClientRequest = EtcdRequest | IncrementRequest;
 
 /** Executes a `Store`'s requests, either on a member in this process or on a cluster over the network. */

@@ -12,7 +12,7 @@ import { HISTORY_COMPACTED, refuse } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { Blocker } from '../../api/shard.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
-import { isIdempotent, isReadOnly, isStale, isUnsupportedIncrement, toCommand } from '../../machine/validate.ts';
+import { isIdempotent, isReadOnly, isStale, needsNewerFormat, toCommand } from '../../machine/validate.ts';
 import type { Clock } from '../kv/clock.ts';
 import { AnswerGoneError, UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
 import type { Backend, StoreStatus } from './backend.ts';
@@ -127,7 +127,7 @@ export class NativeBackend implements Backend {
   ): Promise<ResponseTo<Request> | StoreRefusal> {
     const body = toCommand(withLeaseId(request, this.#random));
     if ('type' in body) return body;
-    if (isUnsupportedIncrement(request, this.#format)) {
+    if (needsNewerFormat(request, this.#format)) {
       if (this.#links.protocol === 'unknown') throw this.#unreachable() ?? notExecuted('no member has responded');
       return refuse('malformedRequest');
     }

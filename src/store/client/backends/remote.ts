@@ -15,6 +15,7 @@ import { isLocalToken } from '../../api/security/local-token.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { ROOT } from '../../machine/auth/users.ts';
 import { range } from '../../machine/requests.ts';
+import { usesNumbers } from '../../machine/txn/numbers.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import type { Clock } from '../kv/clock.ts';
 import { AnswerGoneError, RefusedError, UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
@@ -38,9 +39,13 @@ const METHODS = {
   leases: leaseService.leaseLeases,
 } as const;
 
+/** The methods that etcd and older members lack. Their callers fall back to etcd's methods. */
+const OPTIONAL_PATHS: ReadonlySet<string> = new Set([nativeService.increment.path, nativeService.numericTxn.path]);
+
 /** Returns the gRPC method for a request. */
-export function methodFor<Request extends ClientRequest>({ type }: Request): Method<Request, ResponseTo<Request>> {
-  return METHODS[type] as unknown as Method<Request, ResponseTo<Request>>;
+export function methodFor<Request extends ClientRequest>(request: Request): Method<Request, ResponseTo<Request>> {
+  const method = request.type === 'txn' && usesNumbers(request) ? nativeService.numericTxn : METHODS[request.type];
+  return method as unknown as Method<Request, ResponseTo<Request>>;
 }
 
 /** A read fails over to the next member after this time without a response, unless its connection is busy receiving. */
@@ -63,8 +68,8 @@ const RECONNECT_MS_MAX = 1_500;
  * safely retryable failure into `unknownOutcome`.
  */
 const WRITE_ATTEMPT_MS_MIN = 2_500;
-/** How long a client remembers that the server has no increment method. The server may be upgraded or replaced. */
-const NO_INCREMENT_MS = 60_000;
+/** How long a client remembers that the server lacks a method. The server may be upgraded or replaced. */
+const MISSING_METHOD_MS = 60_000;
 const NOT_SENT_IN_TIME = 'the call timed out while connecting';
 
 interface FailoverCall<Reply> extends Call<Reply> {
@@ -92,8 +97,9 @@ export class RemoteBackend implements Backend {
    * set, and cleared when any call to that member ends.
    */
   readonly #silentSinceMs = new Map<Endpoint, number>();
+  /** For each of `OPTIONAL_PATHS` that the server lacks, the time at which to try it again. */
+  readonly #missingUntilMs = new Map<string, number>();
   #preferred = 0;
-  #lacksIncrementUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     addresses: readonly string[],
@@ -148,11 +154,12 @@ export class RemoteBackend implements Backend {
     deadline?: number,
     firstAddress?: string,
   ): Promise<ResponseTo<Request> | StoreRefusal> {
-    if (request.type === 'increment' && this.clock.now() < this.#lacksIncrementUntilMs)
-      return refuse('malformedRequest');
+    const method = methodFor(request);
+    const missingUntilMs = this.#missingUntilMs.get(method.path);
+    if (missingUntilMs !== undefined && this.clock.now() < missingUntilMs) return refuse('malformedRequest');
     const attemptTimeoutMs = request.type === 'leaseKeepAlive' ? KEEP_ALIVE_ATTEMPT_MS : READ_ATTEMPT_MS;
     return this.#attempt(
-      { ...encodeCall(methodFor(request), request), firstAddress },
+      { ...encodeCall(method, request), firstAddress },
       isIdempotent(request) ? attemptTimeoutMs : null,
       signal,
       deadline,
@@ -332,8 +339,8 @@ export class RemoteBackend implements Backend {
         case 'answerGone':
           throw new AnswerGoneError(outcome.revision, outcome.why);
         case 'notExecuted':
-          if (outcome.isUnknownMethod && call.path === METHODS.increment.path) {
-            this.#lacksIncrementUntilMs = this.clock.now() + NO_INCREMENT_MS;
+          if (outcome.isUnknownMethod && OPTIONAL_PATHS.has(call.path)) {
+            this.#missingUntilMs.set(call.path, this.clock.now() + MISSING_METHOD_MS);
             throw new RefusedError('malformedRequest', outcome.why);
           }
           if (outcome.unconfirmed !== undefined)

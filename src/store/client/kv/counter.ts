@@ -1,4 +1,4 @@
-/** The rules that `store.increment` and `tx.increment` share. */
+/** The rules that `store.increment`, `tx.increment` and `tx.add` share. */
 import { decimalIn, isSafeInteger } from '../../machine/txn/decimal.ts';
 import { describe, toText } from './bytes.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
@@ -11,6 +11,10 @@ const OPTIONS: OptionNames<IncrementOptions> = { ttlMs: true, signal: true };
 
 export function validateIncrement(by: number, options: IncrementOptions): void {
   checkWriteOptions('increment', options, OPTIONS);
+  validateAmount(by, options);
+}
+
+export function validateAmount(by: number, options: Pick<IncrementOptions, 'ttlMs'>): void {
   if (!Number.isSafeInteger(by)) throw new InvalidArgumentError(`by must be a safe integer: got ${describe(by)}`);
   if (options.ttlMs !== undefined) validTtl(options.ttlMs);
 }

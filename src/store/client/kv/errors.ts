@@ -20,6 +20,7 @@ export { AnswerGoneError, UnavailableError, UnknownOutcomeError } from '../../ap
  * - `invalidValue`: a value that a collection reads or writes does not match its schema
  * - an `IndexErrorCode`: an index of a collection refuses a write, or cannot be used
  * - `conditionFailed`: the `if` condition of `transact` does not hold, and nothing was written
+ * - `outOfBounds`: the result of `tx.add` would pass its `min` or `max`, and nothing was written
  * - `invalidArgument`: an argument is invalid, regardless of the store's contents
  * - `badCertificate`: the given `ca`, `cert`, `key` or `crl` is invalid
  * - `bundled` (`open` only): a bundler inlined this package, which needs its own files; the message names the setting
@@ -44,6 +45,7 @@ export type ErrorCode =
   | 'invalidValue'
   | IndexErrorCode
   | 'conditionFailed'
+  | 'outOfBounds'
   | 'invalidArgument'
   | 'badCertificate'
   | 'bundled'
@@ -235,6 +237,19 @@ export class ConditionFailedError extends Error {
   readonly code = 'conditionFailed';
 }
 
+/** The result of `tx.add` would be below its `min` or above its `max`. Nothing of the transaction was written. */
+export class OutOfBoundsError extends Error {
+  override readonly name = 'OutOfBoundsError';
+  readonly code = 'outOfBounds';
+  /** The key, as text. */
+  readonly key: string;
+
+  constructor(key: string, message: string) {
+    super(printable(message));
+    this.key = key;
+  }
+}
+
 /** A cron cannot be triggered or removed, for the reason in `code`. Nothing was changed. */
 export class CronError extends Error {
   override readonly name = 'CronError';
@@ -294,6 +309,7 @@ brandErrors(
   InvalidValueError,
   IndexError,
   ConditionFailedError,
+  OutOfBoundsError,
   CronError,
   InUseError,
   DirectoryError,

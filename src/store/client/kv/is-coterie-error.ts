@@ -15,6 +15,7 @@ import type {
   LeaseLostError,
   MemberError,
   NonRetryableError,
+  OutOfBoundsError,
   RefusedError,
   UnavailableError,
   UnknownOutcomeError,
@@ -37,6 +38,7 @@ export type CoterieError<Code extends ErrorCode = ErrorCode> = Code extends unkn
         | LeaseLostError
         | MemberError
         | NonRetryableError
+        | OutOfBoundsError
         | RefusedError
         | UnavailableError
         | UnknownOutcomeError extends infer Class

@@ -3,7 +3,7 @@ import type { Compare } from '../../api/kv_pb.ts';
 import type { Span } from '../../api/span.ts';
 import type { Version } from '../mvcc/index-nodes.ts';
 import type { Versions } from '../mvcc/versions.ts';
-import { holdsFor, holdsForValue } from './compare.ts';
+import { holdsFor, holdsForValue, needsValue } from './compare.ts';
 
 /** The work that the current step may still do. The unit is one visited key. */
 export interface StepBudget {
@@ -52,7 +52,7 @@ export function continueScan(scan: CompareScan, versions: Versions, revision: nu
 
 function compareKey(compare: Compare, version: Version, versions: Versions, budget: StepBudget): boolean {
   budget.keysLeft -= 1;
-  if (compare.target !== 'value') return holdsFor(compare, version, versions);
+  if (!needsValue(compare.target)) return holdsFor(compare, version, versions);
   const { value } = versions.read(version);
   budget.keysLeft -= Math.floor(value.length / VALUE_BYTES_PER_KEY);
   return holdsForValue(compare, value);

@@ -3,6 +3,7 @@ import type { Compare, CompareRelation } from '../../api/kv_pb.ts';
 import { spanOf } from '../../api/span.ts';
 import type { Version } from '../mvcc/index-nodes.ts';
 import type { Versions } from '../mvcc/versions.ts';
+import { decimalIn } from './decimal.ts';
 
 /**
  * Progress of a compare over many keys: the next key (null at the start), and the number of keys left for this step.
@@ -14,7 +15,7 @@ export interface CompareCursor {
 
 /**
  * Returns whether a compare is true for every key in its range, or null if it needs another step. As in etcd, an empty
- * range compares like a key whose revisions, version and lease are 0, and fails every compare of values.
+ * range compares like a key whose revisions, version, lease and number are 0, and fails every compare of values.
  */
 export function holds(compare: Compare, versions: Versions, cursor: CompareCursor): boolean | null {
   const span = spanOf(compare);
@@ -37,16 +38,31 @@ export function holds(compare: Compare, versions: Versions, cursor: CompareCurso
 
 export function holdsFor(compare: Compare, version: Version, versions: Versions): boolean {
   const { relation, target } = compare;
-  if (target === 'value') return holdsForValue(compare, versions.read(version).value);
+  if (needsValue(target)) return holdsForValue(compare, versions.read(version).value);
   return relates(relation, difference(compare, target, version));
 }
 
+type ValueTarget = Extract<Compare['target'], 'value' | 'number'>;
+
+/** Whether a compare must read the key's row. The index has all other targets. */
+export function needsValue(target: Compare['target']): target is ValueTarget {
+  return target === 'value' || target === 'number';
+}
+
 export function holdsForValue(compare: Compare, value: Uint8Array): boolean {
+  if (compare.target === 'number') return holdsForNumber(compare, decimalIn(value));
   return relates(compare.relation, compareBytes(value, compare.value));
 }
 
 export function holdsForMissingKey(compare: Compare): boolean {
-  return compare.target !== 'value' && relates(compare.relation, difference(compare, compare.target, NEVER_WRITTEN));
+  const { relation, target } = compare;
+  if (target === 'number') return holdsForNumber(compare, 0n);
+  return target !== 'value' && relates(relation, difference(compare, target, NEVER_WRITTEN));
+}
+
+function holdsForNumber({ relation, value }: Compare, number: bigint | null): boolean {
+  const operand = decimalIn(value);
+  return number !== null && operand !== null && relates(relation, Number(number - operand));
 }
 
 const NEVER_WRITTEN: Version = {
@@ -63,7 +79,7 @@ const NEVER_WRITTEN: Version = {
  * Returns a negative number, zero or a positive number if the key's field is below, equal to or above the compare's
  * operand.
  */
-function difference(compare: Compare, target: Exclude<Compare['target'], 'value'>, version: Version): number {
+function difference(compare: Compare, target: Exclude<Compare['target'], ValueTarget>, version: Version): number {
   switch (target) {
     case 'version':
       return version.version - compare.version;

@@ -12,6 +12,7 @@ import type { Leases } from '../lease/leases.ts';
 import { LATEST, type Version } from '../mvcc/index-nodes.ts';
 import type { Versions } from '../mvcc/versions.ts';
 import { type CompareCursor, holds } from './compare.ts';
+import { isAddition, needsExistingKey, sumOf } from './numbers.ts';
 
 /** One write to a key. For a delete, `kv` has only the key and, as `modRevision`, the revision of the delete. */
 export interface Change {
@@ -123,8 +124,8 @@ export class Transaction {
       createRevision: before?.createRevision ?? modRevision,
       modRevision,
       version: (before?.version ?? 0) + 1,
-      value: request.ignoreValue && before !== undefined ? versions.read(before).value : request.value,
-      lease: request.ignoreLease && before !== undefined ? before.lease : request.lease,
+      value: before === undefined ? request.value : valueAfter(request, before, versions),
+      lease: before !== undefined && (request.ignoreLease || isAddition(request)) ? before.lease : request.lease,
     };
     this.write(key, { type: 'put', kv }, before, versions, changes);
   }
@@ -291,15 +292,18 @@ export function checkRange({ revision }: RangeRequest, current: number, compacte
   return revision > 0 && revision < compacted ? refuse('compacted') : null;
 }
 
-function checkPut(
-  { key, lease, ignoreValue, ignoreLease }: PutRequest,
-  versions: Versions,
-  { leases }: TxnRules,
-): StoreRefusal | null {
+function valueAfter(request: PutRequest, before: Version, versions: Versions): Uint8Array {
+  if (!request.ignoreValue) return request.value;
+  const { value } = versions.read(before);
+  return isAddition(request) ? sumOf(value, request.value) : value;
+}
+
+function checkPut(request: PutRequest, versions: Versions, { leases }: TxnRules): StoreRefusal | null {
+  const { key, lease, ignoreValue, ignoreLease } = request;
   if (lease !== 0n && !leases.has(lease)) return refuse('leaseNotFound');
   if (!ignoreValue && !ignoreLease) return null;
   const before = versions.index.find(toByteString(key), LATEST);
-  if (before === undefined) return refuse('keyNotFound');
+  if (before === undefined) return needsExistingKey(request) ? refuse('keyNotFound') : null;
   if (ignoreValue) versions.read(before); // throws on a damaged value, before anything is written
   return null;
 }

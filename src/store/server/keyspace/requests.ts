@@ -8,7 +8,7 @@ import type { ResponseTo } from '../../api/response.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { toGatewayMessage } from '../../machine/node.ts';
 import type { StoreResult } from '../../machine/outcome.ts';
-import { isReadOnly, isUnsupportedIncrement, type RequestLimits } from '../../machine/validate.ts';
+import { isReadOnly, needsNewerFormat, type RequestLimits } from '../../machine/validate.ts';
 import type { CallOptions, HeldReads } from '../api.ts';
 import { repairIfDamaged } from '../damaged-rows.ts';
 import { clusterFormat, requireRequestSupport } from './cluster-format.ts';
@@ -63,7 +63,7 @@ export class Requests {
       return this.call<Request>({ ...request, ttlSeconds }, { ...options, encoded: undefined });
     const message = toGatewayMessage(request, options, this.#limits);
     if (message.type === 'refused') return message;
-    if (isUnsupportedIncrement(request, clusterFormat(core.learner.membership))) return refuse('malformedRequest');
+    if (needsNewerFormat(request, clusterFormat(core.learner.membership))) return refuse('malformedRequest');
     if (message.type === 'call') requireRequestSupport(request, core.learner.membership);
     // Users and alarms always live in the core.
     const isForCore = options.isForCore === true || request.type === 'auth' || request.type === 'setAlarm';

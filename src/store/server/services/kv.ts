@@ -5,7 +5,7 @@ import { rangeStreamHandler } from './range-stream.ts';
 import type { ServiceRegistry } from './registry.ts';
 import { storeMethodRegistrar } from './store-methods.ts';
 
-/** Serves etcd's KV service, and Coterie's increment. */
+/** Serves etcd's KV service, and Coterie's operations on numbers. */
 export function serveKv(registry: ServiceRegistry, member: Member): void {
   const serve = storeMethodRegistrar(registry, member);
   serve(kvService.range);
@@ -14,5 +14,6 @@ export function serveKv(registry: ServiceRegistry, member: Member): void {
   serve(kvService.txn);
   serve(kvService.compact);
   serve(nativeService.increment);
+  serve(nativeService.numericTxn);
   registry.serverStream(kvService.rangeStream, rangeStreamHandler(member));
 }

@@ -14,6 +14,7 @@ import { LEASES, liesBefore, owns, type Shard } from '../../api/shard.ts';
 import type { Span } from '../../api/span.ts';
 import { refusedOutcome } from '../../machine/outcome.ts';
 import { holdsForMissingKey } from '../../machine/txn/compare.ts';
+import { needsExistingKey } from '../../machine/txn/numbers.ts';
 import type { Vote, Votes } from '../messages.ts';
 
 /** The request types that can span several shards. */
@@ -94,7 +95,7 @@ export function decide(request: CrossShardRequest, shard: Shard, votes: Votes): 
  * earlier writes of the same transaction. Returns no intervals if all writes are plain puts, which need no counts.
  */
 export function splitAtWriteBounds({ writes }: ReadWriteSet): Span[] {
-  if (writes.every((write) => write.type === 'put' && !write.ignoreValue && !write.ignoreLease)) return [];
+  if (writes.every((write) => write.type === 'put' && !needsExistingKey(write))) return [];
   const bounds = [...new Set(writes.map(requestSpan).flatMap(({ from, to }) => [from, to]))].sort();
   return bounds.flatMap((from, index) => {
     const to = bounds[index + 1];
@@ -172,7 +173,7 @@ class DryRun {
     const span = requestSpan(request);
     const [piece] = this.piecesIn(span);
     this.requireLease(request.lease);
-    if ((request.ignoreValue || request.ignoreLease) && !this.votes.some(({ counts }) => counts[piece] === 1))
+    if (needsExistingKey(request) && !this.votes.some(({ counts }) => counts[piece] === 1))
       this.writeRefusal ??= 'keyNotFound';
     const elsewhere = liesBefore(this.shard, span.from) ? BEFORE : AFTER;
     const side = owns(this.shard, span.from) ? OWN : elsewhere;

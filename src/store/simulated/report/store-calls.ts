@@ -8,6 +8,7 @@ import { kvService } from '../../api/kv_pb.ts';
 import { leaseService } from '../../api/lease_pb.ts';
 import { nativeService } from '../../api/native_pb.ts';
 import { WatchRequest, WatchResponse, watchService } from '../../api/watch_pb.ts';
+import { isAddition } from '../../machine/txn/numbers.ts';
 import type { ClientFrame, ServerFrame } from '../grpc-transport.ts';
 import { asLabel, type Content, previewBytes, shorten, type Transfer } from './transfer.ts';
 
@@ -31,6 +32,7 @@ const METHODS: readonly {
   kvService.deleteRange,
   kvService.txn,
   nativeService.increment,
+  nativeService.numericTxn,
   leaseService.leaseGrant,
   leaseService.leaseRevoke,
   leaseService.leaseKeepAlive,
@@ -129,7 +131,10 @@ function ofRequest(bytes: Uint8Array, decoder: Decoder<StoreRequest>): Content {
 }
 
 function describeRequest(request: StoreRequest): string {
-  if (request.type === 'put') return `put ${keysOf(request)} = ${previewBytes(request.value, VALUE_LENGTH_MAX)}`;
+  if (request.type === 'put') {
+    const value = previewBytes(request.value, VALUE_LENGTH_MAX);
+    return isAddition(request) ? `add ${value} to ${keysOf(request)}` : `put ${keysOf(request)} = ${value}`;
+  }
   if (request.type === 'txn') {
     return `txn [${(request.success.length > 0 ? request.success : request.failure).map(describeRequest).join(', ')}]`;
   }

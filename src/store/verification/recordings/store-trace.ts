@@ -15,7 +15,7 @@ import { decodeEnvelope, encodeEnvelope } from '../../sharding/messages.ts';
 
 /**
  * Redacts a trace of the store by replacing every value with dashes of the same length. The result still replays,
- * unless the run has increments or transactions that compare values.
+ * unless the run has increments, or transactions that compare values or add to them.
  */
 export function withoutValues(trace: Trace): Trace {
   return { ...trace, steps: trace.steps.map((step) => blank(step) as Trace['steps'][number]) };

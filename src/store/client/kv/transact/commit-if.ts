@@ -8,9 +8,11 @@
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../../machine/validate.ts';
 import { RefusedError } from '../errors.ts';
+import type { KeyValue } from '../key-value.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
 import { op } from '../operations.ts';
 import type { CallOptions } from '../options/call-options.ts';
+import { keysRead, type OperationResult } from '../results.ts';
 
 const { txnOperationsMax } = DEFAULT_REQUEST_LIMITS;
 /** The longest lists of all levels may total `txnOperationsMax`, and there are three levels. */
@@ -35,6 +37,24 @@ export async function commitIf(
     return true;
   } catch (error) {
     if (isGuardFailure(error)) return false;
+    throw error;
+  }
+}
+
+/** Reads the keys at a revision at which all `compares` hold. Returns null if they do not hold. */
+export async function readIf(
+  store: Pick<KeyValueStore, 'commit'>,
+  compares: readonly Compare[],
+  keys: readonly Uint8Array[],
+  options: CallOptions,
+): Promise<(KeyValue | null)[] | null> {
+  const valuesIn = (result: OperationResult): (KeyValue | null)[] =>
+    result.type === 'txn' ? result.results.flatMap(valuesIn) : [keysRead(result)[0] ?? null];
+  try {
+    const reads = keys.map((key) => op.get(key));
+    return (await store.commit({ success: guarded(compares, reads) }, options)).results.flatMap(valuesIn);
+  } catch (error) {
+    if (isGuardFailure(error)) return null;
     throw error;
   }
 }

@@ -13,7 +13,7 @@ import { warnOnce, wouldWarn } from '../warnings.ts';
 const ADVICE = {
   'store.put()': 'write tx.put(key, value)',
   'store.delete()': 'write tx.delete(key)',
-  'store.increment()': 'write await tx.increment(key, by)',
+  'store.increment()': 'write tx.add(key, by), or await tx.increment(key, by) for the result',
   'store.txn(), store.commit() or a recipe that writes':
     'write tx.put(key, value), tx.delete(key) or queue.in(tx).add(value), or move the call out of the function',
   'a nested transact()': 'pass the outer tx to that code, and write tx.put(key, value)',

@@ -1,16 +1,15 @@
 /** One run of a transaction's body: its snapshot, its read set and its buffered writes. */
 
 import { compareBytes, toByteString } from '../../../api/byte-string.ts';
-import type { Compare, DeleteRequest, Operation, PutRequest } from '../../../api/kv_pb.ts';
+import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { includes, type KeyRange, type Span, spanOf } from '../../../api/span.ts';
-import { NO_BYTES } from '../../../api/wire.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../../machine/validate.ts';
 import { type Bytes, toBytes, toKey } from '../bytes.ts';
 import { rejectForCaller } from '../caller-stack.ts';
 import { incremented, validateIncrement } from '../counter.ts';
 import { InvalidArgumentError, RefusedError } from '../errors.ts';
 import { inBatches } from '../get-many.ts';
-import { KeyValue } from '../key-value.ts';
+import type { KeyValue } from '../key-value.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
 import { compare, op, PUT_OPTIONS, type PutShape, wholeNumber } from '../operations.ts';
 import type { CallOptions, IncrementOptions } from '../options/call-options.ts';
@@ -18,7 +17,9 @@ import { type OptionNames, warnOfUnknownOptions } from '../options/unknown-optio
 import { checkWriteOptions } from '../options/unsafe-options.ts';
 import { keysRead, type TxnResult } from '../results.ts';
 import { type Selection, toKeyRange } from '../selection.ts';
-import { commitIf } from './commit-if.ts';
+import { type Addition, type AddOptions, boundsOf, evaluate, toTerm } from './addition.ts';
+import { afterWrite, type BufferedWrite, toOperation } from './buffered-write.ts';
+import { commitIf, readIf } from './commit-if.ts';
 import { PendingWork } from './pending-work.ts';
 import { type OwnWrite, RangeRead } from './transact-range.ts';
 import type { Transaction, TransactionRangeOptions } from './transaction.ts';
@@ -67,14 +68,6 @@ interface TrackedRead {
   readonly kv: KeyValue | null;
 }
 
-/** Deletes the key if it has one of the values. */
-interface ConditionalDelete {
-  readonly type: 'deleteIf';
-  readonly key: Uint8Array;
-  readonly values: readonly Uint8Array[];
-}
-
-type BufferedWrite = PutRequest | DeleteRequest | ConditionalDelete;
 type WriteSet = ReadonlyMap<string, BufferedWrite>;
 
 export class Attempt implements OpenTransaction {
@@ -88,8 +81,8 @@ export class Attempt implements OpenTransaction {
   readonly #writes = new Map<string, BufferedWrite>();
   readonly #ranges: RangeRead[] = [];
   readonly #spans: Span[] = [];
-  /** Each key's latest write, if that is an increment which still waits for its read. */
-  readonly #increments = new Map<string, Promise<BufferedWrite | undefined>>();
+  /** Each key's latest write, if that is an increment or an addition which still waits for its read. */
+  readonly #updates = new Map<string, Promise<BufferedWrite | undefined>>();
   readonly #appended = new Map<string, () => Operation>();
   readonly #pending = new PendingWork();
   readonly #commitListeners: (() => void)[] = [];
@@ -98,6 +91,8 @@ export class Attempt implements OpenTransaction {
    * checks that all keys read so far are unchanged, so the body still sees one moment.
    */
   #compacted: RefusedError | null = null;
+  /** Why an addition whose key had to be read cannot be applied, or null. It counts only if all reads are current. */
+  #refusal: Error | null = null;
   #isFinished = false;
 
   constructor(store: Pick<KeyValueStore, 'commit' | 'range'>, options: CallOptions) {
@@ -118,7 +113,7 @@ export class Attempt implements OpenTransaction {
     this.checkOpen();
     const keys = given.map((key) => toKey(key));
     const names = keys.map(toByteString);
-    for (const name of names) if (this.#increments.has(name)) await this.#increments.get(name);
+    for (const name of names) if (this.#updates.has(name)) await this.#updates.get(name);
     const stored = await this.#stored(keys);
     return names.map((name, at) => {
       const [kv, write] = [stored[at] ?? null, visible.get(name)];
@@ -135,7 +130,7 @@ export class Attempt implements OpenTransaction {
   }
 
   async view(): Promise<Pick<OpenTransaction, 'getMany' | 'range'>> {
-    if (this.#increments.size > 0) await Promise.all(this.#increments.values());
+    if (this.#updates.size > 0) await Promise.all(this.#updates.values());
     const visible = new Map(this.#writes);
     return {
       getMany: (keys) => this.#getMany(keys, visible),
@@ -169,6 +164,18 @@ export class Attempt implements OpenTransaction {
     return this.waitFor(this.#increment(key, by, options));
   }
 
+  add(given: Bytes, by: number, options: AddOptions = {}): void {
+    this.checkOpen();
+    const key = toKey(given);
+    const term = toTerm(by, options);
+    const name = toByteString(key);
+    const earlier = this.#writes.get(name);
+    if (earlier?.type === 'add') this.#writes.set(name, { ...earlier, terms: [...earlier.terms, term] });
+    else if (earlier === undefined && !this.#updates.has(name))
+      this.#writes.set(name, { type: 'add', key, terms: [term] });
+    else this.#addByReading({ type: 'add', key, terms: [term] });
+  }
+
   waitFor<T>(work: Promise<T>): Promise<T> {
     return this.#isFinished ? work : this.#pending.add(work);
   }
@@ -200,12 +207,44 @@ export class Attempt implements OpenTransaction {
   }
 
   get hasWrites(): boolean {
-    return this.#writes.size + this.#appended.size + this.#increments.size > 0;
+    return this.#writes.size + this.#appended.size + this.#updates.size > 0;
   }
 
   /** Returns the conditions under which everything that was read is unchanged. */
   compares(): Compare[] {
     return [...this.#compares(), ...this.#ranges.flatMap((range) => range.compares())];
+  }
+
+  /** Returns the conditions under which the additions that have not read their keys stay within their bounds. */
+  bounds(): Compare[] {
+    return this.#additions().flatMap(boundsOf);
+  }
+
+  /** Whether the attempt already knows that it cannot commit, because of an addition. */
+  get isRefused(): boolean {
+    return this.#refusal !== null;
+  }
+
+  /**
+   * Call this after a failed commit. Returns why an addition cannot be applied, at a moment when the `conditions` and all
+   * reads hold. Returns null if the failure was an ordinary conflict.
+   */
+  async findRefusal(conditions: readonly Compare[]): Promise<Error | null> {
+    const additions = this.#additions();
+    if (additions.length === 0 && this.#refusal === null) return null;
+    const keys = additions.map(({ key }) => key);
+    const stored = await readIf(this.#store, [...conditions, ...this.compares()], keys, this.#options);
+    if (stored === null) return null;
+    const refusals = additions.map((addition, at) => evaluate(addition, stored[at]?.value).refusal);
+    return this.#refusal ?? refusals.find((refusal) => refusal !== null) ?? null;
+  }
+
+  /** Replaces the additions with reads and puts, for a store that cannot add. Call it after the body has returned. */
+  async readAddedKeys(): Promise<void> {
+    const additions = this.#additions();
+    await this.#stored(additions.map(({ key }) => key));
+    for (const { key } of additions) this.#replaceAddition(toByteString(key));
+    await this.#pending.finish();
   }
 
   writes(): Operation[] {
@@ -223,26 +262,61 @@ export class Attempt implements OpenTransaction {
     for (const listener of this.#commitListeners) listener();
   }
 
-  /** Increments take effect in the order of the calls, also among puts and deletes, even if they are not awaited. */
+  #additions(): Addition[] {
+    return [...this.#writes.values()].filter((write) => write.type === 'add');
+  }
+
   async #increment(given: Bytes, by: number, options: Pick<IncrementOptions, 'ttlMs'>): Promise<number> {
     this.checkOpen();
     validateIncrement(by, options);
     const key = toKey(given);
+    this.#replaceAddition(toByteString(key));
+    return this.#updateNumber(key, options.ttlMs, (value) => incremented(key, value, by));
+  }
+
+  /** A key has only one buffered write. So before another write to the key, its addition becomes a read and a put. */
+  #replaceAddition(name: string): void {
+    const write = this.#writes.get(name);
+    if (write?.type !== 'add') return;
+    this.#writes.delete(name);
+    this.#addByReading(write);
+  }
+
+  #addByReading(addition: Addition): void {
+    const update = (value: Uint8Array | undefined): bigint | null => {
+      const { sum, refusal } = evaluate(addition, value);
+      this.#refusal ??= refusal;
+      return sum;
+    };
+    this.#pending.add(this.#updateNumber(addition.key, addition.terms[0].ttlMs, update));
+  }
+
+  /**
+   * Puts the number that `update` computes from the key's value, unless that is null. Updates take effect in the order of
+   * the calls, also among puts and deletes, even if they are not awaited.
+   * @param ttlMs  applies only if the key is created
+   */
+  async #updateNumber<Sum extends number | bigint | null>(
+    key: Uint8Array,
+    ttlMs: number | undefined,
+    update: (value: Uint8Array | undefined) => Sum,
+  ): Promise<Sum> {
     const name = toByteString(key);
-    const earlier = Promise.resolve(this.#increments.get(name) ?? this.#writes.get(name));
+    const earlier = Promise.resolve(this.#updates.get(name) ?? this.#writes.get(name));
     const latest = Promise.withResolvers<BufferedWrite | undefined>();
-    this.#increments.set(name, latest.promise);
+    this.#updates.set(name, latest.promise);
     let write = await earlier;
     try {
       const [stored = null] = write === undefined ? await this.#stored([key]) : [];
-      const sum = incremented(key, write?.type === 'put' ? write.value : stored?.value, by);
+      const sum = update(write?.type === 'put' ? write.value : stored?.value);
+      if (sum === null) return sum;
       if (write?.type === 'put') write = { ...write, value: toBytes(String(sum), 'a value') };
-      else if (stored === null) write = op.put(key, String(sum), { ttlMs: options.ttlMs });
+      else if (stored === null) write = op.put(key, String(sum), { ttlMs });
       else write = { ...op.put(key, String(sum)), ignoreLease: true };
       return sum;
     } finally {
-      if (this.#increments.get(name) === latest.promise) {
-        this.#increments.delete(name);
+      if (this.#updates.get(name) === latest.promise) {
+        this.#updates.delete(name);
         if (write !== undefined) this.#writes.set(name, write);
       }
       latest.resolve(write);
@@ -284,13 +358,10 @@ export class Attempt implements OpenTransaction {
     const { limit = 0, order = 'ascend', keysOnly = false, pageSize } = options;
     const span = spanOf(range);
     this.#spans.push(span);
-    if (this.#increments.size > 0) await Promise.all(this.#increments.values());
+    if (this.#updates.size > 0) await Promise.all(this.#updates.values());
     const writes = [...visible]
       .filter(([name]) => includes(span, name))
-      .map(([name, write]): OwnWrite => {
-        const shown = keysOnly && write.type === 'put' ? { ...write, value: NO_BYTES } : write;
-        return { name, apply: (stored) => afterWrite(stored, shown) };
-      });
+      .map(([name, write]): OwnWrite => ({ name, apply: (stored) => afterWrite(stored, write, keysOnly) }));
     const revision = await this.#snapshotRevision(range);
     if (this.#compacted !== null) throw this.#compacted;
     const read = new RangeRead(range, revision, order === 'descend');
@@ -339,7 +410,8 @@ export class Attempt implements OpenTransaction {
   #write(write: BufferedWrite): void {
     this.checkOpen();
     const name = toByteString(write.key);
-    this.#increments.delete(name);
+    this.#replaceAddition(name);
+    this.#updates.delete(name);
     this.#writes.set(name, write);
   }
 
@@ -349,20 +421,4 @@ export class Attempt implements OpenTransaction {
       'the transaction was used after its body returned: await every tx.get() and finish all writes inside the body',
     );
   }
-}
-
-function toOperation(write: BufferedWrite): Operation {
-  if (write.type !== 'deleteIf') return write;
-  const compares = write.values.map((value) => compare.value(write.key).notEquals(value));
-  return op.txn({ compares, failure: [op.delete(write.key)] });
-}
-
-function afterWrite(before: KeyValue | null, write: BufferedWrite): KeyValue | null {
-  if (write.type === 'delete') return null;
-  if (write.type === 'deleteIf')
-    return before !== null && write.values.some((value) => compareBytes(value, before.value) === 0) ? null : before;
-  const { key, value } = write;
-  const lease = write.ignoreLease ? (before?.lease ?? 0n) : write.lease;
-  const { createRevision = 0, version = 0 } = before ?? {};
-  return new KeyValue({ key, value, createRevision, version: version + 1, modRevision: 0, lease });
 }

@@ -67,9 +67,11 @@ export async function retryOnConflict<R>(
   const queue = queueOf(store);
   const turn = new Turn(queue, store.clock);
   const tryCommit = async (attempt: Attempt, result: R): Promise<boolean> => {
+    if (attempt.isRefused) return false;
     // A read-only transaction needs no validation, because it read one snapshot.
     if (!attempt.hasWrites && commit === undefined && conditions.length === 0) return true;
-    const compares = [...conditions, ...attempt.compares()];
+    const bounds = attempt.bounds();
+    const compares = [...conditions, ...attempt.compares(), ...bounds];
     if (compares.length > 0 && attempt.initializes === null && turn.mustYield(attempt.readWriteSet())) return false;
     const writes = attempt.writes();
     try {
@@ -79,7 +81,10 @@ export async function retryOnConflict<R>(
         () => commit?.(compares, writes, result) ?? commitIf(store, compares, writes, { signal }),
       );
     } catch (error) {
-      throw explainLimit(error, compares.length, writes.length);
+      const cannotAdd = bounds.length > 0 && error instanceof RefusedError && error.code === 'malformedRequest';
+      if (!cannotAdd) throw explainLimit(error, compares.length - bounds.length, writes.length);
+      await attempt.readAddedKeys();
+      return tryCommit(attempt, result);
     }
   };
   try {
@@ -93,11 +98,7 @@ export async function retryOnConflict<R>(
           attempt.onCommitted();
           return result;
         }
-        if (conditions.length > 0 && !(await commitIf(store, conditions, [], { signal }))) {
-          const message =
-            'the condition of transact() does not hold, so nothing was written: if it is a lock, that lock is lost';
-          throw withCallerStack(new ConditionFailedError(message));
-        }
+        await requireConflict(store, attempt, conditions, signal);
       } catch (error) {
         // Without this, the transactions in the queue would wait for the timeout one after another.
         if (error instanceof UnavailableError) queue.releaseAll();
@@ -110,6 +111,21 @@ export async function retryOnConflict<R>(
   } finally {
     turn.leave();
   }
+}
+
+/** After a failed commit, throws unless another run may succeed. */
+async function requireConflict(
+  store: KeyValueStore,
+  attempt: Attempt,
+  conditions: readonly Compare[],
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const refusal = await attempt.findRefusal(conditions);
+  if (refusal !== null) throw withCallerStack(refusal);
+  if (conditions.length === 0 || (await commitIf(store, conditions, [], { signal }))) return;
+  const message =
+    'the condition of transact() does not hold, so nothing was written: if it is a lock, that lock is lost';
+  throw withCallerStack(new ConditionFailedError(message));
 }
 
 /**

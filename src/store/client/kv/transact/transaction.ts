@@ -35,7 +35,23 @@ export interface Transaction {
   delete(key: Bytes): void;
   /**
    * Like `Store.increment`: adds `by` (default: 1) to a decimal integer, and resolves with the new value. It reads the key,
-   * so a concurrent change to the key is a conflict.
+   * so a concurrent change to the key is a conflict. If you do not need the new value, use `add`.
    */
   increment(key: Bytes, by?: number, options?: Pick<IncrementOptions, 'ttlMs'>): Promise<number>;
+  /**
+   * Adds `by` to a decimal integer when the transaction commits. It does not read the key, so transactions that add to one
+   * key do not conflict. A missing key counts as 0, and `ttlMs` applies only if the key is created, as for `increment`.
+   *
+   * If the result would be below `min` or above `max`, nothing is written, and `transact` rejects with `outOfBounds`.
+   * On etcd, and if the transaction also reads or writes the key, the results are the same, but the key is read.
+   */
+  add(
+    key: Bytes,
+    by: number,
+    options?: {
+      readonly min?: number | undefined;
+      readonly max?: number | undefined;
+      readonly ttlMs?: number | undefined;
+    },
+  ): void;
 }

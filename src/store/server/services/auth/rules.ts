@@ -29,7 +29,7 @@ const BY_SERVICE: Readonly<Record<string, Partial<Record<AccessRule, string>>>> 
       'RoleAdd RoleDelete RoleGrantPermission RoleRevokePermission',
   },
   '/grpc.health.v1.Health/': { anybody: 'Check Watch' },
-  '/coterie.Native/': { user: 'Tell Increment' },
+  '/coterie.Native/': { user: 'Tell Increment NumericTxn' },
   '/coterie.Shards/': { root: 'Show Recover', confirmedRoot: 'Change Restore' },
   'native ': { anybody: 'logIn', user: 'open execute read echo cancel' },
   // Datagrams are not encrypted, so request-reply accepts no passwords or tokens: all its callers are anonymous.

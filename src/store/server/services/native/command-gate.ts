@@ -20,7 +20,7 @@ import {
   DEFAULT_REQUEST_LIMITS,
   HIGHEST_REQUEST_LIMITS,
   isReadOnly,
-  isUnsupportedIncrement,
+  needsNewerFormat,
   validate,
 } from '../../../machine/validate.ts';
 import type { Member, RoutedRequest } from '../../api.ts';
@@ -54,8 +54,8 @@ export class CommandGate {
     const { requestLimits = DEFAULT_REQUEST_LIMITS, clusterFormat } = this.#member;
     const isTooLarge = encoded.length > requestLimits.requestBytesMax;
     const refusal = isTooLarge ? refuse('requestTooLarge') : validate(request, requestLimits);
-    // A client sends such an increment only after some member has reported the new format, so this member is behind.
-    if (refusal === null) return isUnsupportedIncrement(request, clusterFormat) ? refuseTransmission('noLeader') : PASS;
+    // A client sends such a request only after some member has reported the new format, so this member is behind.
+    if (refusal === null) return needsNewerFormat(request, clusterFormat) ? refuseTransmission('noLeader') : PASS;
     const isFinal = isReadOnly(request) || validate(request, HIGHEST_REQUEST_LIMITS) !== null;
     return isFinal ? { type: 'refuseCommand', refusal } : this.#refuseAfterFence(command, refusal);
   }

@@ -23,6 +23,7 @@ export const KINDS = [
   'stale',
   'put',
   'increment',
+  'add',
   'delete',
   'txn',
   'skew',
@@ -106,6 +107,8 @@ export class Requests {
         return { ...this.#range(), stale: true };
       case 'increment':
         return increment(this.#key(), 1n);
+      case 'add':
+        return this.#addition(random.chance(0.2) ? lease : 0n);
       case 'skew':
         return txn([this.#compare()], [this.#operation('put', 0n, 0)], [this.#operation('put', 0n, 0)]);
       case 'lease':
@@ -115,6 +118,17 @@ export class Requests {
       default:
         return this.#operation(kind, random.chance(0.4) ? lease : 0n, 0);
     }
+  }
+
+  /** Generates what `tx.add` sends, with another put. About half of all puts give the key a value within the bound. */
+  #addition(lease: bigint): Operation {
+    const random = this.#random;
+    const key = this.#key();
+    const relation = random.pick(['less', 'greater'] as const);
+    const bound = Compare.of({ key, target: 'number', relation, value: fromByteString(`5${this.#lastValue}`) });
+    const add = put(key, fromByteString(random.pick(['1', '-1'])), { lease, adds: true, ignoreValue: true });
+    const others = random.chance(0.3) ? [this.#compare()] : [];
+    return txn([...others, bound], [add, this.#operation('put', 0n, 0)]);
   }
 
   #value(): Uint8Array {

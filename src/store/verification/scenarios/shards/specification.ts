@@ -1,10 +1,11 @@
-import { toByteString } from '../../../api/byte-string.ts';
+import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import type { IncrementRequest, StoreErrorCode, StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
 import type {
   Compare,
   KeyValue,
   Operation,
   OperationResponse,
+  PutRequest,
   PutResponse,
   RangeRequest,
   RangeResponse,
@@ -114,17 +115,12 @@ export class StoreSpecification {
 
   private increment({ key, by }: IncrementRequest): StoreResponse {
     const held = this.latest.get(toByteString(key));
-    const text = held === undefined ? '0' : String.fromCharCode(...held.value);
-    if (!/^-?[0-9]+$/.test(text) || !fits(BigInt(text)) || text.length > 20) return refuse('notANumber');
-    const value = BigInt(text) + by;
+    const before = held === undefined ? 0n : numberIn(held.value);
+    if (before === null) return refuse('notANumber');
+    const value = before + by;
     if (!fits(value)) return refuse('numberTooLarge');
-    const { revision } = this.execute(
-      put(
-        key,
-        Uint8Array.from(String(value), (digit) => digit.charCodeAt(0)),
-        { ignoreLease: held !== undefined },
-      ),
-    ) as PutResponse;
+    const write = put(key, fromByteString(String(value)), { ignoreLease: held !== undefined });
+    const { revision } = this.execute(write) as PutResponse;
     return { type: 'increment', revision, value };
   }
 
@@ -147,7 +143,7 @@ export class StoreSpecification {
     if (chosen.type === 'range' && chosen.revision > this.revision) return 'futureRevision';
     if (chosen.type === 'range' && chosen.revision > 0 && chosen.revision < this.compacted) return 'compacted';
     if (chosen.type === 'put' && chosen.lease !== 0n && !this.leases.has(chosen.lease)) return 'leaseNotFound';
-    if (chosen.type === 'put' && (chosen.ignoreValue || chosen.ignoreLease)) {
+    if (chosen.type === 'put' && ((chosen.ignoreValue && !chosen.adds) || chosen.ignoreLease)) {
       if (!this.latest.has(toByteString(chosen.key))) return 'keyNotFound';
     }
     return null;
@@ -171,11 +167,11 @@ export class StoreSpecification {
         const previous = content.get(key) ?? null;
         content.set(key, {
           key: chosen.key,
-          value: chosen.ignoreValue ? (previous?.value ?? chosen.value) : chosen.value,
+          value: previous === null ? chosen.value : valueAfter(chosen, previous.value),
           createRevision: previous?.createRevision ?? next,
           modRevision: next,
           version: (previous?.version ?? 0) + 1,
-          lease: chosen.ignoreLease ? (previous?.lease ?? 0n) : chosen.lease,
+          lease: previous !== null && (chosen.ignoreLease || chosen.adds) ? previous.lease : chosen.lease,
         });
         write(key, false);
         return { type: 'put', revision: next, previous: chosen.previous ? previous : null };
@@ -196,6 +192,16 @@ export class StoreSpecification {
 
 function fits(number: bigint): boolean {
   return number >= -(2n ** 63n) && number < 2n ** 63n;
+}
+
+function numberIn(value: Uint8Array): bigint | null {
+  const text = toByteString(value);
+  return /^-?[0-9]{1,19}$/.test(text) && fits(BigInt(text)) ? BigInt(text) : null;
+}
+
+function valueAfter({ adds, ignoreValue, value }: PutRequest, before: Uint8Array): Uint8Array {
+  if (adds) return fromByteString(String((numberIn(before) ?? 0n) + (numberIn(value) ?? 0n)));
+  return ignoreValue ? before : value;
 }
 
 function leavesOf(chosen: Chosen): readonly Chosen[] {
@@ -257,19 +263,21 @@ function isWithin({ key, end }: KeyRange, candidate: string): boolean {
 function compareHolds(compare: Compare, content: Content): boolean {
   const kvs = keysOf(compare, content);
   if (kvs.length > 0) return kvs.every((kv) => compareOne(compare, kv));
-  const blank = { key: compare.key, value: new Uint8Array(0), createRevision: 0, modRevision: 0, version: 0 };
+  const blank = { key: compare.key, value: fromByteString('0'), createRevision: 0, modRevision: 0, version: 0 };
   return compare.target !== 'value' && compareOne(compare, { ...blank, lease: 0n });
 }
 
 function compareOne(compare: Compare, kv: KeyValue): boolean {
   const order = compareField(compare, kv);
   const { relation } = compare;
+  if (order === null) return false;
   if (relation === 'equal') return order === 0;
   if (relation === 'notEqual') return order !== 0;
   return relation === 'greater' ? order === 1 : order === -1;
 }
 
-function compareField(compare: Compare, kv: KeyValue): number {
+/** Returns null if the two sides cannot be compared. */
+function compareField(compare: Compare, kv: KeyValue): number | null {
   switch (compare.target) {
     case 'version':
       return ascending(kv.version, compare.version);
@@ -281,6 +289,10 @@ function compareField(compare: Compare, kv: KeyValue): number {
       return ascending(kv.lease, compare.lease);
     case 'value':
       return ascending(toByteString(kv.value), toByteString(compare.value));
+    case 'number': {
+      const [number, operand] = [numberIn(kv.value), numberIn(compare.value)];
+      return number === null || operand === null ? null : ascending(number, operand);
+    }
     default:
       return compare.target satisfies never;
   }
@@ -300,6 +312,7 @@ function validateRequest(
   if (request.type !== 'txn') {
     if (request.key.length === 0) return 'emptyKey';
     if (request.type !== 'put') return null;
+    if (request.adds) return request.ignoreValue && numberIn(request.value) !== null ? null : 'malformedRequest';
     if (request.ignoreValue && request.value.length > 0) return 'valueProvided';
     return request.ignoreLease && request.lease !== 0n ? 'leaseProvided' : null;
   }

@@ -1,0 +1,75 @@
+/** What `tx.add` costs, and its fallback. `addition.suite.ts` checks its results on every backend. */
+import assert from 'node:assert/strict';
+import { afterEach, beforeEach, describe, it } from 'node:test';
+import { open } from '../../../../exports/coterie.ts';
+import { FIRST_FORMAT } from '../../../../kernel/format-gates.ts';
+import { refuse } from '../../../api/refusal.ts';
+import { needsNewerFormat } from '../../../machine/validate.ts';
+import { BackedStore } from '../../backed-store.ts';
+import { EmbeddedBackend } from '../../backends/embedded.ts';
+import { outliving } from '../../recipes/embedded.fixture.ts';
+import { additionSuite } from './addition.suite.ts';
+
+/** Opens a store that counts its requests, and refuses those that a cluster of this format would refuse. */
+async function openAtFormat(format: number) {
+  const backend = await EmbeddedBackend.start(null, 'a');
+  const counts = { requests: 0 };
+  const call = async (request, signal) => {
+    if (needsNewerFormat(request, format)) return refuse('malformedRequest');
+    counts.requests += 1;
+    return backend.call(request, signal);
+  };
+  return { store: new BackedStore({ ...outliving(backend), call, close: () => backend.close() }), counts };
+}
+
+it('takes one request and one run for each of fifty concurrent additions to one key', async (t) => {
+  const { store, counts } = await openAtFormat(FIRST_FORMAT.numericTransactions);
+  t.after(() => store.close());
+  let runs = 0;
+  const add = () =>
+    store.transact((tx) => {
+      runs += 1;
+      tx.add('k', 1, { max: 100 });
+      tx.add('k', 1, { max: 100 });
+    });
+  await Promise.all(Array.from({ length: 50 }, add));
+  assert.deepEqual([runs, counts.requests, (await store.get('k'))?.valueText], [50, 50, '100']);
+});
+
+it('leaves a job held when a bound refuses its transaction', async () => {
+  await using store = await open(':memory:');
+  const queue = store.queue('orders', { attempts: 1 });
+  queue.work(async (job) => {
+    const refusal = await job.transact((tx) => tx.add('stock', -1, { min: 0 })).catch(({ code }) => code);
+    await job.transact((tx) => {
+      tx.add('refused', 1);
+      return refusal;
+    });
+  });
+  assert.equal(await queue.result(await queue.add(null)), 'outOfBounds');
+  const [stock, refused] = await store.getMany(['stock', 'refused']);
+  assert.deepEqual([stock, refused?.valueText], [null, '1']);
+});
+
+describe('a cluster with older members', () => {
+  let store: BackedStore;
+  beforeEach(async () => {
+    ({ store } = await openAtFormat(FIRST_FORMAT.numericTransactions - 1));
+  });
+  afterEach(() => store.close());
+
+  additionSuite(() => store);
+
+  it('runs the function once, and completes a job', async () => {
+    let runs = 0;
+    const queue = store.queue('orders');
+    queue.work((job) =>
+      job.transact((tx) => {
+        runs += 1;
+        tx.add('sold', 2);
+      }),
+    );
+    await queue.result(await queue.add(null));
+    assert.deepEqual([runs, (await store.get('sold'))?.valueText], [1, '2']);
+  });
+});
