@@ -21,8 +21,6 @@ const Order = OrderRequest.extend({
   state: z.enum(['placed', 'paid', 'shipped', 'cancelled']),
 });
 
-export class OutOfStockError extends Error {}
-
 export function orderCollection(store) {
   return store.collection('orders/', Order, { indexes: { byCustomer: { fields: ['customer', 'placedAt'] } } });
 }
@@ -34,12 +32,12 @@ export function openOrders(store, providerUrl) {
   const shipments = store.queue('shipments', { ...patient, deadLetter: 'cancellations' });
   const cancellations = store.queue('cancellations', patient);
 
-  /** The customer chooses the id, so placing an order again is safe. */
+  /** The customer chooses the id, so placing an order again is safe. Rejects with `outOfBounds` if stock is short. */
   function place(id, request) {
     return store.transact(async (tx) => {
       const existing = await orders.in(tx).get(id);
       if (existing !== null) return existing.value;
-      if ((await tx.increment(`stock/${request.item}`, -request.quantity)) < 0) throw new OutOfStockError();
+      tx.add(`stock/${request.item}`, -request.quantity, { min: 0 });
       const order = { ...request, placedAt: Date.now(), state: 'placed' };
       await orders.in(tx).put(id, order);
       await payments.in(tx).add({ id, ...request });
@@ -91,7 +89,7 @@ export function openOrders(store, providerUrl) {
     await callProvider('refunds', job, { 'idempotency-key': `refund-${job.value.id}` });
     await job.transact(async (tx) => {
       if (!(await advance(tx, job.value.id, { from: ['placed', 'paid'], to: 'cancelled' }))) return;
-      await tx.increment(`stock/${job.value.item}`, job.value.quantity);
+      tx.add(`stock/${job.value.item}`, job.value.quantity);
     });
   }
 

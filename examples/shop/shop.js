@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { isCoterieError } from 'coterie';
 import express from 'express';
-import { OrderId, OrderRequest, OutOfStockError, openOrders } from './orders.js';
+import { OrderId, OrderRequest, openOrders } from './orders.js';
 import { openStore } from './store.js';
 
 const { PROVIDER_URL = 'http://127.0.0.1:4000', HOST = '127.0.0.1', PORT = 3000 } = process.env;
@@ -37,7 +37,7 @@ app.get('/ready', async (_request, response) => {
 
 // After a 503 the order may or may not exist. The client repeats the request, at any instance.
 app.use((error, _request, response, _next) => {
-  if (error instanceof OutOfStockError) return response.status(409).json({ error: 'out of stock' });
+  if (isCoterieError(error, 'outOfBounds')) return response.status(409).json({ error: 'out of stock' });
   if (isCoterieError(error, 'invalidArgument')) return response.status(400).json({ error: error.message });
   console.error(String(error));
   const isStoreProblem =

@@ -60,7 +60,7 @@ describe('the example shop', () => {
 
   const mistakes = [
     ["without the charge's idempotency key", [/, { 'idempotency-key': `charge.*` }/, ''], /was charged [2-9] times/],
-    ['if it returns no stock', [/await tx.increment\(.*job.value.quantity\);/, ''], /lamps are sold/],
+    ['if it returns no stock', [/tx.add\(.*job.value.quantity\);/, ''], /lamps are sold/],
     ['if it cancels an order twice', ['if (!from.includes(current.state)) return false;', ''], /lamps are sold/],
   ] as const;
   for (const [mistake, edit, failure] of sample(mistakes, (_, index) => index < 2)) {

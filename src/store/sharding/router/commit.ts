@@ -20,6 +20,7 @@ import { StoreRequest } from '../../api/command_pb.ts';
 import type { Operation } from '../../api/kv_pb.ts';
 import { LEASES, owns, type Shard } from '../../api/shard.ts';
 import { NO_BYTES } from '../../api/wire.ts';
+import { isAddition } from '../../machine/txn/numbers.ts';
 import type { Attempt, CommandResult, PrepareCommand, RequestId, Vote } from '../messages.ts';
 import type { CrossShardRequest } from '../txn/decision.ts';
 import { decideOutcome, votesPerParticipant } from '../txn/decision.ts';
@@ -166,11 +167,13 @@ export function attemptFor(attempt: Attempt, shard: Shard): Attempt {
 
 /**
  * Removes the values of keys that the shard does not own. Every participant still needs the rest of the request to
- * reach the same decision.
+ * reach the same decision. That includes the value of an addition, which makes it one.
  */
 function withOwnValues(operation: Operation, shard: Shard): Operation {
   if (operation.type === 'put')
-    return owns(shard, toByteString(operation.key)) ? operation : { ...operation, value: NO_BYTES };
+    return isAddition(operation) || owns(shard, toByteString(operation.key))
+      ? operation
+      : { ...operation, value: NO_BYTES };
   if (operation.type !== 'txn') return operation;
   const parts = (operations: readonly Operation[]) => operations.map((each) => withOwnValues(each, shard));
   return { ...operation, success: parts(operation.success), failure: parts(operation.failure) };

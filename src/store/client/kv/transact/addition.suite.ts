@@ -96,7 +96,7 @@ export function additionSuite(current: () => Store): void {
     await store.put('cart', '2');
     await store.transact(async (tx) => {
       const wanted = Number((await tx.get('cart'))?.valueText);
-      if (wanted === 2) await Promise.resolve().then(() => store.put('cart', '1'));
+      if (wanted === 2) await new Promise((resolve) => setImmediate(() => resolve(store.put('cart', '1'))));
       tx.add('stock', -wanted, { min: 0 });
     });
     assert.equal(await textOf('stock'), '0');

@@ -80,13 +80,15 @@ function checkSum(key: Uint8Array, { by, min, max }: Term, sum: bigint): Error |
 
 /** Returns the compares that hold exactly if `evaluate` finds no error in the stored value. */
 export function boundsOf({ key, terms }: Addition): Compare[] {
+  const [first] = terms;
+  let lowest = BigInt(first.min) - BigInt(first.by);
+  let highest = BigInt(first.max) - BigInt(first.by);
   let total = 0n;
-  const ranges = terms.map(({ by, min, max }) => {
+  for (const { by, min, max } of terms) {
     total += BigInt(by);
-    return { lowest: BigInt(min) - total, highest: BigInt(max) - total };
-  });
-  const lowest = ranges.map((range) => range.lowest).reduce((a, b) => (a > b ? a : b));
-  const highest = ranges.map((range) => range.highest).reduce((a, b) => (a < b ? a : b));
+    if (lowest + total < min) lowest = BigInt(min) - total;
+    if (highest + total > max) highest = BigInt(max) - total;
+  }
   const stored = compare.value(key);
   return [
     { ...stored.greaterThan(String(lowest - 1n)), target: 'number' },
