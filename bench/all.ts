@@ -3,13 +3,14 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempDisposable } from 'node:fs/promises';
+import { chmod, mkdtempDisposable } from 'node:fs/promises';
 import { availableParallelism, cpus, loadavg, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { buildEtcd } from '../test/conformance/etcd.ts';
 import { BENCHMARKS } from './benchmarks.ts';
 import { builtPackage } from './built-package.ts';
+import { preparePostgres } from './checkout/postgres.ts';
 import { etcdVersion } from './etcd/cluster.ts';
 import { LOADS } from './etcd/standard-loads.ts';
 import { parseFlags, positiveNumber, usageError } from './flags.ts';
@@ -23,7 +24,7 @@ ${LIST}
 NAME --help lists a benchmark's flags. etcd 3.7 is built with Go, unless the variable ETCD names a binary.
 Without a name, prints the tables of docs/reference/performance.md:
 
-  --prepare      only build the package and etcd, and install BullMQ
+  --prepare      only build the package and etcd, and install the peers' npm packages
   --minutes 45   time limit`;
 /** Time for an interrupted part to stop its servers. */
 const GRACE_MS = 5_000;
@@ -40,6 +41,7 @@ interface Part {
 
 /** The most important parts come first. */
 const PARTS: readonly Part[] = [
+  { title: 'Checkout', command: ['checkout'], share: 0.2 },
   { title: "etcd's benchmark loads", command: ['etcd', '--loads', STANDARD_LOADS], share: 0.6 },
   { title: 'Kubernetes-like mix', command: ['etcd', '--loads', 'kubernetes'], share: 0.25 },
   { title: 'A million keys', command: ['etcd', '--loads', 'million'], share: 0.3 },
@@ -75,6 +77,8 @@ async function runAll(): Promise<void> {
   builtPackage();
   const problem = installBullMq();
   if (problem !== null) console.error(`BullMQ will be skipped: ${problem}`);
+  const postgresProblem = preparePostgres();
+  if (postgresProblem !== null) console.error(`The checkout will fail: ${postgresProblem}`);
   if (flags.prepare) return;
   const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`;
   console.log(`${availableParallelism()} cores of ${cpus()[0]?.model}, ${memory}, load ${loadavg()[0]?.toFixed(1)}\n`);
@@ -110,6 +114,7 @@ async function run([name, ...words]: Command, timeoutMs: number | null): Promise
   const benchmark = BENCHMARKS.get(name) ?? usageError(`unknown benchmark "${name}"; expected one of:\n\n${LIST}`);
   const { command: [file, ...flags] = [`${name}.ts`], nodeFlags = [] } = benchmark;
   await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-bench-'));
+  await chmod(directory.path, 0o711); // a peer may run as another user
   const program = ['--conditions=coterie-source', ...nodeFlags, join(import.meta.dirname, file), ...flags, ...words];
   // In its own process group, so that a signal also reaches the servers that it has started.
   const child = spawn(process.execPath, program, {

@@ -6,11 +6,12 @@ interface Benchmark {
   readonly command?: readonly [file: string, ...flags: string[]];
   readonly nodeFlags?: readonly string[];
   /** The program that Coterie is compared with, if it is installed. */
-  readonly peer?: 'etcd' | 'redis-server';
+  readonly peer?: 'etcd' | 'redis-server' | 'postgres';
 }
 
 export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
   Object.entries<Benchmark>({
+    checkout: { question: 'How fast is a checkout with its job, compared with PostgreSQL?', peer: 'postgres' },
     etcd: { question: "How do speed and memory compare with etcd's?", peer: 'etcd' },
     client: { question: 'How fast are puts and gets from Node, embedded and connected?', peer: 'etcd' },
     failover: { question: 'How long do writes pause when the leader fails?', peer: 'etcd' },

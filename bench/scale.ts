@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { grouped } from '../src/exports/check.ts';
 import { parseFlags, usageError } from './flags.ts';
 import { chartOf } from './scale/chart.ts';
+import { measureCheckoutRows, NAMESPACES, printCheckoutRows } from './scale/checkout-rows.ts';
 import type { Load } from './scale/load.ts';
 import { packetUs, realRequestUs, syncCosts } from './scale/real.ts';
 import { type Point, simulate } from './scale/simulated.ts';
@@ -12,17 +13,21 @@ const USAGE = `scale [flags]
   --across 0,10,100         percentage of requests that are cross-shard transactions
   --callers 256             requests in flight per node
   --rounds 3                measured requests per caller
+  --checkout-nodes 3,16     the sizes of the store for checkouts in namespaces
+  --only-checkouts          measures nothing else
   --svg FILE                draws the curves
   --json`;
 
 const flags = parseFlags({
   usage: USAGE,
-  quick: '--nodes 2 --across 10 --callers 16',
+  quick: '--nodes 2 --across 10 --callers 16 --checkout-nodes 2',
   options: {
     nodes: { type: 'string', default: '1,2,3,8,16,32,64' },
     across: { type: 'string', default: '0,10,100' },
     callers: { type: 'string', default: '256' },
     rounds: { type: 'string', default: '3' },
+    'checkout-nodes': { type: 'string', default: '3,16' },
+    'only-checkouts': { type: 'boolean', default: false },
     svg: { type: 'string' },
     json: { type: 'boolean', default: false },
   },
@@ -34,6 +39,15 @@ const [[callers = 1], [rounds = 1]] = [numbersOf('callers', 1, 10_000), numbersO
 const effort = flags.quick ? 0.01 : 1;
 const COMPARED_ROUNDS = 60 * effort;
 
+const checkoutSizes = numbersOf('checkout-nodes', 1, NAMESPACES);
+
+if (flags['only-checkouts']) {
+  const checkouts = await measureCheckoutRows(checkoutSizes, effort);
+  if (flags.json) console.log(JSON.stringify({ checkouts }, null, 2));
+  else printCheckoutRows(checkouts);
+  process.exit(0);
+}
+
 const costs = { packetUs: await packetUs(effort), ...(await syncCosts(effort)), factor: 1 };
 if (!flags.quick) for (const across of [null, 50, 0]) measure({ nodes: 3, across, callers }); // JIT warm-up
 const calibration = await compare({ nodes: 3, across: 0, callers });
@@ -43,11 +57,20 @@ const unsharded: Load = { nodes: 3, across: null, callers };
 const checks = flags.quick ? [] : [await compare(unsharded), await compare({ nodes: 3, across: 100, callers: 32 })];
 const oneGroup = checks[0] ?? measure(unsharded);
 const curves = shares.map((across) => sizes.map((nodes) => measure({ nodes, across, callers })));
+const checkouts = await measureCheckoutRows(checkoutSizes, effort);
 
 if (flags.svg !== undefined) await writeFile(flags.svg, chartOf(curves, oneGroup));
-console.log(flags.json ? JSON.stringify({ costs, checks, curves }, null, 2) : report());
+if (flags.json) console.log(JSON.stringify({ costs, checks, curves, checkouts }, null, 2));
+else {
+  console.log(`${report()}\n`);
+  printCheckoutRows(checkouts);
+}
 
-function numbersOf(flag: 'nodes' | 'across' | 'callers' | 'rounds', least: number, most: number): number[] {
+function numbersOf(
+  flag: 'nodes' | 'across' | 'callers' | 'rounds' | 'checkout-nodes',
+  least: number,
+  most: number,
+): number[] {
   const numbers = flags[flag].split(',').map(Number);
   if (numbers.every((each) => Number.isInteger(each) && each >= least && each <= most)) return numbers;
   return usageError(`--${flag} takes whole numbers from ${least} to ${most} (got "${flags[flag]}")`);

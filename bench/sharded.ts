@@ -8,7 +8,6 @@
  * counts as two. Keys are uniform over 100,000 per shard.
  */
 
-import { execFileSync } from 'node:child_process';
 import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,6 +15,7 @@ import { connect, op, type Store } from 'coterie';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { Cluster } from './etcd/cluster.ts';
 import { parseFlags, positiveInteger, usageError } from './flags.ts';
+import { growAt } from './grow.ts';
 import { figure, printTable } from './markdown.ts';
 
 const flags = parseFlags({
@@ -90,16 +90,7 @@ async function start(
   const { leader, others } = await cluster.roles();
   if (isSharded) {
     const bounds = Array.from({ length: shards - 1 }, (_, index) => prefixOf(index + 1));
-    // Splits by load would change the number of shards during the run.
-    const settings = ['--at', bounds.join(), '--split-load', '1000000'];
-    execFileSync(process.execPath, [
-      join(built, 'bin/coterie.cjs'),
-      'shards',
-      'grow',
-      ...settings,
-      '--endpoints',
-      leader.address,
-    ]);
+    growAt(join(built, 'bin/coterie.cjs'), leader.address, bounds);
   }
   const clients = [leader, ...others].map(({ address }) => started.use(connect(address)));
   return { name, cluster, clients, send, keysPerRequest, requests: 0, elapsedMs: 0 };

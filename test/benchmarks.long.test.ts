@@ -5,13 +5,18 @@ import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { BENCHMARKS } from '../bench/benchmarks.ts';
+import { requireTotals } from '../bench/checkout/shop.ts';
 import { fillCompileCache } from '../scripts/test/compile-cache.ts';
 import { IS_WIDE, sample } from './seeds.ts';
 import { skipWithout } from './tools.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 /** The column or row that shows that a peer was measured. */
-const PEER_OUTPUT = { etcd: /etcd \||idle etcd server: \d/, 'redis-server': /\| BullMQ \|/ };
+const PEER_OUTPUT = {
+  etcd: /etcd \||idle etcd server: \d/,
+  'redis-server': /\| BullMQ \|/,
+  postgres: /\| PostgreSQL \d/,
+};
 
 function bench({ signal }, ...words) {
   return promisify(execFile)(process.execPath, ['bench/all.ts', ...words], { cwd: ROOT, signal });
@@ -27,7 +32,7 @@ function rowsOf(output) {
 if (IS_WIDE) before(() => fillCompileCache(['groups.ts', 'scale/real.ts'].map((file) => join(ROOT, 'bench', file))));
 
 /** One benchmark with each peer, one of a sharded store, and one of the lab. The hunt runs all. */
-const USUAL = ['client', 'jobs', 'sharded', 'check'];
+const USUAL = ['checkout', 'client', 'jobs', 'sharded', 'check'];
 
 for (const [name, { peer }] of sample(BENCHMARKS, ([each]) => USUAL.includes(each))) {
   const skip = process.platform !== 'linux' ? 'needs Linux' : peer !== undefined && skipWithout(peer);
@@ -43,6 +48,13 @@ for (const [name, { peer }] of sample(BENCHMARKS, ([each]) => USUAL.includes(eac
   });
 }
 
+test('a checkout fails unless stock, orders and payments add up', () => {
+  const totals = { sold: 5, orders: 5, paid: 5 };
+  requireTotals(totals, 5);
+  for (const name of Object.keys(totals))
+    assert.throws(() => requireTotals({ ...totals, [name]: 4 }, 5), /5 checkouts must add up/);
+});
+
 test('the help lists each benchmark with its question', async (t) => {
   const { stdout } = await bench(t, '--help');
   for (const [name, { question }] of BENCHMARKS)
@@ -50,7 +62,10 @@ test('the help lists each benchmark with its question', async (t) => {
 });
 
 test('a wrong name or flag is a usage error', async (t) => {
-  await assert.rejects(bench(t, 'etdc'), { code: 2, stderr: /^unknown benchmark "etdc"; expected one of:\s+etcd / });
+  await assert.rejects(bench(t, 'etdc'), {
+    code: 2,
+    stderr: /^unknown benchmark "etdc"; expected one of:\s+checkout /,
+  });
   await assert.rejects(bench(t, 'check', '--fast'), { code: 2, stderr: /'--fast'\s+usage: npm run bench -- check/ });
 });
 
