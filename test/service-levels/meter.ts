@@ -30,6 +30,8 @@ export interface Cost {
   requests: number;
   /** Log entries that replicas write to their disks. */
   writes: number;
+  /** Commands that routers send to the groups of a sharded store. */
+  commands: number;
   /** Bytes on all links. */
   bytes: number;
 }
@@ -39,7 +41,7 @@ export class Meter implements RunObserver {
   readonly fired = new Set<string>();
   /** Elections that have been won, in any group. */
   elections = 0;
-  readonly #total: Cost = { requests: 0, writes: 0, bytes: 0 };
+  readonly #total: Cost = { requests: 0, writes: 0, commands: 0, bytes: 0 };
   readonly #members: readonly NodeId[];
   readonly #processAt: (at: Address) => AnyProcess | undefined;
   #isCounting = false;
@@ -51,7 +53,7 @@ export class Meter implements RunObserver {
 
   /** Returns the cost of everything that happens until `work` ends. */
   async count(work: () => Promise<unknown>): Promise<Cost> {
-    Object.assign(this.#total, { requests: 0, writes: 0, bytes: 0 });
+    Object.assign(this.#total, { requests: 0, writes: 0, commands: 0, bytes: 0 });
     this.#isCounting = true;
     await work();
     this.#isCounting = false;
@@ -63,6 +65,8 @@ export class Meter implements RunObserver {
     for (const [name, hasFired] of DETECTORS) if (hasFired(process, effects)) this.fired.add(name);
     for (const effect of effects) {
       if (effect.type === 'persist' && effect.record.type === 'accepted') this.#total.writes += 1;
+      if (effect.type === 'send' && process instanceof Router)
+        this.#total.commands += commandsIn(effect.message).length;
       if (effect.type === 'output' && effect.output.type === 'leading') this.elections += 1;
     }
   }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type Job, NonRetryableError, op, type Store, type Worker } from '../../../src/exports/coterie.ts';
 import { startFault } from '../../../src/runtimes/sim/faults.ts';
-import { describeJob, QUEUE, type State, type StoredJob, WRITES } from './history.ts';
+import { counterOf, describeJob, QUEUE, type State, type StoredJob, WRITES } from './history.ts';
 import { type Action, stuckMs } from './plan.ts';
 import { type Attempt, codeOf, padding, type Result, type Scenario, type Value } from './scenario.ts';
 
@@ -114,15 +114,33 @@ export class Consumer {
     const { history } = this.#scenario;
     const key = `${WRITES}${job.value.serial}/${job.token}`;
     try {
-      await (result === undefined ? job.done(op.put(key, '')) : job.doneWith(result, op.put(key, '')));
+      if (counterOf(job.value.serial) !== null) await this.#transact(job, key, result);
+      else await (result === undefined ? job.done(op.put(key, '')) : job.doneWith(result, op.put(key, '')));
       this.#expect(job, 'done() resolved, but wrote nothing', () => history.writes.has(key));
     } catch (error) {
       const code = codeOf(error);
       if (code === 'jobCancelled') this.#expectCancelled(job, 'done()');
       if (code !== 'unknownOutcome') {
-        this.#expect(job, `done() rejected with ${error}`, () => NOT_WRITTEN.includes(code));
+        const notWritten = counterOf(job.value.serial) === null ? NOT_WRITTEN : [...NOT_WRITTEN, 'unavailable'];
+        this.#expect(job, `done() rejected with ${error}`, () => notWritten.includes(code));
         this.#expect(job, `done() rejected with ${code}, but wrote`, () => !history.writes.has(key));
       }
+      throw error;
+    }
+  }
+
+  async #transact(job: Job<Value, Result>, key: string, result: Result | undefined): Promise<void> {
+    const { serial } = job.value;
+    try {
+      await job.transact(async (tx) => {
+        await tx.increment(counterOf(serial));
+        tx.put(key, '');
+        return result;
+      });
+    } catch (error) {
+      // Unlike `done()`, the function can still time out.
+      const attempt = this.#scenario.attempts.find((each) => each.serial === serial && each.token === job.token);
+      if (codeOf(error) === 'jobTimedOut') attempt.ending = 'jobTimedOut';
       throw error;
     }
   }

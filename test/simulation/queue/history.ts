@@ -30,6 +30,13 @@ export interface StoredJob {
 
 const STATE_KEY = /^(?:x\/)?(waiting|delayed|active|failed|blocked)\/([^/]+)\/(?:.*\/)?([^/]+)$/;
 
+export const COUNTERS = 'counters/';
+
+/** Every other job completes with `job.transact` instead of `job.done()`, and increments a counter that some jobs share. */
+export function counterOf(serial: number): string | null {
+  return serial % 2 === 0 ? `${COUNTERS}${serial % 10}` : null;
+}
+
 export function hasEnded(state: State | undefined): boolean {
   return ENDS.some((end) => end === state);
 }

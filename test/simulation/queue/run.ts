@@ -11,7 +11,7 @@ import { Random } from '../../../src/kernel/random.ts';
 import { LIMITS } from '../../../src/store/client/recipes/queue/limits.ts';
 import { retryTransient } from '../../../src/store/client/recipes/retry.ts';
 import { Consumer } from './consumer.ts';
-import { DEAD_LETTERS, describeJob, History, isUnfinished, QUEUE } from './history.ts';
+import { COUNTERS, counterOf, DEAD_LETTERS, describeJob, History, isUnfinished, QUEUE } from './history.ts';
 import { drawPlan, type Plan, stuckMs } from './plan.ts';
 import { JobSource, Producer } from './producer.ts';
 import { checkProperties } from './properties.ts';
@@ -117,6 +117,7 @@ async function run(scenario: Scenario, calm: AbortController): Promise<void> {
 
   checkProperties(scenario);
   for (const check of scenario.checks) check();
+  await checkCounts(scenario);
   await checkDeadLetters(scenario);
 }
 
@@ -151,6 +152,22 @@ async function disturbStore({ cluster: { store }, plan, random, faults, history,
     await store.clock.wait(random.between(0, 600));
   }
   faults.isFull = false;
+}
+
+/** The queue's totals count each ending once, and no transaction has overwritten another's increment. */
+async function checkCounts({ cluster: { store }, history }: Scenario): Promise<void> {
+  const steps = [...history.jobs.values()].flatMap((job) => job.steps);
+  for (const state of ['completed', 'failed']) {
+    const prefix = `queue/${QUEUE}/_totals/${state}/`;
+    let total = 0;
+    for await (const { keyText, version } of store.range({ prefix }))
+      total += version * Number(keyText.slice(prefix.length));
+    assert.equal(total, steps.filter((step) => step.state === state).length, `the total of ${state} jobs is wrong`);
+  }
+  let increments = 0;
+  for await (const { valueText } of store.range({ prefix: COUNTERS })) increments += Number(valueText);
+  const serials = [...history.writes.keys()].map((key) => Number(key.split('/')[1]));
+  assert.equal(increments, serials.filter((serial) => counterOf(serial) !== null).length, 'an increment was lost');
 }
 
 /** A worker of the dead-letter queue gets each failure once, with the job's value and origin. */

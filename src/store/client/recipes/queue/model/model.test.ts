@@ -18,8 +18,9 @@ const SCENARIOS = {
     groupLimit: 1,
     timeouts: 1,
   },
-  'a group with two slots': { ...NO_FAULTS, clients: [['add a', 'add b', 'add c']], groupLimit: 2, hasHints: true },
-  'a hint and a priority': { ...NO_FAULTS, clients: [['add a', 'add b', 'add u', 'cancel b']], hasHints: true },
+  'a group with two slots': { ...NO_FAULTS, clients: [['add a', 'add b', 'add c']], groupLimit: 2, hints: 'readFirst' },
+  'a hint and a priority': { ...NO_FAULTS, clients: [['add a', 'add b', 'add u', 'cancel b']], hints: 'claimFirst' },
+  'an early hint and a priority': { ...NO_FAULTS, clients: [['add a', 'add b', 'add u']], hints: 'readFirst' },
   'a drain': { ...NO_FAULTS, clients: [['add a', 'cancel a', 'end drain'], ['add b']], groupLimit: 1, timeouts: 1 },
   'an outage': { ...NO_FAULTS, clients: [['add a']], workers: 2, expiries: 1, countsStalls: true },
 } satisfies Record<string, Scenario>;

@@ -29,8 +29,8 @@ export interface Scenario extends queue.Protocol {
   readonly timeouts: number;
   /** Maximum number of leases that expire in a run. */
   readonly expiries: number;
-  /** Whether a claim also reads the job for the next claim. */
-  readonly hasHints?: boolean;
+  /** Whether the job for the next claim is read beside a claim, and which of the two the store executes first. */
+  readonly hints?: 'claimFirst' | 'readFirst';
 }
 
 interface RunningJob extends queue.Claim {
@@ -238,10 +238,12 @@ function loopSteps(scenario: Scenario, state: State, worker: Worker, update: Upd
     key: `active/${name}/${queue.idIn(key)}`,
   });
   const readHint = (after: State): Worker['hint'] => {
-    const [first] = scenario.hasHints ? queue.claimableKeys(scenario, after.store) : [];
+    const unclaimed = Object.entries(store.keys).filter(([key]) => key in after.store.keys);
+    const read = scenario.hints === 'readFirst' ? { ...store, keys: Object.fromEntries(unclaimed) } : after.store;
+    const [first] = scenario.hints === undefined ? [] : queue.claimableKeys(scenario, read);
     if (first === undefined) return undefined;
-    const { txn, key } = claimOf(after.store, first);
-    return { txn: queue.fromHint(scenario, after.store, txn), key };
+    const { txn, key } = claimOf(read, first);
+    return { txn: queue.fromHint(scenario, read, txn), key };
   };
   const start = (after: State, claims: readonly queue.Claim[]): State =>
     update(

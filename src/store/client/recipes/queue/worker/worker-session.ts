@@ -1,4 +1,4 @@
-/** A worker's loop, for the lifetime of one lease. It sends one request at a time, and watches only wake it. */
+/** A worker's loop, for the lifetime of one lease. It sends one write at a time, and watches only wake it. */
 import { assert } from '../../../../../kernel/assert.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import type { Lease } from '../../../kv/lease.ts';
@@ -65,7 +65,15 @@ export class WorkerSession<T> {
       turns,
       tasks: new TaskSchedule(store.clock, onError),
       groups: new Groups(store, keys, worker, options.groupConcurrency),
-      endings: new Endings({ store, keys, lease, worker, onError, wake: () => this.wake() }),
+      endings: new Endings({
+        store,
+        keys,
+        lease,
+        worker,
+        onError,
+        stepMs: () => turns.stepMs,
+        wake: () => this.wake(),
+      }),
       watches: new WorkerWatches(store, keys, peers, turns, (reason) => this.#onWatch(reason)),
       ownJobs: () => [...running.values()].filter((job) => job.worker === worker),
       start: (claimed, sentAtMs) => this.#start(claimed, sentAtMs),

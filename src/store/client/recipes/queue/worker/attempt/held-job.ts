@@ -46,7 +46,7 @@ export interface ClaimedJob {
   readonly body: string | null;
 }
 
-interface EndOptions extends Partial<Pick<Ending, 'operations' | 'isGuarded'>> {
+interface EndOptions extends Partial<Pick<Ending, 'operations' | 'guards'>> {
   /** Whether the handler has returned, so that the worker may claim another job in the same write. */
   readonly isBatched?: boolean;
 }
@@ -161,7 +161,7 @@ export class HeldJob<T> implements Job<T> {
     const commit = async (compares: readonly Compare[], writes: readonly Operation[], result: R): Promise<boolean> => {
       try {
         const operations = guarded(compares, writes);
-        await this.#endByHandler({ type: 'completed', result }, { operations, isGuarded: compares.length > 0 });
+        await this.#endByHandler({ type: 'completed', result }, { operations, guards: compares });
         return true;
       } catch (error) {
         if (isGuardFailure(error)) return false;
@@ -313,10 +313,10 @@ export class HeldJob<T> implements Job<T> {
   /** Resolves with false if the job was cancelled. */
   async #commit(attempt: EndedAttempt, options: EndOptions): Promise<boolean> {
     const { endings } = this.#context;
-    const { operations = [], isGuarded = false, isBatched = false } = options;
+    const { operations = [], guards = [], isBatched = false } = options;
     const { id, holds } = this;
     const writes = [...writesOf(this.#context, attempt), op.delete(holds.key)];
-    const ending: Ending = { id, holds, writes, operations, isGuarded, total: totalOf(attempt.outcome) };
+    const ending: Ending = { id, holds, writes, operations, guards, total: totalOf(attempt.outcome) };
     try {
       return await (isBatched ? endings.commitInBatch(ending) : endings.commit(ending));
     } catch (error) {

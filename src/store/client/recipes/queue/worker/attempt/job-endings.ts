@@ -9,7 +9,12 @@
  * - The lease has ended: nothing was written, unless a copy was left without an answer. Then the outcome is unknown.
  *
  * The store refuses the ending of `job.transact` after a conflict. A copy that was left without an answer could still
- * commit later, if a key that the body found missing is deleted again. So that copy is revoked before the body runs again.
+ * commit later, if a key that the body found missing is deleted again. So that copy is revoked before the body runs again:
+ * the transaction requires that its receipt's key is unchanged, and the revocation overwrites that key.
+ *
+ * The completions of `job.transact` and `job.done` share transactions (`completion-batcher.ts`), which commit all or none,
+ * so that the totals stay exact. A shared transaction is never repeated. It is revoked if its answer is lost or slow, as
+ * when a shard is down. Once it cannot commit any more, each completion goes on by itself, and so fails alone.
  */
 import type { Compare, Operation, TxnRequest } from '../../../../../api/kv_pb.ts';
 import { LeaseLostError, RefusedError, UnknownOutcomeError } from '../../../../kv/errors.ts';
@@ -17,14 +22,19 @@ import type { KeyValueStore } from '../../../../kv/key-value-store.ts';
 import type { Lease } from '../../../../kv/lease.ts';
 import { compare, op } from '../../../../kv/operations.ts';
 import { keysRead, type TxnResult } from '../../../../kv/results.ts';
-import { isGuardFailure } from '../../../../kv/transact/commit-if.ts';
+import { commitIf, isGuardFailure } from '../../../../kv/transact/commit-if.ts';
 import { isTransient } from '../../../retry.ts';
-import { bytesOf, countFitting, inChunks } from '../../batches.ts';
+import { bytesOf, countFitting, inChunks, isTooLarge } from '../../batches.ts';
 import type { JobKeys } from '../../records/job-keys.ts';
 import { ThroughputCounter } from '../../records/throughput.ts';
 import { isOutcomeUnknown } from '../worker-errors.ts';
+import { CompletionBatcher } from './completion-batcher.ts';
 
 const RETRY_DELAY_MS = 100;
+/** A shared transaction is revoked after this many steps without an answer. */
+const REVOKE_AFTER_STEPS = 8;
+/** A completion commits alone after this many shared transactions have failed, so that others cannot starve it. */
+const SHARED_ATTEMPTS_MAX = 3;
 
 export interface Ending {
   readonly id: string;
@@ -33,8 +43,8 @@ export interface Ending {
   readonly writes: readonly Operation[];
   /** The writes that the handler passed to `done()`. */
   readonly operations: readonly Operation[];
-  /** Whether `operations` come from `guarded`, so that their refusal may be a conflict. */
-  readonly isGuarded: boolean;
+  /** The compares with which `guarded` has built `operations`, whose refusal may then be a conflict. */
+  readonly guards: readonly Compare[];
   /** The total that counts this ending, if any. */
   readonly total: 'completed' | 'failed' | null;
 }
@@ -47,16 +57,32 @@ export interface EndingBatch {
   settle(result: Promise<TxnResult>): void;
 }
 
+/** A key for receipts. It is used again once no copy of an earlier request can write it. */
+interface ReceiptKey {
+  readonly key: string;
+  /** The revision of the latest answer to a request with this key, which is at least the key's mod revision. */
+  revision: number;
+}
+
+/** Why a shared transaction has not committed, and never will. */
+type SharedFailure =
+  | { readonly cause: 'claimGone' }
+  | { readonly cause: 'conflict'; readonly error: unknown }
+  | { readonly cause: 'other' };
+
 /** The transaction of one or more endings. */
 interface EndingRequest {
   readonly txn: TxnRequest;
-  /** Makes the late copies of `txn` fail. Null unless an ending is guarded. */
-  readonly revoke: TxnRequest | null;
-  readonly receiptNumber: number;
+  /** Makes the late copies of `txn` fail, unless one has committed. */
+  readonly revoke: TxnRequest;
+  readonly isGuarded: boolean;
+  readonly receipt: ReceiptKey;
   /** The receipt's value, because its key is used again. */
   readonly serial: string;
   /** Whether a copy was left without an answer. */
   isInDoubt: boolean;
+  /** Whether the store has executed a copy, or the revocation. No other copy can commit afterwards. */
+  isAnswered: boolean;
 }
 
 interface Pending {
@@ -69,6 +95,8 @@ export interface EndingsContext {
   readonly keys: JobKeys;
   readonly lease: Lease;
   readonly worker: string;
+  /** Returns the duration of a few round trips, in milliseconds; see `WorkerTurns`. */
+  stepMs(): number;
   /** Called when an ending waits for the loop. */
   wake(): void;
   /** Called with each error after which a transaction is repeated. */
@@ -80,13 +108,19 @@ export class Endings {
   readonly #throughput: ThroughputCounter;
   /** The endings that wait for the loop, or null once the loop has stopped. */
   #pending: Pending[] | null = [];
-  /** The numbers of the receipt keys that unsettled transactions use. */
-  readonly #receiptsInUse: Set<number> = new Set();
+  readonly #batcher: CompletionBatcher<Ending, boolean | SharedFailure>;
+  readonly #freeReceipts: ReceiptKey[] = [];
+  #receiptCount = 0;
   #transactions = 0;
 
   constructor(context: EndingsContext) {
     this.#context = context;
     this.#throughput = new ThroughputCounter(context.keys);
+    this.#batcher = new CompletionBatcher<Ending, boolean | SharedFailure>({
+      clock: context.store.clock,
+      waitMs: context.stepMs,
+      commit: (endings) => (endings.length === 1 ? this.#commitAlone(endings[0]) : this.#commitShared(endings)),
+    });
   }
 
   get pendingCount(): number {
@@ -94,12 +128,17 @@ export class Endings {
   }
 
   /**
-   * Commits an ending in a transaction of its own. Resolves with false if the job was cancelled.
+   * Commits an ending without the worker's loop. Resolves with false if the job was cancelled.
    * @throws LeaseLostError or RefusedError if nothing was written, and UnknownOutcomeError if that cannot be known
    */
-  commit(ending: Ending): Promise<boolean> {
-    const request = this.#prepare([ending]);
-    return this.#settle(request, this.#context.store.commit(request.txn));
+  async commit(ending: Ending): Promise<boolean> {
+    if (ending.total !== 'completed') return this.#commitAlone(ending);
+    for (let attempt = 1; attempt <= SHARED_ATTEMPTS_MAX; attempt += 1) {
+      const outcome = await this.#batcher.submit(ending, sharedPart(ending));
+      if (typeof outcome === 'boolean') return outcome;
+      if (!(await this.#mayShareAgain(ending, outcome))) break;
+    }
+    return this.#commitAlone(ending);
   }
 
   /** Like `commit`, but shares the next transaction of the worker's loop. */
@@ -124,9 +163,11 @@ export class Endings {
       txn: request.txn,
       settle: (result) =>
         void this.#settle(request, result).then(
-          (isEnded) => resolveEach((ending) => isEnded || this.commit(ending)),
+          (isEnded) => resolveEach((ending) => isEnded || this.#commitAlone(ending)),
           (error) =>
-            resolveEach((ending) => (error instanceof RefusedError ? this.commit(ending) : Promise.reject(error))),
+            resolveEach((ending) =>
+              error instanceof RefusedError ? this.#commitAlone(ending) : Promise.reject(error),
+            ),
         ),
     };
   }
@@ -137,30 +178,86 @@ export class Endings {
     this.#pending = null;
   }
 
-  /** Reserves a receipt key, until `#settle` is done with the request. */
+  #commitAlone(ending: Ending): Promise<boolean> {
+    const request = this.#prepare([ending]);
+    return this.#settle(request, this.#context.store.commit(request.txn));
+  }
+
+  /** Takes whichever answer decides first: that of the transaction, or that of its revocation. */
+  #commitShared(endings: readonly Ending[]): Promise<true | SharedFailure> {
+    const { store, stepMs } = this.#context;
+    const request = this.#prepare(endings);
+    const isOverdue = Promise.withResolvers<boolean>();
+    // A step is zero under a test's fake timers.
+    const stopTimer = store.clock.after(REVOKE_AFTER_STEPS * Math.max(stepMs(), 1), () => isOverdue.resolve(true));
+    const answered = this.#sendShared(request, endings.length).finally(stopTimer);
+    answered.then(
+      () => isOverdue.resolve(false),
+      () => isOverdue.resolve(true),
+    );
+    const settled = isOverdue.promise.then(async (mustRevoke): Promise<true | SharedFailure> => {
+      const outcome = mustRevoke ? (await this.#revoke(request)) || ({ cause: 'other' } as const) : await answered;
+      this.#freeReceipts.push(request.receipt);
+      return outcome;
+    });
+    return Promise.any([answered, settled]).catch(() => settled);
+  }
+
+  /** Rejects if the outcome is unknown. */
+  async #sendShared(request: EndingRequest, count: number): Promise<true | SharedFailure> {
+    try {
+      const { succeeded } = noteAnswer(request, await this.#context.store.commit(request.txn));
+      // After a revocation the claims may all be there, but the transaction has failed as well.
+      return succeeded || { cause: request.isInDoubt ? 'other' : 'claimGone' };
+    } catch (error) {
+      if (isOutcomeUnknown(error)) throw error;
+      if (isTooLarge(error)) this.#batcher.onTooLarge(count);
+      return isGuardFailure(error) ? { cause: 'conflict', error } : { cause: 'other' };
+    }
+  }
+
+  /**
+   * Whether a read shows that another ending has made the shared transaction fail. Across shards, that is much cheaper
+   * than to commit each ending alone.
+   * @throws the transaction's error if this ending has a conflict
+   */
+  async #mayShareAgain({ holds, guards }: Ending, failure: SharedFailure): Promise<boolean> {
+    if (failure.cause === 'other') return false;
+    const compares = failure.cause === 'conflict' ? guards : [holds];
+    if (compares.length === 0) return true;
+    const isCurrent = await commitIf(this.#context.store, compares, [], {}).catch(() => null);
+    if (isCurrent === false && failure.cause === 'conflict') throw failure.error;
+    return isCurrent === true;
+  }
+
+  /** Takes a receipt key, which the caller returns once no copy of the request can commit. */
   #prepare(endings: readonly Ending[]): EndingRequest {
     const { keys, lease, worker } = this.#context;
-    let receiptNumber = 0;
-    while (this.#receiptsInUse.has(receiptNumber)) receiptNumber += 1;
-    this.#receiptsInUse.add(receiptNumber);
+    const receipt = this.#freeReceipts.pop() ?? this.#newReceipt();
     this.#transactions += 1;
-    const [receipt, serial] = [keys.receipt(worker, receiptNumber), String(this.#transactions)];
+    const serial = String(this.#transactions);
+    const own = [op.put(receipt.key, serial, { lease }), ...this.#countTotals(endings)];
+    const isNotRevoked = compare.modRevision(receipt.key).lessThan(receipt.revision + 1);
+    const failure = [op.get(receipt.key), op.get(keys.worker(worker))];
+    return {
+      txn: op.txn({
+        compares: [...endings.map(({ holds }) => holds), isNotRevoked],
+        success: successOf(endings, own),
+        failure,
+      }),
+      revoke: op.txn({ compares: [isNotRevoked], success: [op.put(receipt.key, '', { lease })], failure }),
+      isGuarded: endings.some(({ guards }) => guards.length > 0),
+      receipt,
+      serial,
+      isInDoubt: false,
+      isAnswered: false,
+    };
+  }
 
-    const own: Operation[] = [op.put(receipt, serial, { lease }), ...this.#countTotals(endings)];
-    for (const { writes } of endings) own.push(...writes);
-    const operations = endings.flatMap((ending) => ending.operations);
-    const claims = endings.map(({ holds }) => holds);
-    const failure = [op.get(receipt), op.get(keys.worker(worker))];
-    const revoked = endings.some(({ isGuarded }) => isGuarded) ? keys.receipt(worker, `revoked-${serial}`) : null;
-    const txn = op.txn({
-      compares: revoked === null ? claims : [...claims, compare.version(revoked).equals(0)],
-      // With two nested lists, the store's limit on operations leaves the most for the handler.
-      success: operations.length === 0 ? inChunks(own) : [op.txn({ success: operations }), op.txn({ success: own })],
-      failure,
-    });
-    const revoke =
-      revoked === null ? null : op.txn({ compares: claims, success: [op.put(revoked, '', { lease })], failure });
-    return { txn, revoke, receiptNumber, serial, isInDoubt: false };
+  #newReceipt(): ReceiptKey {
+    const { keys, worker } = this.#context;
+    this.#receiptCount += 1;
+    return { key: keys.receipt(worker, this.#receiptCount - 1), revision: 0 };
   }
 
   #countTotals(endings: readonly Ending[]): Operation[] {
@@ -181,22 +278,24 @@ export class Endings {
       return result.succeeded || this.#hasReceipt(request, result);
     } catch (error) {
       if (!request.isInDoubt) throw error;
-      if (request.revoke === null || !isGuardFailure(error)) throw unknownOutcome(error);
-      return await this.#revoke(request, request.revoke, error);
+      if (!request.isGuarded || !isGuardFailure(error)) throw unknownOutcome(error);
+      if (await this.#revoke(request)) return true;
+      throw error;
     } finally {
-      this.#receiptsInUse.delete(request.receiptNumber);
+      if (!request.isInDoubt || request.isAnswered) this.#freeReceipts.push(request.receipt);
     }
   }
 
-  /** Throws `conflict` once no unanswered copy can commit any more. Resolves like `#settle` if the claim is gone. */
-  async #revoke(request: EndingRequest, revoke: TxnRequest, conflict: unknown): Promise<boolean> {
+  /** Resolves once no unanswered copy can commit any more, with whether one has. */
+  async #revoke(request: EndingRequest): Promise<boolean> {
+    const { revoke } = request;
+    request.isInDoubt = true;
     try {
       const result = await this.#repeatUntilAnswered(request, revoke, this.#context.store.commit(revoke));
-      if (!result.succeeded) return this.#hasReceipt(request, result);
+      return !result.succeeded && this.#hasReceipt(request, result);
     } catch (error) {
       throw unknownOutcome(error);
     }
-    throw conflict;
   }
 
   /** Gives up when the lease ends. */
@@ -204,7 +303,7 @@ export class Endings {
     const { store, lease, onError } = this.#context;
     for (let sent = first; ; sent = store.commit(txn)) {
       try {
-        return await sent;
+        return noteAnswer(request, await sent);
       } catch (error) {
         request.isInDoubt ||= isOutcomeUnknown(error);
         if (!isTransient(error)) throw (await this.#isLeaseGone(error)) ? this.#leaseLost() : error;
@@ -232,6 +331,25 @@ export class Endings {
   #leaseLost(): LeaseLostError {
     return new LeaseLostError(this.#context.lease.id, 'this worker no longer holds its jobs');
   }
+}
+
+/** Returns the operations that end the attempts, beside the transaction's `own` receipt and totals. */
+function successOf(endings: readonly Ending[], own: readonly Operation[]): readonly Operation[] {
+  const operations = endings.flatMap((ending) => ending.operations);
+  if (operations.length > 0 && endings.length > 1) return [...endings.map(sharedPart), op.txn({ success: own })];
+  const writes = [...own, ...endings.flatMap((ending) => ending.writes)];
+  // With two nested lists, the store's limit on operations leaves the most for the handler.
+  return operations.length === 0 ? inChunks(writes) : [op.txn({ success: operations }), op.txn({ success: writes })];
+}
+
+function sharedPart({ operations, writes }: Ending): Operation {
+  return op.txn({ success: [...operations, ...writes] });
+}
+
+function noteAnswer(request: EndingRequest, result: TxnResult): TxnResult {
+  request.isAnswered = true;
+  request.receipt.revision = Math.max(request.receipt.revision, result.revision);
+  return result;
 }
 
 function unknownOutcome(cause: unknown): UnknownOutcomeError {

@@ -6,8 +6,8 @@
  * 3. Otherwise end it with the handler's result, or with the outcome that its error deserves.
  *
  * `HeldJob.end` turns the outcome into writes (`attempt-outcome.ts`), for one transaction that requires the claim and
- * deletes it (`job-endings.ts`). The handler's own calls send that transaction at once. With `isBatched` it waits for the
- * worker's loop, where `Claimer.runOnce` sends it together with the next claim.
+ * deletes it (`job-endings.ts`). The handler's own calls send that transaction without the worker's loop. With `isBatched`
+ * it waits for the loop, where `Claimer.runOnce` sends it together with the next claim.
  *
  * If no outcome can be stored, the worker gives up its lease, and the job returns to the queue as it does after a crash.
  */

@@ -1,11 +1,12 @@
 /**
  * Claims jobs. `runOnce` is one claim, and the methods follow in its order:
  *
- * 1. **Read** the head of the queue, unless the last commit did. Such a hint may be outdated, so a claim from it also
- *    requires that no job has overtaken those that it takes.
+ * 1. **Read** the head of the queue, unless it was read during the last commit. Such a hint may be outdated, so a claim
+ *    from it also requires that no job has overtaken those that it takes.
  * 2. **Promote** to `waiting/` the next jobs of groups with a free slot, and the delayed jobs that are due.
  * 3. **Choose** jobs for the free slots, and reserve their permits of the rate limit.
- * 4. **Commit** one request: the endings of the handlers that have returned, the claim, and the read of the next hint.
+ * 4. **Commit** one request: the endings of the handlers that have returned, and the claim. A second request reads the
+ *    next hint meanwhile. As part of the commit, that read would lock the queue's end against producers on other shards.
  * 5. **Start** the handlers.
  *
  * The claim moves all its jobs from `waiting/` to `active/WORKER/`, if their keys and the worker's are unchanged and the
@@ -19,7 +20,6 @@ import { assert } from '../../../../../../kernel/assert.ts';
 import type { Operation } from '../../../../../api/kv_pb.ts';
 import { RefusedError } from '../../../../kv/errors.ts';
 import type { KeyValue } from '../../../../kv/key-value.ts';
-import { op } from '../../../../kv/operations.ts';
 import { keysRead, type OperationResult, type TxnResult } from '../../../../kv/results.ts';
 import { isTooLarge } from '../../batches.ts';
 import { LIMITS } from '../../limits.ts';
@@ -33,6 +33,7 @@ import { Contention, type Spreading } from './contention.ts';
 import { requeueDueJobs } from './due-jobs.ts';
 import { JobChooser } from './job-chooser.ts';
 import {
+  afterClaim,
   claimableAtMs,
   type HeadOptions,
   headReads,
@@ -50,6 +51,8 @@ const BUSY_CLAIMS = 4;
 const BACKLOG_KEYS = 16;
 /** The time that a worker has to report an outage, in TTLs after the end of its lease. */
 const GRACE_TTLS = 2;
+/** A hint is read for at most this many jobs, unless the claim beside it is larger. */
+const BURST_JOBS_MAX = 32;
 
 export class Claimer {
   readonly #session: SessionContext;
@@ -58,7 +61,7 @@ export class Claimer {
   readonly #chooser: JobChooser;
   /** Halves when the store refuses a batch, and grows by one when it accepts one. */
   #batchJobs: number = LIMITS.batchJobs;
-  /** The head of the queue as the last commit read it. */
+  /** The head of the queue as it was read during the last commit. */
   #hint: QueueHead | null = null;
   /** An idle worker has found no job. It watches the queue, and reads again when a turn has come. */
   #isIdle = false;
@@ -96,13 +99,19 @@ export class Claimer {
     if (batch === null && claim === null) return true;
 
     const sentAtMs = store.clock.now();
-    const result = await this.#commit(batch, claim);
-    if (claim === null || result === null) return true;
+    const committing = this.#commit(batch, claim);
+    const reading = this.#readHint(batch?.ids.length ?? 0, claim?.jobs.length ?? 0);
+    const result = await committing;
+    if (result === null) return true;
 
-    const earlyMs = claim.dueAtMs - store.clock.now();
-    if (earlyMs > 0) await store.clock.wait(earlyMs);
-    if (result.succeeded) this.#start(claim, result, sentAtMs);
-    else this.#onClaimLost(claim, result);
+    if (claim !== null) {
+      const earlyMs = claim.dueAtMs - store.clock.now();
+      if (earlyMs > 0) await store.clock.wait(earlyMs);
+      if (result.succeeded) this.#start(claim, result, sentAtMs);
+      else this.#onClaimLost(claim, result);
+    }
+    const hint = await reading;
+    this.#hint = hint && afterClaim(hint, claim?.jobs ?? [], result);
     return true;
   }
 
@@ -219,21 +228,20 @@ export class Claimer {
 
   // 4. Commit
 
-  /** Resolves with the claim's result, or null without a claim or a response. Batch and claim succeed independently. */
+  /** Resolves with the result of the claim, if any, or null without a response. Batch and claim succeed independently. */
   async #commit(batch: EndingBatch | null, claim: Claim | null): Promise<TxnResult | null> {
     const { store, keys, turns, running } = this.#session;
     const ending = batch?.ids ?? [];
     this.#isIdle = false;
     if (claim !== null) this.#beforeClaim(ending.length);
-    const hintOptions = this.#hintOptions(ending.length);
     const parts: Operation[] = [];
     if (batch !== null) parts.push(batch.txn);
     if (claim !== null) parts.push(claimOperation(keys, claim));
-    if (hintOptions !== null) parts.push(op.txn({ success: headReads(keys, hintOptions) }));
 
     const sentAtMs = store.clock.now();
     const sent = store.commit({ success: parts });
-    batch?.settle(sent.then(({ results }) => nestedResult(results[0])));
+    // etcd gives a nested transaction no revision.
+    batch?.settle(sent.then(({ results, revision }) => ({ ...nestedResult(results[0]), revision })));
     let response: TxnResult;
     try {
       response = await sent;
@@ -245,27 +253,30 @@ export class Claimer {
     const { results, revision } = response;
     turns.onWrite(store.clock.now() - sentAtMs);
     this.#batchJobs = Math.min(this.#batchJobs + 1, LIMITS.batchJobs);
-    this.#hint = hintOptions && toHead(store.clock, keys, hintOptions, nestedResult(results.at(-1)).results, revision);
     // The claim has counted on these slots, so they cannot wait for `JobRunner.run` to return.
     if (batch !== null && nestedResult(results[0]).succeeded) for (const id of ending) running.delete(id);
-    // etcd gives a nested transaction no revision.
-    return claim && { ...nestedResult(results[batch === null ? 0 : 1]), revision };
+    return claim === null ? response : { ...nestedResult(results.at(-1)), revision };
   }
 
   #beforeClaim(endingCount: number): void {
     const { running, turns, watches } = this.#session;
     this.#claimsSinceIdle += 1;
-    const isBacklog = turns.size > LIMITS.pageKeys || turns.undelayedCount > BACKLOG_KEYS;
-    if (this.#claimsSinceIdle >= BUSY_CLAIMS && isBacklog) watches.unwatchQueue();
+    const isBacklog = (): boolean => turns.size > LIMITS.pageKeys || turns.undelayedCount > BACKLOG_KEYS;
+    if (this.#claimsSinceIdle >= BUSY_CLAIMS && isBacklog()) watches.unwatchQueue();
     if (running.size === endingCount) this.#registration.skipCheck();
   }
 
-  /** Returns null if a hint is of no use: a cron's next run is far off, and permits must be read afresh. */
-  #hintOptions(endingCount: number): HeadOptions | null {
-    const { keys, limiter } = this.#session;
+  /** Resolves with null after an error, or if a hint is of no use: a cron's next run is far off, and permits change. */
+  async #readHint(endingCount: number, claimedCount: number): Promise<QueueHead | null> {
+    const { store, keys, limiter, concurrency } = this.#session;
     if (!keys.isQueue || limiter !== null) return null;
-    // The next claim is probably as large as this one could be.
-    return this.#headOptions(Math.max(1, this.#freeSlots(endingCount)), this.#contention.share);
+    // The next claim is probably as large as this one could be. Slots that are freed outside the loop come in bursts.
+    const burst = endingCount > 0 ? 1 : Math.min(concurrency, BURST_JOBS_MAX);
+    const count = Math.max(burst, this.#freeSlots(endingCount));
+    const { share, limit } = this.#headOptions(count, this.#contention.share);
+    const options = { share, limit: limit + claimedCount };
+    const response = await store.commit({ success: headReads(keys, options) }).catch(() => null);
+    return response && toHead(store.clock, keys, options, response.results, response.revision);
   }
 
   /** Handles only the claim, because `EndingBatch.settle` retries the endings. */

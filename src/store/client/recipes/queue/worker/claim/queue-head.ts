@@ -1,12 +1,13 @@
 /** Reads the head of a queue: all that a worker must know for a claim. */
 import type { Operation } from '../../../../../api/kv_pb.ts';
+import { toKey, toText } from '../../../../kv/bytes.ts';
 import type { Clock } from '../../../../kv/clock.ts';
 import type { KeyValue } from '../../../../kv/key-value.ts';
 import { op } from '../../../../kv/operations.ts';
-import { keysRead, type OperationResult } from '../../../../kv/results.ts';
+import { keysRead, type OperationResult, type TxnResult } from '../../../../kv/results.ts';
 import { firstKeys } from '../../batches.ts';
 import { LIMITS } from '../../limits.ts';
-import type { JobKeys } from '../../records/job-keys.ts';
+import type { JobKeys, StateKey } from '../../records/job-keys.ts';
 import { dueMs } from './due-jobs.ts';
 
 /**
@@ -88,6 +89,17 @@ export function toHead(
     requests: isQueue ? requestsOrWorkers : [],
     workers: isQueue ? [] : requestsOrWorkers,
   };
+}
+
+/**
+ * Returns what a head that was read during a claim shows of the queue after that claim. Returns null if the claim was lost
+ * after the read, because some of its jobs may still be waiting, and no job must overtake those.
+ */
+export function afterClaim(head: QueueHead, jobs: readonly StateKey[], result: TxnResult): QueueHead | null {
+  if (head.revision >= result.revision) return head;
+  if (!result.succeeded) return null;
+  const claimed = new Set(jobs.map(({ key }) => toText(toKey(key))));
+  return { ...head, waiting: head.waiting.filter(({ keyText }) => !claimed.has(keyText)) };
 }
 
 /** Returns the wall-clock time from which a worker acts on a delayed key. */
