@@ -52,7 +52,8 @@ const BACKLOG_KEYS = 16;
 /** The time that a worker has to report an outage, in TTLs after the end of its lease. */
 const GRACE_TTLS = 2;
 /** A hint is read for at most this many jobs, unless the claim beside it is larger. */
-const BURST_JOBS_MAX = 32;
+const HINT_JOBS = 32;
+const HINT_REUSE_MS = 100;
 
 export class Claimer {
   readonly #session: SessionContext;
@@ -100,7 +101,7 @@ export class Claimer {
 
     const sentAtMs = store.clock.now();
     const committing = this.#commit(batch, claim);
-    const reading = this.#readHint(batch?.ids.length ?? 0, claim?.jobs.length ?? 0);
+    const reading = this.#nextHint(head, batch?.ids.length ?? 0, claim?.jobs.length ?? 0);
     const result = await committing;
     if (result === null) return true;
 
@@ -267,16 +268,26 @@ export class Claimer {
   }
 
   /** Resolves with null after an error, or if a hint is of no use: a cron's next run is far off, and permits change. */
-  async #readHint(endingCount: number, claimedCount: number): Promise<QueueHead | null> {
-    const { store, keys, limiter, concurrency } = this.#session;
+  async #nextHint(head: QueueHead | null, endingCount: number, claimedCount: number): Promise<QueueHead | null> {
+    const { store, keys, limiter, concurrency, peers } = this.#session;
     if (!keys.isQueue || limiter !== null) return null;
     // The next claim is probably as large as this one could be. Slots that are freed outside the loop come in bursts.
-    const burst = endingCount > 0 ? 1 : Math.min(concurrency, BURST_JOBS_MAX);
+    const burst = endingCount > 0 ? 1 : Math.min(concurrency, HINT_JOBS);
     const count = Math.max(burst, this.#freeSlots(endingCount));
-    const { share, limit } = this.#headOptions(count, this.#contention.share);
+    // Without other workers, one read serves several small claims.
+    const isAlone = peers.count === 1;
+    if (isAlone && head !== null && this.#servesAgain(head, claimedCount + count)) return head;
+
+    const { share, limit } = this.#headOptions(isAlone ? Math.max(count, HINT_JOBS) : count, this.#contention.share);
     const options = { share, limit: limit + claimedCount };
     const response = await store.commit({ success: headReads(keys, options) }).catch(() => null);
     return response && toHead(store.clock, keys, options, response.results, response.revision);
+  }
+
+  /** A head that is used again does not show the groups that have become free, so it must be recent. */
+  #servesAgain({ waiting, requests, startAtMs }: QueueHead, jobCount: number): boolean {
+    const isRecent = this.#session.store.clock.now() - startAtMs < HINT_REUSE_MS;
+    return isRecent && requests.length === 0 && waiting.length >= jobCount;
   }
 
   /** Handles only the claim, because `EndingBatch.settle` retries the endings. */
