@@ -288,7 +288,7 @@ export class Attempt implements OpenTransaction {
       this.#refusal ??= refusal;
       return sum;
     };
-    this.#pending.add(this.#updateNumber(addition.key, addition.terms[0].ttlMs, update));
+    void this.#pending.add(this.#updateNumber(addition.key, addition.terms[0].ttlMs, update));
   }
 
   /**
