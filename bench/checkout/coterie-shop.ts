@@ -27,7 +27,7 @@ export function coterieShop(store: Namespace): Shop {
     },
     checkout: (order) =>
       store.transact(async (tx) => {
-        if ((await tx.increment(`stock/${order.product}`, -1)) < 0) throw new Error('sold out');
+        tx.add(`stock/${order.product}`, -1, { min: 0 });
         await orders.in(tx).put(order.id, order);
         payments.in(tx).add({ id: order.id });
       }),
