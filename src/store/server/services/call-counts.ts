@@ -5,6 +5,7 @@ import type { StoreRefusal, StoreRequest, StoreResponse } from '../../api/comman
 import { kvService } from '../../api/kv_pb.ts';
 import { leaseService } from '../../api/lease_pb.ts';
 import type { AlarmRequest } from '../../api/maintenance_pb.ts';
+import { nativeService } from '../../api/native_pb.ts';
 import { status } from '../../api/status-codes.ts';
 import { UNAUTHENTICATED } from '../../machine/auth/principal.ts';
 import type { StoreResult, Unfinished } from '../../machine/outcome.ts';
@@ -136,9 +137,10 @@ export class CallCounts {
 
   /**
    * Returns a method's metrics, creating them on first use. Pass only registered paths, or clients could grow the map
-   * without limit.
+   * without limit. `NumericTxn` counts as `Txn`, as it does on the native protocol.
    */
   forPath(path: string): MethodCounts {
+    if (path === nativeService.numericTxn.path) return this.forPath(kvService.txn.path);
     let counts = this.byPath.get(path);
     if (counts === undefined) {
       counts = new MethodCounts(this, path, this.#options);

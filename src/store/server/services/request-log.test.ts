@@ -110,6 +110,20 @@ test('a write is audited once on every transport, and a read is not', async (t) 
   assert.match(markup, /^etcd_server_request_duration_seconds_bucket{success="true",type="ReadonlyTxn",le="8.192"}/m);
 });
 
+test('a transaction that adds is audited and measured as a Txn on every transport', async (t) => {
+  const { address, url, lines } = await serve(t, 'writes');
+  for (const backend of [connectNatively, connectBackend]) {
+    await using store = new BackedStore(backend([address], { timeoutMs: 60_000 }));
+    await store.transact((tx) => tx.add('stock', 1));
+  }
+  const { markup } = await send(`${url}metrics`);
+  assert.deepEqual(
+    lines.map(({ method, request }) => [method, request.success[0].key]),
+    Array(2).fill([kvService.txn.path, 'stock']),
+  );
+  assert.match(markup, /^etcd_server_request_duration_seconds_count{success="true",type="Txn"} 2$/m);
+});
+
 test('administrative requests and their refusals name the user, and no password or token', async (t) => {
   const { post, next } = await serve(t, 'admin');
   await post('cluster/member/add', { peerURLs: ['ftp://alice:SECRET@127.0.0.1'] });
