@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { connect as dial } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
 import { until } from '../../../../../test/e2e/until.ts';
-import { connect, op } from '../../../../exports/coterie.ts';
+import { compare, connect, op } from '../../../../exports/coterie.ts';
+import { FIRST_FORMAT } from '../../../../kernel/format-gates.ts';
 import { isBytes } from '../../../../kernel/realms.ts';
 import { FORMAT_0_2, FORMAT_0_3 } from '../../../../runtimes/host/directory/format.ts';
 import { Channel } from '../../../../runtimes/host/net/channel.ts';
@@ -36,7 +37,7 @@ async function openSession(t: TestContext, { port, member }: Served) {
     received.length = 0;
     channel.send(message);
     return until(
-      () => received.find((each) => each[0] === 'reply' || each[0] === 'other'),
+      () => received.find((each) => each[0] === 'reply' || each[0] === 'readReply' || each[0] === 'other'),
       () => 'a response',
     );
   };
@@ -55,7 +56,7 @@ async function openSession(t: TestContext, { port, member }: Served) {
       () => transmit(sequence, request).then((response) => ('definite' in response ? undefined : response)),
       () => 'a reply',
     );
-  return { session, channel, socket, transmit, execute };
+  return { session, channel, socket, exchange, transmit, execute };
 }
 
 for (const isSharded of [false, true]) {
@@ -89,6 +90,18 @@ test('a member that has not learned of the format refuses only its own transmiss
   assert.partialDeepStrictEqual(await transmit(1, increment), { type: 'refused', reason: 'noLeader', definite: true });
   format.mock.restore();
   assert.deepEqual(await execute(1, increment), first);
+});
+
+test('a compare of numbers reaches no shard, as a read or as a fence, while some member cannot decode it', async (t) => {
+  await using served = await serveMember();
+  await enableSharding([served], ['m']);
+  const { exchange, transmit } = await openSession(t, served);
+  t.mock.getter(RunningMember.prototype, 'clusterFormat', () => FIRST_FORMAT.numericTransactions - 1);
+  const compares = [{ ...compare.value('a').equals('0'), target: 'number' }];
+  const read = StoreRequest.encode(op.txn({ compares }));
+  assert.deepEqual(await exchange(['read', 1, read]), ['readReply', 1, []]);
+  setLimits(served, LOW_LIMITS.tooManyOperations);
+  assert.partialDeepStrictEqual(await transmit(1, { ...TXN, compares }), { reason: 'noLeader', definite: true });
 });
 
 test('a request that every member would refuse does not enter the log', async (t) => {

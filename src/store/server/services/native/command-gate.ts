@@ -51,13 +51,20 @@ export class CommandGate {
   /** Returns a promise only if the verdict needs the log. It never rejects. */
   check(command: RoutedRequest): Verdict | Promise<Verdict> {
     const { request, encoded } = command;
-    const { requestLimits = DEFAULT_REQUEST_LIMITS, clusterFormat } = this.#member;
+    const { requestLimits = DEFAULT_REQUEST_LIMITS } = this.#member;
+    // A correct client sends such a request only after some member has reported the new format, so this member is behind.
+    // This comes first, because a fence would take the request to members that cannot decode it.
+    if (this.isTooNew(request)) return refuseTransmission('noLeader');
     const isTooLarge = encoded.length > requestLimits.requestBytesMax;
     const refusal = isTooLarge ? refuse('requestTooLarge') : validate(request, requestLimits);
-    // A client sends such a request only after some member has reported the new format, so this member is behind.
-    if (refusal === null) return needsNewerFormat(request, clusterFormat) ? refuseTransmission('noLeader') : PASS;
+    if (refusal === null) return PASS;
     const isFinal = isReadOnly(request) || validate(request, HIGHEST_REQUEST_LIMITS) !== null;
     return isFinal ? { type: 'refuseCommand', refusal } : this.#refuseAfterFence(command, refusal);
+  }
+
+  /** Whether some member may be unable to decode or execute the request. */
+  isTooNew(request: StoreRequest): boolean {
+    return needsNewerFormat(request, this.#member.clusterFormat);
   }
 
   async #refuseAfterFence(command: RoutedRequest, refusal: StoreRefusal): Promise<Verdict> {

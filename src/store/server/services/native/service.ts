@@ -248,6 +248,7 @@ class NativeClient {
   #onRead(id: number, encoded: Uint8Array): void {
     const request = StoreRequest.decode(encoded);
     const { principal } = this.login;
+    if (this.#gate.isTooNew(request)) return this.send(['readReply', id, []]); // the client repeats it over gRPC
     if (this.#replicaLink.isRouted(request)) {
       this.reads.begin(NO_SESSION, id, request, encoded.length, principal);
       return this.#replicaLink.route({
