@@ -203,6 +203,15 @@ describe('transactions that a shard has refused', () => {
     assertNothingIsLeft(store);
   });
 
+  test('do not wait for one whose caller has gone long before its turn', () => {
+    const { store, commits, second, third } = refuseTwo();
+    store.simulation.deliver('b', ROUTER, { type: 'cancel', id: second });
+    store.wait(1_200);
+    commits.release();
+    assertCommitWithin(store, [third], SOON_MS);
+    assertNothingIsLeft(store);
+  });
+
   test('wait about one recovery timeout for one whose router has stopped', () => {
     const { store, commits, third } = refuseTwo();
     store.holdAll(({ from, message }) => from === address('b', ROUTER) && commandsIn(message).length > 0);

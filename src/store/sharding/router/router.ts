@@ -653,6 +653,8 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     else root.deadlineMs = frame.sinceMs + this.timing.retryMs; // its reply may queue it, but it is not worth a retry
     if (write !== null) write.isDetached = true;
     root.isDetached = true;
+    // Its turn may come only after the deadline, and the transactions behind it would then wait for it in vain.
+    if (write?.isQueued && frame.handler === 'begin') this.interrupt(id, frame);
     return this.now() < root.deadlineMs;
   }
 
