@@ -100,8 +100,9 @@ export class Latches extends Part<never, 'batch'> {
    * commits or finds out what blocks it. One at a time, each would take as long to find out as this task did.
    */
   onBlocked(root: number): void {
-    for (const name of this.holders.get(root)?.names ?? [])
-      for (const waiting of this.latchOf(name).queue ?? []) this.dequeue(waiting);
+    const names = this.holders.get(root)?.names;
+    if (names === undefined) return; // `release` would take a waiter out of its queue without resuming it
+    for (const name of names) for (const waiting of this.latchOf(name).queue ?? []) this.dequeue(waiting);
     this.release(root);
   }
 
