@@ -90,6 +90,14 @@ export function additionSuite(current: () => Store): void {
     assert.deepEqual([await textOf('k1'), await textOf('k2')], ['7', '4']);
   });
 
+  it('shows an addition to a read that overlaps a later increment', async () => {
+    const [read, sum] = await current().transact((tx) => {
+      tx.add('k', 2);
+      return Promise.all([tx.get('k'), tx.increment('k')]);
+    });
+    assert.deepEqual([read?.valueText, sum], ['2', 3]);
+  });
+
   it('runs again, instead of refusing an addition, if a read is outdated too', async () => {
     const store = current();
     await store.put('stock', '1');

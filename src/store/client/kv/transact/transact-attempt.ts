@@ -114,9 +114,11 @@ export class Attempt implements OpenTransaction {
     const keys = given.map((key) => toKey(key));
     const names = keys.map(toByteString);
     for (const name of names) if (this.#updates.has(name)) await this.#updates.get(name);
+    // An increment that begins during the read takes its key's addition out of the write set for a while.
+    const earlierWrites = names.map((name) => visible.get(name));
     const stored = await this.#stored(keys);
     return names.map((name, at) => {
-      const [kv, write] = [stored[at] ?? null, visible.get(name)];
+      const [kv, write] = [stored[at] ?? null, visible.get(name) ?? earlierWrites[at]];
       return write === undefined ? kv : afterWrite(kv, write);
     });
   }
