@@ -218,3 +218,16 @@ test('a compare of a range without an end sees only the namespace', async () => 
   await store.namespace('t/').commit({ success: [nested] });
   assert.deepEqual(await keysOf(store), ['t/k', 'u/k']);
 });
+
+test('a job that fails because another view is closed is reported, unlike one whose own view closes', () =>
+  calm(async ({ store }) => {
+    const [own, other] = [store.namespace('a/'), store.namespace('b/')];
+    await other.close();
+    const reported: unknown[] = [];
+    const queue = own.queue<string>('q', { attempts: 1 });
+    const handle = async ({ value }) => (value === 'other' ? other.get('k') : own.close().then(() => own.get('k')));
+    queue.work(handle, { onError: (_, job) => reported.push(job?.value) });
+    await queue.addMany([{ value: 'other' }, { value: 'own' }]);
+    await store.clock.wait(5_000);
+    assert.deepEqual(reported, ['other']);
+  }));

@@ -303,7 +303,8 @@ export class BackedKeyValueStore implements KeyValueStore {
     return this.close();
   }
 
-  protected get isClosed(): boolean {
+  /** Whether `close()` has been called. It is not part of `Store`. */
+  get isClosed(): boolean {
     return this.#closed !== null;
   }
 

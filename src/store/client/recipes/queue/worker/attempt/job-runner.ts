@@ -11,6 +11,7 @@
  *
  * If no outcome can be stored, the worker gives up its lease, and the job returns to the queue as it does after a crash.
  */
+import { BackedKeyValueStore } from '../../../../kv/backed-key-value-store.ts';
 import { ClosedError, JobError } from '../../../../kv/errors.ts';
 import type { KeyValueStore } from '../../../../kv/key-value-store.ts';
 import { inNewTrace } from '../../../../kv/traces.ts';
@@ -169,10 +170,11 @@ export class JobRunner<T> {
     }
   }
 
-  /** Reports a job's error to `onError`, or as a process warning, unless it comes from closing the store. */
+  /** Reports a job's error to `onError`, or as a process warning, unless it comes from closing the worker's own store. */
   #report(job: HeldJob<T>, error: unknown, verdict: ErrorVerdict['type']): void {
     const { onError, label, completion } = this.#config;
-    if (matches(error, isClosedByCaller)) return;
+    const isStoreClosed = this.#store instanceof BackedKeyValueStore && this.#store.isClosed;
+    if (isStoreClosed && matches(error, isClosedByCaller)) return;
     if (verdict !== 'charged' && isClosedByCaller(this.#worker.stopped.reason)) return;
     if (onError !== undefined) {
       callListener(`onError of ${label}`, () => onError(error, job));
