@@ -231,3 +231,12 @@ test('a job that fails because another view is closed is reported, unlike one wh
     await store.clock.wait(5_000);
     assert.deepEqual(reported, ['other']);
   }));
+
+test("a worker's warning names its namespace", async (t) => {
+  await using store = await open(':memory:');
+  const warnings = collectWarnings(t);
+  const queue = store.namespace('a/').queue('q', { attempts: 1 });
+  await using _worker = queue.work(() => Promise.reject(new Error('no')));
+  await assert.rejects(queue.result(await queue.add(1, { id: 'one' })));
+  assert.match(warnings[0].message, /^job "one" of queue "q" in namespace "a\/" failed/);
+});

@@ -27,3 +27,9 @@ export function prefixOf(store: object): Uint8Array {
 export function describePrefix(prefix: Uint8Array): string {
   return prefix.length === 0 ? 'the whole store' : `namespace "${toText(prefix)}"`;
 }
+
+/** Names a queue, cron or topic in a warning, such as `queue "mail"`. Many namespaces may have one of that name. */
+export function describeRecipe(store: object, kind: 'queue' | 'cron' | 'topic', name: string): string {
+  const prefix = prefixOf(store);
+  return prefix.length === 0 ? `${kind} "${name}"` : `${kind} "${name}" in ${describePrefix(prefix)}`;
+}

@@ -1,6 +1,7 @@
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive } from '../../kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
+import { describeRecipe } from '../../kv/scope.ts';
 import { inBackground } from '../../kv/traces.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
 import { warn } from '../../kv/warnings.ts';
@@ -66,7 +67,7 @@ export async function cron(
   const lateMs = 1_000 * (startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
   const schedule = new CronSchedule(store, name, pattern, timeZone);
   const pending = await asWrite(store, null, () => schedule.create());
-  const label = `cron "${name}"`;
+  const label = describeRecipe(store, 'cron', name);
   if (pending === null) {
     warn('cronNeverRuns', `${label} will never run: no future time in ${timeZone} matches the pattern '${pattern}'`);
   }

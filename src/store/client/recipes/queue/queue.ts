@@ -8,6 +8,7 @@ import { CALL_OPTIONS, type CallOptions, READ_OPTIONS } from '../../kv/options/c
 import { type OptionNames, unknownNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { checkWriteOptions, unsupported } from '../../kv/options/unsafe-options.ts';
 import { scan } from '../../kv/scan.ts';
+import { describeRecipe } from '../../kv/scope.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
 import { joinTransaction } from '../../kv/transact/transact.ts';
 import type { Transaction } from '../../kv/transact/transaction.ts';
@@ -171,7 +172,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     const { concurrency = 1, ttlSeconds = 10, onError } = options;
     const { name, timeoutMs, rateLimit, groupConcurrency } = this.#settings;
     const worker: Worker<T> = new QueueWorker<T>(this.#store, this.#keys, {
-      label: `queue "${name}"`,
+      label: describeRecipe(this.#store, 'queue', name),
       handler,
       onError,
       completion: new QueuePolicy(this.#store.clock, this.#keys, this.#settings),

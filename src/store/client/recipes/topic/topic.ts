@@ -6,6 +6,7 @@ import { op, positive, wholeNumber } from '../../kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions } from '../../kv/options/call-options.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { refuseLongerRetention } from '../../kv/options/unsafe-options.ts';
+import { describeRecipe } from '../../kv/scope.ts';
 import { backgroundIterator } from '../../kv/traces.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
 import { joinTransaction, type OpenTransaction } from '../../kv/transact/transact.ts';
@@ -136,7 +137,8 @@ export class StoredTopic<T> implements Topic<T> {
   }
 
   #warnOf({ after, through }: PossibleGap): void {
-    const what = `a subscriber of the topic "${this.#name}" may have missed messages that expired between revisions ${after} and ${through}`;
+    const topic = describeRecipe(this.#store, 'topic', this.#name);
+    const what = `a subscriber of the ${topic} may have missed messages that expired between revisions ${after} and ${through}`;
     warn('possibleGap', `${what}, whose history is compacted: pass onPossibleGap to subscribe() to handle this`);
   }
 }
