@@ -1,4 +1,4 @@
-import { compareBytes, toByteString } from '../api/byte-string.ts';
+import { toByteString } from '../api/byte-string.ts';
 import { prefixProblem } from '../api/namespace-prefix.ts';
 import { type Bytes, toBytes, toText } from './kv/bytes.ts';
 import { InvalidArgumentError } from './kv/errors.ts';
@@ -12,14 +12,6 @@ export function nestedPrefix(outer: Uint8Array, prefix: Bytes): Uint8Array {
   whole.set(outer);
   whole.set(inner, outer.length);
   return whole;
-}
-
-/** Returns those of the store's `keys` that are in a namespace, without its prefix. */
-export function keysInside(prefix: Uint8Array, keys: readonly Uint8Array[]): Uint8Array[] {
-  const { length } = prefix;
-  return keys
-    .filter((key) => key.length > length && compareBytes(key.subarray(0, length), prefix) === 0)
-    .map((key) => key.subarray(length));
 }
 
 /** The open namespaces of one store, at all levels of nesting. */

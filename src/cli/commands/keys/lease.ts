@@ -7,13 +7,13 @@ import {
   LeasesRequest,
   LeaseTimeToLiveRequest,
 } from '../../../store/api/lease_pb.ts';
+import { keysInside } from '../../../store/api/namespace-prefix.ts';
 import { isRefused } from '../../../store/api/refusal.ts';
 import type { ResponseTo } from '../../../store/api/response.ts';
 import type { EtcdRequest } from '../../../store/client/backends/backend.ts';
 import { connectBackend } from '../../../store/client/connect.ts';
 import { toBytes, toText } from '../../../store/client/kv/bytes.ts';
 import { RefusedError } from '../../../store/client/kv/errors.ts';
-import { keysInside } from '../../../store/client/namespaces.ts';
 import type { Namespace } from '../../../store/client/store.ts';
 import { leaseDigits } from '../../../store/machine/lease/leases.ts';
 import type { Arguments } from '../../arguments.ts';

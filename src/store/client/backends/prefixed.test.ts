@@ -36,42 +36,6 @@ test("a lease's keys are only those inside", async () => {
   assert.deepEqual(response.keys.map(toText), ['k']);
 });
 
-test('a permission is cut to its part inside', async () => {
-  const ALL = ['\0', '\0'];
-  const cases = [
-    [ALL, ALL],
-    [['t/', 't0'], ALL],
-    [['a', 'z'], ALL],
-    [
-      ['t/a', 't/b'],
-      ['a', 'b'],
-    ],
-    [
-      ['a', 't/b'],
-      ['\0', 'b'],
-    ],
-    [
-      ['t/a', '\0'],
-      ['a', '\0'],
-    ],
-    [
-      ['t/k', ''],
-      ['k', ''],
-    ],
-    [['t/', ''], null],
-    [['a', 't/'], null],
-    [['a', 't/\0'], null],
-    [['t0', '\0'], null],
-  ] as const;
-  const { signal } = new AbortController();
-  for (const [[key, end], expected] of cases) {
-    const backend = prefixed({ permissions: async () => [{ type: 'read', key: bytes(key), end: bytes(end) }] });
-    const inside = (await backend.permissions(signal))?.map((part) => [toText(part.key), toText(part.end)]);
-    assert.deepEqual(inside, expected === null ? [] : [expected]);
-  }
-  assert.equal(await prefixed({}).permissions(signal), null);
-});
-
 test("a worker's share is asked for in a field that older members ignore", async (t) => {
   const call = t.mock.fn(async (_: object) => ({ type: 'range', kvs: [] }) as never);
   await prefixed({ call }).call(

@@ -3,15 +3,14 @@
  * responses lose it. The key that equals the prefix is outside, because it would be the empty key.
  */
 import { assert } from '../../../kernel/assert.ts';
-import type { Permission } from '../../api/auth_pb.ts';
-import { compareBytes } from '../../api/byte-string.ts';
 import type { StoreRefusal, StoreResponse } from '../../api/command_pb.ts';
 import type { KeyValue, Operation, OperationResponse, RangeRequest } from '../../api/kv_pb.ts';
+import { keysInside } from '../../api/namespace-prefix.ts';
 import { refuse } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
-import { NO_BOUND, prefixEnd } from '../kv/bytes.ts';
+import { prefixEnd } from '../kv/bytes.ts';
 import type { Clock } from '../kv/clock.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
 
@@ -55,11 +54,6 @@ export class PrefixedBackend implements Backend {
 
   status(signal: AbortSignal | undefined): Promise<StoreStatus> {
     return this.#backend.status(signal);
-  }
-
-  async permissions(signal: AbortSignal): Promise<readonly Permission[] | null> {
-    const permissions = await this.#backend.permissions?.(signal);
-    return permissions?.flatMap((permission) => this.#partInside(permission)) ?? null;
   }
 
   /** The wrapped backend stays open for the rest of the store. */
@@ -122,10 +116,8 @@ export class PrefixedBackend implements Backend {
       case 'delete':
       case 'txn':
         return this.#operationResponse(response);
-      case 'leaseTimeToLive': {
-        const inside = response.keys.filter((key) => this.#isInside(key));
-        return { ...response, keys: inside.map((key) => this.#withoutPrefix(key)) };
-      }
+      case 'leaseTimeToLive':
+        return { ...response, keys: keysInside(this.#prefix, response.keys) };
       default:
         return response;
     }
@@ -146,20 +138,6 @@ export class PrefixedBackend implements Backend {
 
   #keyValue(kv: KeyValue): KeyValue {
     return { ...kv, key: this.#withoutPrefix(kv.key) };
-  }
-
-  /** Returns the part of a permission that lies inside, if it has one. */
-  #partInside(permission: Permission): Permission[] {
-    const { key, end } = permission;
-    if (end.length === 0) return this.#isInside(key) ? [{ ...permission, key: this.#withoutPrefix(key) }] : [];
-    const first = this.#withPrefix(NO_BOUND);
-    if (compareBytes(key, this.#end) >= 0 || (!isUnbounded(end) && compareBytes(end, first) <= 0)) return [];
-    const clamped = (bound: Uint8Array): Uint8Array => (this.#isInside(bound) ? this.#withoutPrefix(bound) : NO_BOUND);
-    return [{ ...permission, key: clamped(key), end: clamped(end) }];
-  }
-
-  #isInside(key: Uint8Array): boolean {
-    return compareBytes(key, this.#prefix) > 0 && compareBytes(key, this.#end) < 0;
   }
 
   #withPrefix(key: Uint8Array): Uint8Array {

@@ -11,7 +11,7 @@ import type { Namespace } from '../store.ts';
 import type { ConsoleStore } from './context.ts';
 import { readForm } from './form.ts';
 import type { ConsoleResponse } from './frame.ts';
-import { permittedKeys } from './permissions.ts';
+import { permittedInside, permittedKeys } from './permissions.ts';
 import { plain, respond } from './respond.ts';
 
 export interface ConsoleOptions {
@@ -84,7 +84,8 @@ export function createConsole(store: Namespace, options: ConsoleOptions = {}): C
       return plain(302, '', { location: `./${whole.pathname.split('/').at(-1)}/` });
     if (splitConsolePath(page).page.includes('/') && mountPath === '')
       return plain(404, 'page not found: if the console is mounted below a path, pass it as the option "path"\n');
-    const viewer = { store, user: null, ...permittedKeys(await readPermissions(store)), allowWrites };
+    const permitted = permittedKeys(await readPermissions(store.root));
+    const viewer = { store, user: null, ...permittedInside(permitted, store.prefix), allowWrites };
     return respond(viewer, method, page, target.searchParams, () => readForm(request));
   };
 

@@ -1,8 +1,8 @@
 /** Reads leases a page at a time. */
 import { LeasesRequest, LeaseTimeToLiveRequest, type LeaseTimeToLiveResponse } from '../../api/lease_pb.ts';
+import { keysInside } from '../../api/namespace-prefix.ts';
 import { leaseDigits } from '../../machine/lease/leases.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
-import { keysInside } from '../namespaces.ts';
 import { type ConsoleStore, isInNamespace, type PageContext } from './context.ts';
 import type { Parameters } from './html.ts';
 import { keyParameters, resolveStart } from './key-links.ts';

@@ -140,6 +140,18 @@ test("the viewer's permissions apply to the whole keys of the namespace that was
   assert.equal((await visit('namespaces/t3:/keys')).status, 403);
 });
 
+test("a console that is mounted on a namespace applies its user's permissions to the whole keys", async (t) => {
+  await using store = await open(':memory:');
+  for (const key of ['t1/a', 't1/open/a']) await store.put(key, 'value');
+  const permission = Permission.of({ type: 'read', key: Buffer.from('t1/open/'), end: Buffer.from('t1/open0') });
+  t.mock.method(store as never, 'queryPermissions', async () => [permission]);
+  const base = await listen(t, createConsole(store.namespace('t1/')));
+  assert.match(
+    (await send(new URL('/keys', base).href)).text,
+    /1 key\. Only the keys that your roles .* open\/a value/,
+  );
+});
+
 test("the whole store's lock page does not take the workers or candidates of a namespace for locks", async (t) => {
   await using store = await open(':memory:');
   await fill(store.namespace('t1/'), 'mine');

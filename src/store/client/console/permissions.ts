@@ -2,10 +2,10 @@
 import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import type { Permission } from '../../api/auth_pb.ts';
 import { toByteString } from '../../api/byte-string.ts';
-import { justAfter, type Span } from '../../api/span.ts';
+import { spanInside } from '../../api/namespace-prefix.ts';
+import type { Span } from '../../api/span.ts';
 import { mergePermissions } from '../../machine/auth/permissions.ts';
 import type { Viewer } from './context.ts';
-import { prefixSpan } from './key-scan.ts';
 
 type PermittedKeys = Required<Pick<Viewer, 'readable' | 'writable'>>;
 
@@ -16,15 +16,13 @@ export function permittedKeys(permissions: readonly Permission[] | null): Permit
   return { readable: unlessAll(read), writable: unlessAll(write) };
 }
 
-/** Returns the viewer's keys that are in a namespace, without its prefix. */
-export function permittedInside({ readable, writable = null }: Viewer, namespace: Uint8Array): PermittedKeys {
+/** Returns those of the permitted keys that are in a namespace, without its prefix. The empty prefix changes nothing. */
+export function permittedInside(
+  { readable, writable = null }: Pick<Viewer, 'readable' | 'writable'>,
+  namespace: Uint8Array,
+): PermittedKeys {
   const prefix = toByteString(namespace);
-  const [first, end] = [justAfter(prefix), prefixSpan(prefix).to];
-  const partInside = ({ single, from, to }: Span): Span[] => {
-    if (to <= first || from >= end) return [];
-    const start = from < first ? first : from;
-    return [{ single, from: start.slice(prefix.length), to: to < end ? to.slice(prefix.length) : MAX_KEY }];
-  };
+  const partInside = (span: Span): Span | [] => spanInside(prefix, span) ?? [];
   return {
     readable: readable && unlessAll(readable.flatMap(partInside)),
     writable: writable && unlessAll(writable.flatMap(partInside)),
