@@ -43,7 +43,10 @@ describe('while the only member of two shards is down', () => {
       store.txn().then(op.put('a', ''), op.put('n', '')).commit(),
       ...[write, read].flatMap((request) => [grpc.call(request, undefined), live[0]?.member.call(request, timeout)]),
     ];
-    await Promise.all(calls.map((call) => assert.rejects(Promise.resolve(call), NAMES_SHARD)));
+    await Promise.all([
+      ...calls.map((call) => assert.rejects(Promise.resolve(call), NAMES_SHARD)),
+      assert.rejects(store.namespace('n/').get('k'), { code: 'unavailable', message: /group 3 \(all keys\) has/ }),
+    ]);
     await grpc.close();
     assert.equal((await live[0]?.member.call(put(Buffer.from('a'), Buffer.from('')), LONG_TIMEOUT))?.type, 'put');
   });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
 import { IncrementRequest } from '../../api/command_pb.ts';
 import { LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
 import { BackedStore } from '../backed-store.ts';
@@ -8,6 +9,7 @@ import { compare, op } from '../kv/operations.ts';
 import type { Backend } from './backend.ts';
 import { EmbeddedBackend } from './embedded.ts';
 import { PrefixedBackend } from './prefixed.ts';
+import { deserializeError, serializeError } from './threaded.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const prefixed = (backend: Partial<Backend>) => new PrefixedBackend(backend as Backend, bytes('t/'));
@@ -45,4 +47,22 @@ test("a worker's share is asked for in a field that older members ignore", async
   const [sent] = call.mock.calls[0].arguments;
   assert.partialDeepStrictEqual(sent, { namespaceWorkerCount: 3, workerIndex: 1, namespaceLength: 2 });
   assert.ok(!('workerCount' in sent));
+});
+
+test('the error for a shard that is down names no key outside, also from the thread of a member', async () => {
+  for (const [from, to, described] of [
+    ['s/secret', 'u/secret', 'group 3 (all keys) has'],
+    ['s/secret', 't/m', 'group 3 (keys below "m") has'],
+    ['t/m', 'u/secret', 'group 3 (keys from "m") has'],
+    ['u/secret', 'v/secret', 'group 3 has'],
+  ]) {
+    const blocker = { group: 3, shard: { group: 3, epoch: 1, from, to, partition: null }, isBehindLock: false };
+    for (const failure of [new ShardUnavailableError(blocker), new ShardUnknownOutcomeError(blocker)]) {
+      const backend = prefixed({ call: () => Promise.reject(deserializeError(serializeError(failure))) });
+      const error = await backend.call(op.put('k', ''), undefined).catch((thrown) => thrown);
+      assert.equal(error.code, failure.code);
+      assert.ok(error.message.includes(described), error.message);
+      assert.doesNotMatch(JSON.stringify(error), /secret/);
+    }
+  }
 });

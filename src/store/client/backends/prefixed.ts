@@ -3,11 +3,14 @@
  * responses lose it. The key that equals the prefix is outside, because it would be the empty key.
  */
 import { assert } from '../../../kernel/assert.ts';
+import { toByteString } from '../../api/byte-string.ts';
+import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
 import type { StoreRefusal, StoreResponse } from '../../api/command_pb.ts';
 import type { KeyValue, Operation, OperationResponse, RangeRequest } from '../../api/kv_pb.ts';
-import { keysInside } from '../../api/namespace-prefix.ts';
+import { keysInside, spanInside } from '../../api/namespace-prefix.ts';
 import { refuse } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
+import type { Blocker } from '../../api/shard.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { prefixEnd } from '../kv/bytes.ts';
@@ -38,7 +41,10 @@ export class PrefixedBackend implements Backend {
     // With the prefix, the store would no longer see that the key is empty.
     if (hasEmptyKey(request)) return Promise.resolve(refuse('emptyKey'));
     const response = this.#backend.call(this.#request(request), signal);
-    return response.then((whole) => this.#response(whole) as ResponseTo<Request> | StoreRefusal);
+    return response.then(
+      (whole) => this.#response(whole) as ResponseTo<Request> | StoreRefusal,
+      (error: unknown) => Promise.reject(this.#error(error)),
+    );
   }
 
   async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
@@ -134,6 +140,20 @@ export class PrefixedBackend implements Backend {
       case 'txn':
         return { ...response, responses: response.responses.map((nested) => this.#operationResponse(nested)) };
     }
+  }
+
+  /** The bounds of a shard that is down may be keys of other namespaces. */
+  #error(error: unknown): unknown {
+    if (error instanceof ShardUnavailableError) return new ShardUnavailableError(this.#blocker(error.blocker));
+    if (error instanceof ShardUnknownOutcomeError) return new ShardUnknownOutcomeError(this.#blocker(error.blocker));
+    return error;
+  }
+
+  #blocker(blocker: Blocker): Blocker {
+    const { shard } = blocker;
+    if (shard === null) return blocker;
+    const inside = spanInside(toByteString(this.#prefix), { single: false, from: shard.from, to: shard.to });
+    return { ...blocker, shard: inside && { ...shard, from: inside.from, to: inside.to } };
   }
 
   #keyValue(kv: KeyValue): KeyValue {

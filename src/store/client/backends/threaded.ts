@@ -7,8 +7,10 @@ import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
 import { startThread } from '../../../runtimes/host/installation.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { onAbort } from '../../api/calls/abort.ts';
+import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
 import { type StoreRefusal, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
+import type { Blocker } from '../../api/shard.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import type { InstanceOptions } from '../embedded/instance.ts';
@@ -56,20 +58,21 @@ export interface SerializedError {
   readonly message: string;
   readonly why: string;
   readonly revision: number;
+  readonly blocker?: Blocker | undefined;
 }
 
 export function serializeError(error: unknown): SerializedError {
   const fields: Partial<SerializedError> = isError(error) ? error : { message: String(error) };
-  const { code = 'failed', message = '', why = message, revision = 0 } = fields;
-  return { code, message, why, revision };
+  const { code = 'failed', message = '', why = message, revision = 0, blocker } = fields;
+  return { code, message, why, revision, blocker };
 }
 
-function deserializeError({ code, message, why, revision }: SerializedError): Error {
+export function deserializeError({ code, message, why, revision, blocker }: SerializedError): Error {
   switch (code) {
     case 'unavailable':
-      return new UnavailableError(message, { why });
+      return blocker === undefined ? new UnavailableError(message, { why }) : new ShardUnavailableError(blocker);
     case 'unknownOutcome':
-      return new UnknownOutcomeError(why);
+      return blocker === undefined ? new UnknownOutcomeError(why) : new ShardUnknownOutcomeError(blocker);
     case 'answerGone':
       return new AnswerGoneError(revision, why);
     case 'directoryUnusable':
