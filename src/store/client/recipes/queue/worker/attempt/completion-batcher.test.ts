@@ -109,6 +109,24 @@ test('a cancelled job fails alone', (t) =>
     assert.deepEqual(await counters(store), [1, 1, 1, 0, 1, 1]);
   }));
 
+for (const [what, keyOf] of [
+  ['their own keys', (value) => `stock/${value}`],
+  ['one key', () => 'stock/0'],
+]) {
+  test(`if completions add to ${what}, only the one that passes its bound fails`, (t) =>
+    calm(async ({ store }) => {
+      for (const value of VALUES.slice(0, -1)) await store.increment(keyOf(value));
+      const { outcomes } = await runJobs(t, store, (job, together) =>
+        job.transact(async (tx) => {
+          tx.add(keyOf(job.value), -1, { min: 0 });
+          await together();
+        }),
+      );
+      assert.equal(outcomes.filter((outcome) => outcome === 'done').length, JOBS - 1);
+      for await (const { valueText } of store.range({ prefix: 'stock/' })) assert.equal(valueText, '0');
+    }));
+}
+
 const REFUSED = {
   leaseNotFound: [op.put('k', '', { lease: 12_345n })],
   duplicateKey: [op.put('k', ''), op.put('k', '')],
