@@ -63,6 +63,26 @@ test('no caller starves while three clients keep sending transactions for one ke
     assert.ok(runs.reduce((sum, count) => sum + count) < 4 * runs.length && Math.max(...runs) <= 15, runs.join());
   }));
 
+test('thirty clients need few runs for a commit on one key, and leave no long backoff behind', (t) =>
+  calm(async ({ connect }) => {
+    collectWarnings(t);
+    const stores = await times(30, (index) => connect(`client${index}`));
+    const runs = [];
+    await times(stores.length, async (index) => {
+      while (runs.length < 90) runs.push(await countRuns(stores[index], 'k'));
+    });
+    const mean = runs.reduce((sum, count) => sum + count) / runs.length;
+    assert.ok(mean < 8, `${mean} runs for a commit`);
+
+    const durationOf = async (store, key) => {
+      const startMs = store.clock.now();
+      await times(5, () => countRuns(store, key));
+      return store.clock.now() - startMs;
+    };
+    for (const store of stores.slice(0, 3))
+      assert.ok((await durationOf(store, 'k')) < 2 * (await durationOf(store, 'other')));
+  }));
+
 test('a body that hangs delays only transactions on its keys, and a signal or close() ends their wait', () =>
   calm(async ({ connect, store: other }) => {
     const store = await connect('client');

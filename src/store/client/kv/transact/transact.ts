@@ -96,6 +96,7 @@ export async function retryOnConflict<R>(
         const send = () => tryCommit(attempt, result);
         if (await (attempt.initializes === null ? send() : commitAlone(store, attempt.initializes, send, signal))) {
           attempt.onCommitted();
+          if (attempt.hasWrites) turn.onCommitted(attempt.readWriteSet());
           return result;
         }
         await requireConflict(store, attempt, conditions, signal);

@@ -12,6 +12,10 @@
  *
  * Between clients there is backoff with jitter. The backoff window passes from one turn to the next, so that the client
  * that has just won waits too, and a transaction's share of the window shrinks with each conflict that it loses.
+ *
+ * That window suits a few clients. Many need one in proportion to their number, so a client widens it for the keys on
+ * which it loses often, by additive increase and multiplicative decrease, under which the clients' windows converge.
+ * Only a transaction that has lost a turn uses the wider window, so nothing waits for it once the contention has ended.
  */
 import { includes, type Span } from '../../../api/span.ts';
 import { afterUnfaked } from '../after-unfaked.ts';
@@ -39,6 +43,15 @@ const TURNS_PER_GAP = 16;
 /** The longest gap, as a multiple of the duration of a run. */
 const GAP_RUNS_MAX = 64;
 const BACKOFF_MS_MAX = 1_000;
+/** Once a transaction has lost this many turns, and its lost runs have taken this long, each loss widens the window. */
+const WIDENING_THRESHOLD = { losses: 4, ms: 50 };
+const WIDENING_RUNS = 12;
+/** The share of the added width shrinks as if a transaction had this many more losses, so no first wait is very long. */
+const WIDENING_PRIOR_LOSSES = 8;
+/** The factor by which the added width shrinks with each commit, so a few clients that win often add little. */
+const WIDENING_DECAY = 0.9;
+/** The added width is forgotten after this long without a lost turn. */
+const HOT_KEYS_MS = 2 * BACKOFF_MS_MAX;
 /** A transaction keeps its position until it has lost this many turns, or its lost runs have taken `TURN_MS`. */
 const LOSSES_IN_PLACE_MAX = 6;
 /** The time without priority, as a multiple of the duration of the lost run. */
@@ -58,6 +71,14 @@ interface Backoff {
   readonly turns: number;
   /** Duration of the latest run that had its turn. */
   readonly runMs: number;
+}
+
+/** Keys on which this client has recently lost many turns. */
+interface HotKeys {
+  readonly readWriteSet: ReadWriteSet;
+  /** Added to the backoff window. */
+  extraWindow: number;
+  untilMs: number;
 }
 
 /** A transaction, as its latest run has shown it. */
@@ -80,6 +101,7 @@ export class TurnQueue {
   readonly places: Place[] = [];
   /** For each recently lost turn, the keys of one transaction that it held up in vain. */
   exemptions: { readonly readWriteSet: ReadWriteSet; readonly untilMs: number }[] = [];
+  hotKeys: HotKeys[] = [];
   lastArrival = 0;
   /** The transaction that caused the latest warning. There is no other warning until it ends. */
   starved: Turn | null = null;
@@ -129,6 +151,7 @@ export class Turn {
     const previous = this.#place;
     if (previous !== null && !this.mustYield(readWriteSet)) {
       this.#countLoss(runMs);
+      this.#widenWindow(readWriteSet, runMs);
       this.#exemptWaiting(previous);
     }
     const goesToBack = previous === null || this.#contender(readWriteSet, runMs).keepsLosing;
@@ -162,6 +185,12 @@ export class Turn {
     });
   }
 
+  /** Call this when a run has committed its writes. */
+  onCommitted(readWriteSet: ReadWriteSet): void {
+    const hot = this.#hotKeysOf(readWriteSet);
+    if (hot !== undefined) hot.extraWindow *= WIDENING_DECAY;
+  }
+
   /** Call this when the transaction has ended, in any way. */
   leave(): void {
     if (this.#place === null) return;
@@ -187,6 +216,30 @@ export class Turn {
     const problem = `a transaction of ${Math.round(runMs)} ms has lost ${this.#losses} conflicts in a row`;
     const remedy = 'Make its function shorter, read fewer keys that others write, or take a lock';
     warn('transactionStarved', `${problem}, and is retried until it commits or its signal aborts. ${remedy}`);
+  }
+
+  #hotKeysOf(readWriteSet: ReadWriteSet): HotKeys | undefined {
+    const queue = this.#queue;
+    queue.hotKeys = queue.hotKeys.filter(({ untilMs }) => untilMs > this.#clock.now());
+    return queue.hotKeys.find((hot) => invalidateEachOther(hot.readWriteSet, readWriteSet));
+  }
+
+  #extraWindow(place: Place): number {
+    return this.#losses === 0 ? 0 : (this.#hotKeysOf(place.readWriteSet)?.extraWindow ?? 0);
+  }
+
+  #widenWindow(readWriteSet: ReadWriteSet, runMs: number): void {
+    const untilMs = this.#clock.now() + HOT_KEYS_MS;
+    const { losses, ms } = WIDENING_THRESHOLD;
+    const extraWindow = this.#losses >= losses && this.#losses * runMs >= ms ? WIDENING_RUNS : 0;
+    const hot = this.#hotKeysOf(readWriteSet);
+    if (hot !== undefined) {
+      hot.extraWindow += extraWindow;
+      hot.untilMs = untilMs;
+    } else if (extraWindow > 0 && invalidates(readWriteSet, readWriteSet)) {
+      // A transaction that writes none of the keys that it reads does not compete with others of its kind.
+      this.#queue.hotKeys.push({ readWriteSet, extraWindow, untilMs });
+    }
   }
 
   /** Returns a transaction that waits only because `place` has priority. */
@@ -241,12 +294,14 @@ export class Turn {
       if (isPeer(other, place)) this.#backoff = { window: window * WINDOW_DECAY, turns: turns + 1, runMs };
     }
     // Without a backoff the turn begins now, before the later transactions that were woken together with this one.
-    if (this.#backoff.window === 0) this.#requestPriority(place);
+    if (this.#backoff.window === 0 && this.#extraWindow(place) === 0) this.#requestPriority(place);
   }
 
   async #backOff(place: Place, signal: AbortSignal | undefined): Promise<void> {
     const { window, turns, runMs } = this.#backoff;
-    const share = (this.#clock.random() * window) / Math.max(1, this.#losses) + (this.#losses === 0 ? gap(turns) : 0);
+    const shareMax =
+      window / Math.max(1, this.#losses) + this.#extraWindow(place) / (this.#losses + WIDENING_PRIOR_LOSSES);
+    const share = this.#clock.random() * shareMax + (this.#losses === 0 ? gap(turns) : 0);
     const delayMs = Math.min(share * Math.max(runMs, 1), BACKOFF_MS_MAX);
     if (delayMs < 1) return;
     const elapsed = Promise.withResolvers<void>();
@@ -286,6 +341,10 @@ function readsMore(a: ReadWriteSet, b: ReadWriteSet): boolean {
 
 function conflicts(a: ReadWriteSet, b: ReadWriteSet): boolean {
   return invalidates(a, b) || invalidates(b, a);
+}
+
+function invalidateEachOther(a: ReadWriteSet, b: ReadWriteSet): boolean {
+  return invalidates(a, b) && invalidates(b, a);
 }
 
 function invalidates({ writes }: ReadWriteSet, { reads, ranges }: ReadWriteSet): boolean {
