@@ -13,7 +13,7 @@ export function namePrefix(kind: 'cron' | 'limiter' | 'queue' | 'topic', name: s
 }
 
 /** The inverse of `namePrefix`. Returns null if no name gives a prefix of `key`. */
-export function nameIn(kind: 'cron' | 'queue', key: string): string | null {
+export function nameIn(kind: 'cron' | 'queue' | 'topic', key: string): string | null {
   try {
     const name = decodeURIComponent(key.split('/', 2)[1] ?? '');
     return name !== '' && key.startsWith(namePrefix(kind, name)) ? name : null;

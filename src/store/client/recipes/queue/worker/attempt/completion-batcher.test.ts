@@ -87,6 +87,38 @@ for (const [what, count] of Object.entries(READS)) {
     }));
 }
 
+test('a subscriber can resume after each message that the completions have published', (t) =>
+  calm(async ({ store }) => {
+    const topic = store.topic('news');
+    await runJobs(t, store, (job, together) =>
+      job.transact(async (tx) => {
+        topic.in(tx).publish(job.value);
+        await together();
+      }),
+    );
+    await topic.publish('end');
+    const values = [];
+    for (let after = 0; values.at(-1) !== 'end'; ) {
+      for await (const { value, revision } of topic.subscribe({ after })) {
+        values.push(value);
+        after = revision;
+        break;
+      }
+    }
+    assert.deepEqual(values.sort(), [...VALUES, 'end']);
+  }));
+
+test('completions that publish to different topics share a transaction', (t) =>
+  calm(async ({ store }) => {
+    const { sizes } = await runJobs(t, store, (job, together) =>
+      job.transact(async (tx) => {
+        store.topic(`news/${job.value}`).in(tx).publish('done');
+        await together();
+      }),
+    );
+    assert.deepEqual(sizes, [JOBS]);
+  }));
+
 test('after a conflict only that function runs again, and the others still share a transaction', (t) =>
   calm(async ({ store }) => {
     const runs = VALUES.map(() => 0);

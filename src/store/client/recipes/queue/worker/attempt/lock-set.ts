@@ -1,10 +1,22 @@
 import type { Operation } from '../../../../../api/kv_pb.ts';
+import { nameIn, namePrefix } from '../../../../../api/queue-keys.ts';
 import { type Lock, readWriteSetOf } from '../../../../../api/read-write-set.ts';
-import { overlap } from '../../../../../api/span.ts';
+import { overlap, spanOf } from '../../../../../api/span.ts';
+import { toKeyRange } from '../../../../kv/selection.ts';
 
 /** Returns the keys and ranges that an operation may compare, read or write, in any branch. */
 export function locksOf(operation: Operation): readonly Lock[] {
-  return readWriteSetOf(operation).keys;
+  return readWriteSetOf(operation).keys.map(widenToTopic);
+}
+
+/**
+ * Publishing locks the whole topic, because a message's position comes from its revision. If two transactions published
+ * at one revision, a subscriber that resumed after one message would skip the other.
+ */
+function widenToTopic(lock: Lock): Lock {
+  const name = lock.isExclusive && lock.span.single ? nameIn('topic', lock.span.from) : null;
+  if (name === null) return lock;
+  return { span: spanOf(toKeyRange({ prefix: namePrefix('topic', name) })), isExclusive: true };
 }
 
 /** The keys and ranges that some operations use. */
