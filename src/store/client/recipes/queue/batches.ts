@@ -21,7 +21,8 @@ export function bytesOf(operation: Operation): number {
   if (operation.type === 'put') return OVERHEAD_BYTES + operation.key.length + operation.value.length;
   if (operation.type !== 'txn') return OVERHEAD_BYTES + operation.key.length + operation.end.length;
   let bytes = OVERHEAD_BYTES;
-  for (const { key, end } of operation.compares) bytes += OVERHEAD_BYTES + key.length + end.length;
+  for (const { key, end, value } of operation.compares)
+    bytes += OVERHEAD_BYTES + key.length + end.length + value.length;
   for (const nested of operation.success) bytes += bytesOf(nested);
   for (const nested of operation.failure) bytes += bytesOf(nested);
   return bytes;

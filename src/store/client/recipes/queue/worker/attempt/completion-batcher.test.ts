@@ -1,7 +1,7 @@
 /** Completions of `job.transact` and `job.done` that share a transaction. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { op, RefusedError, UnknownOutcomeError } from '../../../../../../exports/coterie.ts';
+import { compare, op, RefusedError, UnknownOutcomeError } from '../../../../../../exports/coterie.ts';
 import { simulate } from '../../../../../../exports/testing.ts';
 
 const JOBS = 6;
@@ -117,6 +117,15 @@ test('completions that publish to different topics share a transaction', (t) =>
       }),
     );
     assert.deepEqual(sizes, [JOBS]);
+  }));
+
+test('the values of compares count towards the size of a batch', (t) =>
+  calm(async ({ store }) => {
+    const { sizes } = await runJobs(t, store, async (job, together) => {
+      await together();
+      await job.done(op.txn({ compares: [compare.value('k').equals('x'.repeat(300_000))] }));
+    });
+    assert.deepEqual(sizes, [1, 1, 1, 1, 1, 1]);
   }));
 
 test('after a conflict only that function runs again, and the others still share a transaction', (t) =>
