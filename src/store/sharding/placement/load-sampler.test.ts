@@ -99,6 +99,15 @@ describe('a split for load', () => {
     assert.match(decisionsUnder(reads, { sampler, periods: 32 }).at(-1), /^orders\/\d+$/);
   });
 
+  test('does not count the writes of keys that an earlier split has given away', () => {
+    const sampler = new LoadSampler();
+    decisionsUnder((random) => putAll(`t08/${random.integer(1_000)}`), { sampler });
+    const draw = (random, count) =>
+      count % 100 === 0 ? checkout('t07/', count) : read(`t07/orders/${numbered(random.integer(1_000))}`);
+    const shard = { ...SHARD, epoch: 2, to: 't08/' };
+    assert.deepEqual(decisionsUnder(draw, { sampler, shard }), ['movingLoad', 'transactions']);
+  });
+
   for (const parent of ['', 'tenants/'])
     for (const [name, tenantAt] of [
       ['64 tenants', (percent) => Math.floor(0.64 * percent)],

@@ -102,6 +102,8 @@ export class LoadSampler {
     const maySplit = splitState.phase === 'settled' && shard.partition === null;
     const isBusy = maySplit && this.load > splitLoad;
     const loads = this.keys.map((key): Sample => [key, 1 / this.sampleRate / seconds]);
+    // The writes of keys that a split has given away would make the share of straddling writes look smaller.
+    this.sampledWrites = this.sampledWrites.filter(({ from, to }) => from < shard.to && shard.from < to);
     const bySize = maySplit ? splitPointBySize(versions, splitBytes) : null;
     const byLoad = isBusy ? this.decideByLoad(loads, splitLoad) : { whyNot: undefined };
     const decision = bySize === null ? byLoad : { at: bySize };
