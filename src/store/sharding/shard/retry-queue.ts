@@ -15,6 +15,8 @@ import { locksConflict } from '../txn/read-write-set.ts';
 
 /** Each waiter is compared with those that have been woken. Any beyond this number hold up no others. */
 const WOKEN_MAX = 256;
+/** One step examines the oldest waiters until they have this many locks in all. The rest wait for the next step. */
+const LOCKS_PER_STEP = 4_096;
 
 interface Waiter {
   readonly request: LockRequest;
@@ -81,8 +83,11 @@ export class RetryQueue {
   /** Takes the requests whose turn has come out of `waiters`. */
   advance(participant: Participant, limits: ShardingLimits, nowMs: number): void {
     this.expireWoken(nowMs - limits.recoveryTimeoutMs);
+    let lockCount = 0;
     for (const waiter of this.findUnblocked(participant)) {
+      if (lockCount >= LOCKS_PER_STEP) return;
       const { request } = waiter;
+      lockCount += request.locks.length;
       const older =
         this.findOlderWoken(request) ??
         participant.findConflicts(request, limits).find((other) => !isOlder(request, other));
