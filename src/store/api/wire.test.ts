@@ -41,7 +41,7 @@ test('a message cut short is an error, unless cut between two of its fields', ()
 });
 
 test('fields that are not known are skipped, whatever their wire type', () => {
-  const unknown = hex('a0 06 96 01  a1 06 0102030405060708  a2 06 02 ffff  a3 06 08 01 a4 06  a5 06 01020304');
+  const unknown = hex('a0 07 96 01  a1 07 0102030405060708  a2 07 02 ffff  a3 07 08 01 a4 07  a5 07 01020304');
   const put = PutRequest.decode(Buffer.concat([unknown, hex('0a 01 6b'), unknown, hex('12 01 76'), unknown]));
   assert.deepEqual(put, PutRequest.of({ key: utf8('k'), value: utf8('v') }));
 });

@@ -237,6 +237,6 @@ test("a worker's warning names its namespace", async (t) => {
   const warnings = collectWarnings(t);
   const queue = store.namespace('a/').queue('q', { attempts: 1 });
   await using _worker = queue.work(() => Promise.reject(new Error('no')));
-  await assert.rejects(queue.result(await queue.add(1, { id: 'one' })));
+  await assert.rejects(queue.result(await queue.add(1, { id: 'one' })), { code: 'jobFailed' });
   assert.match(warnings[0].message, /^job "one" of queue "q" in namespace "a\/" failed/);
 });

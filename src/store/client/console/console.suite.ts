@@ -30,7 +30,7 @@ export function consoleTests(getStore: () => Store): void {
     const found = await visit('keys?prefix=shown/&contains=51');
     assert.deepEqual(found.text.match(/shown\/\S+/g), ['shown/a/151']);
     assert.match((await visit(linkTo(second, 'shown/b'))).text, /History.* 1 three .* deleted .* 2 two .* 1 one /);
-    assert.match((await visit('./')).text, /leader/);
+    assert.match((await visit('./')).text, /leader|only the keys of this namespace/);
     await store.delete({ prefix: 'shown/' });
   });
 
