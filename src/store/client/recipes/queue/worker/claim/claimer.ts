@@ -70,6 +70,7 @@ export class Claimer {
   #claimsSinceIdle = 0;
   /** Whether the worker must read the queue, whatever its hint and its turns say. */
   #mustRead = true;
+  #hasClaimedFromGroup = false;
 
   constructor(session: SessionContext, registration: Registration) {
     const { store, keys, peers, turns, completion, limiter } = session;
@@ -274,17 +275,17 @@ export class Claimer {
     // The next claim is probably as large as this one could be. Slots that are freed outside the loop come in bursts.
     const burst = endingCount > 0 ? 1 : Math.min(concurrency, HINT_JOBS);
     const count = Math.max(burst, this.#freeSlots(endingCount));
-    // Without other workers, one read serves several small claims.
-    const isAlone = peers.count === 1;
-    if (isAlone && head !== null && this.#servesAgain(head, claimedCount + count)) return head;
+    // Without other workers, one read serves several small claims. But it would not show the groups that these free.
+    const mayReuse = peers.count === 1 && !this.#hasClaimedFromGroup;
+    if (mayReuse && head !== null && this.#servesAgain(head, claimedCount + count)) return head;
 
-    const { share, limit } = this.#headOptions(isAlone ? Math.max(count, HINT_JOBS) : count, this.#contention.share);
+    const { share, limit } = this.#headOptions(mayReuse ? Math.max(count, HINT_JOBS) : count, this.#contention.share);
     const options = { share, limit: limit + claimedCount };
     const response = await store.commit({ success: headReads(keys, options) }).catch(() => null);
     return response && toHead(store.clock, keys, options, response.results, response.revision);
   }
 
-  /** A head that is used again does not show the groups that have become free, so it must be recent. */
+  /** A head that is used again does not show the jobs that are added to groups, so it must be recent. */
   #servesAgain({ waiting, requests, startAtMs }: QueueHead, jobCount: number): boolean {
     const isRecent = this.#session.store.clock.now() - startAtMs < HINT_REUSE_MS;
     return isRecent && requests.length === 0 && waiting.length >= jobCount;
@@ -307,6 +308,7 @@ export class Claimer {
 
   #start(claim: Claim, result: TxnResult, sentAtMs: number): void {
     this.#contention.onClaimed();
+    this.#hasClaimedFromGroup ||= claim.jobs.some(({ progress }) => progress.group !== undefined);
     claim.permits?.committed(result.revision);
     for (const job of claimedJobs(this.#session.keys, claim, result)) this.#session.start(job, sentAtMs);
   }
