@@ -34,7 +34,7 @@ const REASONS: Readonly<Record<Move['why'], string>> = {
 
 const WHY_NOT_SPLIT: Readonly<Record<WhyNotSplit, string>> = {
   transactions:
-    'at least a quarter of its writes would become cross-shard transactions: keep keys that change together under one prefix, such as a namespace',
+    'at least a quarter of its writes would become cross-shard transactions: spread the load over more namespaces, or other prefixes whose keys change together',
   hotKey: 'nearly all of its requests go to one key or range: spread them over more keys',
   movingLoad: 'its requests keep moving to other keys, as with ascending keys: put a tenant or hash first',
   groupLimit: 'the nodes have so many groups that more would add no throughput: add a node',

@@ -10,6 +10,7 @@ const closed = async (resource) => (await resource)[Symbol.asyncDispose]();
 const MISTAKES = [
   [(store) => store.put('k', 'v', { EX: 10 }), /^put\(\) ignores the option "EX": to expire a key, pass \{ ttlMs/],
   [(store) => store.put('k', 'v', 10), /^put\(\) ignores number 10: its options must be an object/],
+  [(store) => store.increment('n', -1, { min: 0 }), /^increment\(\) ignores the option "min": .*tx\.add/],
   [(store) => store.get('k', { rev: 1 }), /"rev": did you mean "revision"/],
   [(store) => store.get('k', { consistency: 'serializable' }), /got 'serializable'/],
   [(store) => store.range({ prefix: '' }, { reverse: true }), /did you mean "order"/],

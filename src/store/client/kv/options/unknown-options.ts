@@ -7,6 +7,7 @@ import { warnOnce } from '../warnings.ts';
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
 const EXPIRY = 'to expire a key, pass { ttlMs }, in milliseconds';
+const BOUNDS = 'to keep a number within bounds, use tx.add(key, by, { min, max }) in a transaction';
 
 /**
  * Maps option names that other libraries use, in lower case, to our options with the same meaning, for suggestions in
@@ -96,6 +97,7 @@ export function intendedOption(name: string, known: Readonly<Record<string, true
 
 export function adviceFor(name: string, known: Readonly<Record<string, true>>): string {
   if ('ttlMs' in known && EXPIRY_NAMES.includes(name.toLowerCase())) return EXPIRY;
+  if ('ttlMs' in known && (name === 'min' || name === 'max')) return BOUNDS;
   if (name === 'prefix') return "select keys by passing { prefix: '…' } in place of the key";
   const intended = intendedOption(name, known);
   return intended === null ? `it takes ${listNames(known)}` : `did you mean "${intended}"?`;
