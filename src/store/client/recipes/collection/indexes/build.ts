@@ -74,10 +74,11 @@ export class IndexBuild {
     const { rowPrefix, progressKey } = this.#index;
     const { prefix } = this.#codec;
     await retryOnConflict(this.#store, (transaction) => this.#definitions.register(transaction), this.#options);
-    const progress = await this.#store.get(progressKey, this.#options);
+    const { isAdopted } = this.#definitions;
+    const progress = isAdopted ? null : await this.#store.get(progressKey, this.#options);
     if (progress === null) await this.#inBatches(rowPrefix, rowPrefix, (...step) => this.#deleteStaleRows(...step));
     await this.#inBatches(prefix, progress?.value ?? prefix, (...step) => this.#addMissingRows(...step));
-    await retryOnConflict(this.#store, (transaction) => this.#finish(transaction), this.#options);
+    if (!isAdopted) await retryOnConflict(this.#store, (transaction) => this.#finish(transaction), this.#options);
     if (this.#problemCount === 0) return;
     const problem = `cannot be built (problems: ${this.#problemCount})`;
     const remedy = 'Correct the entries and build again; the option onProblem gets each problem';
@@ -134,7 +135,7 @@ export class IndexBuild {
 
   async #read(reader: Reader, keys: Selection, limit: number): Promise<Batch | null> {
     const [stored = null] = await reader.getMany([this.#definitions.key]);
-    const isRepair = this.#stateOf(stored) === 'ready';
+    const isRepair = this.#stateOf(stored) === 'ready' || this.#definitions.isAdopted;
     const kvs: KeyValue[] = [];
     let bytes = 0;
     for await (const kv of reader.range(keys, { limit })) {

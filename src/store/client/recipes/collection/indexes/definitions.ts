@@ -16,14 +16,28 @@ import { IndexLayout, metadataPrefix, type StoredIndexV1 } from './layout.ts';
 
 const VERSION = 1;
 
+/** As the option `indexes`, declares the indexes that the store has, for a program that does not know the schema. */
+export class AdoptedIndexes {
+  readonly byName: ReadonlyMap<string, IndexLayout>;
+
+  constructor(stored: readonly IndexLayout[]) {
+    const live = stored.filter(({ definition }) => definition.state !== 'dropped');
+    this.byName = new Map(live.map((index) => [index.definition.name, index]));
+  }
+}
+
 export class IndexDefinitions {
   readonly key: string;
   readonly declared: ReadonlyMap<string, IndexLayout>;
+  /** Without the schema, a program cannot tell whether an index is complete. So it adds none, and makes none ready. */
+  readonly isAdopted: boolean;
   readonly #codec: EntryCodec<unknown, unknown>;
 
   constructor(codec: EntryCodec<unknown, unknown>, option: unknown) {
     this.key = `${metadataPrefix(codec.prefix)}definitions`;
-    this.declared = option === undefined ? new Map() : declarations(codec.prefix, option);
+    this.isAdopted = option instanceof AdoptedIndexes;
+    if (option instanceof AdoptedIndexes) this.declared = option.byName;
+    else this.declared = option === undefined ? new Map() : declarations(codec.prefix, option);
     this.#codec = codec;
   }
 
@@ -41,9 +55,9 @@ export class IndexDefinitions {
    * delete, which must work on a full store.
    */
   async register(transaction: OpenTransaction, isDelete = false): Promise<IndexLayout[]> {
-    const stored = this.#parse(await transaction.get(this.key));
+    const stored = parseDefinitions([await transaction.get(this.key)]);
     const added = [...this.declared.values()].filter((index) => findStored(stored, index) === undefined);
-    if (added.length > 0 && !isDelete) {
+    if (added.length > 0 && !isDelete && !this.isAdopted) {
       transaction.initializes = this.key;
       // Only an empty collection must be unchanged at the commit. A busy first entry must not cause conflicts.
       const isEmpty =
@@ -57,7 +71,7 @@ export class IndexDefinitions {
 
   /** Resolves with the index as it was before, or with null if it is neither stored nor declared. */
   async setState(transaction: OpenTransaction, name: string, state: 'ready' | 'dropped'): Promise<IndexLayout | null> {
-    const stored = this.#parse(await transaction.get(this.key));
+    const stored = parseDefinitions([await transaction.get(this.key)]);
     const found = stored.find((each) => each.name === name) ?? this.declared.get(name)?.definition;
     if (found === undefined) return null;
     if (!stored.includes(found)) stored.push(found);
@@ -67,7 +81,7 @@ export class IndexDefinitions {
 
   /** @param kv  what was read from `key` */
   stateOf(index: IndexLayout, kv: KeyValue | null): 'unregistered' | 'building' | 'ready' {
-    const state = findStored(this.#parse(kv), index)?.state ?? 'unregistered';
+    const state = findStored(parseDefinitions([kv]), index)?.state ?? 'unregistered';
     if (state !== 'dropped') return state;
     throw index.error('indexDropped', 'was dropped: remove its declaration, or declare it under a new name');
   }
@@ -90,21 +104,24 @@ export class IndexDefinitions {
     return true;
   }
 
-  #parse(kv: KeyValue | null): StoredIndexV1[] {
-    if (kv === null) return [];
-    const { version, indexes } = Object(jsonOrText(kv));
-    if (version === VERSION && Array.isArray(indexes)) return indexes;
-    const remedy = 'upgrade Coterie, or restore the key if it was overwritten';
-    throw new IndexError(
-      'indexMismatch',
-      '',
-      `"${this.key}" has no index definitions of version ${VERSION}: ${remedy}`,
-    );
-  }
-
   #save(transaction: OpenTransaction, indexes: readonly StoredIndexV1[]): void {
     transaction.put(this.key, JSON.stringify({ version: VERSION, indexes }));
   }
+}
+
+export function definitionKeys(collection: string): string[] {
+  return [`${metadataPrefix(collection)}definitions`];
+}
+
+/** @param kvs  what was read from `definitionKeys` */
+export function parseDefinitions(kvs: readonly (KeyValue | null)[]): StoredIndexV1[] {
+  return kvs.flatMap((kv) => {
+    if (kv === null) return [];
+    const { version, indexes } = Object(jsonOrText(kv));
+    if (version === VERSION && Array.isArray(indexes)) return indexes;
+    const problem = `"${kv.keyText}" has no index definitions of version ${VERSION}`;
+    throw new IndexError('indexMismatch', '', `${problem}: upgrade Coterie, or restore the key if it was overwritten`);
+  });
 }
 
 function findStored(stored: readonly StoredIndexV1[], declared: IndexLayout): StoredIndexV1 | undefined {
