@@ -5,8 +5,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expectedRead } from '../../kv/conditional-writes.ts';
-import { wholeNumber } from '../../kv/operations.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
+import type { OptionNames } from '../../kv/options/unknown-options.ts';
 import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
 import type { OpenTransaction } from '../../kv/transact/transact.ts';
 import type { TransactionRangeOptions } from '../../kv/transact/transaction.ts';
@@ -16,9 +15,10 @@ import { type EntryWriter, writeIf } from './entry-writer.ts';
 import type { IndexDefinitions } from './indexes/definitions.ts';
 import { indexReader } from './indexes/lookups.ts';
 import type { IndexReader } from './indexes/types.ts';
-import { BOUNDS, PAGE_OPTIONS, type Page, type PageOptions, Queries } from './queries.ts';
-import { type Bounds, rangeByKey } from './query-range.ts';
-import type { ReadScope } from './snapshot.ts';
+import { keyOrdering } from './key-ordering.ts';
+import { type EntryCountOptions, keyListCall, type Page, type PageOptions, Queries } from './queries.ts';
+import type { Bounds } from './query-range.ts';
+import { countingByReading, type ReadScope } from './snapshot.ts';
 import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
 
 type ListOptions = Bounds & PageOptions & Pick<TransactionRangeOptions, 'pageSize'>;
@@ -40,8 +40,8 @@ export interface CollectionInTransaction<Input, Output = Input, Indexes = unknow
   /** Iterates over the entries in key order. A concurrent change to the part that was read is a conflict. */
   list(options?: Bounds & PageOptions & Pick<TransactionRangeOptions, 'pageSize'>): AsyncIterable<Entry<Output>>;
   page(options?: Bounds & PageOptions): Promise<Page<Output>>;
-  /** Counts entries by reading them. */
-  count(options?: Bounds): Promise<number>;
+  /** Counts entries by reading their keys. */
+  count(options?: Bounds & EntryCountOptions): Promise<number>;
   /** A concurrent write that would change the result of a lookup is a conflict. */
   index<Name extends keyof Indexes & string>(name: Name): IndexReader<Output, Indexes[Name]>;
 }
@@ -60,7 +60,7 @@ const PUT_OPTIONS: OptionNames<Omit<EntryPutOptions, 'signal'>> = {
   ifAbsent: true,
 };
 const UPDATE_OPTIONS: OptionNames<Omit<UpdateOptions, 'signal'>> = { ttlMs: true, lease: true, repair: true };
-const LIST_OPTIONS: OptionNames<ListOptions> = { ...BOUNDS, ...PAGE_OPTIONS, pageSize: true };
+const LIST = keyListCall('collection.in(tx).list', { pageSize: true });
 
 const orders = new WeakMap<OpenTransaction, WriteOrder>();
 /** Calls that the function of an `update` makes have their own order, or they would wait for that `update` forever. */
@@ -74,7 +74,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   readonly #scope: ReadScope = {
     optionNames: {},
     open: () => this.#order().last.then(() => this.#transaction.view()),
-    run: (_, query) => this.#read(() => this.#transaction.view().then(query)),
+    run: (_, query) => this.#read(() => this.#transaction.view().then(countingByReading).then(query)),
   };
 
   constructor(
@@ -103,11 +103,11 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   }
 
   page(options?: Bounds & PageOptions): Promise<Page<Output>> {
-    return new Queries(this.#scope, this.#codec).page(options);
+    return this.#byKey().page(options);
   }
 
-  count(options?: Bounds): Promise<number> {
-    return new Queries(this.#scope, this.#codec).count(options);
+  count(options?: Bounds & EntryCountOptions): Promise<number> {
+    return this.#byKey().count(options);
   }
 
   index<Name extends keyof Indexes & string>(name: Name): IndexReader<Output, Indexes[Name]> {
@@ -152,19 +152,11 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
 
   list(options: ListOptions = {}): AsyncIterable<Entry<Output>> {
     this.#transaction.checkOpen();
-    warnOfUnknownOptions('collection.in(tx).list', options, LIST_OPTIONS);
-    return { [Symbol.asyncIterator]: () => this.#list(options) };
+    return this.#byKey().list(options, LIST);
   }
 
-  async *#list(options: ListOptions): AsyncGenerator<Entry<Output>> {
-    const { limit, order = 'ascend', pageSize, onInvalid } = options;
-    const { keys } = rangeByKey(this.#codec.prefix, options);
-    if (keys === null) return;
-    await this.#order().last;
-    // The range has no limit, because some keys may be skipped. Only the part that is read can cause a conflict.
-    const shape = { order, ...(pageSize !== undefined && { pageSize }) };
-    const kvs = this.#transaction.range(keys, shape);
-    yield* this.#codec.entries(kvs, wholeNumber(limit, 'limit'), onInvalid);
+  #byKey(): Queries<Output> {
+    return new Queries(this.#scope, this.#codec, keyOrdering(this.#codec));
   }
 
   #read<R>(read: () => Promise<R>): Promise<R> {

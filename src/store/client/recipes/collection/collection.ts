@@ -1,14 +1,12 @@
-import { isWaiter } from '../../../api/lock-keys.ts';
-import type { WatchOptions } from '../../kv/change.ts';
+import { describe } from '../../kv/bytes.ts';
+import { WATCH_OPTIONS, type WatchOptions } from '../../kv/change.ts';
 import { expectedRead } from '../../kv/conditional-writes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
-import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
-import { compare, op, type RangeOptions, wholeNumber } from '../../kv/operations.ts';
+import { compare, op, RANGE_OPTIONS, type RangeOptions } from '../../kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, type GetOptions } from '../../kv/options/call-options.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
-import type { Selection } from '../../kv/selection.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
 import { joinTransaction, type OpenTransaction, retryOnConflict } from '../../kv/transact/transact.ts';
 import type { Transaction } from '../../kv/transact/transaction.ts';
@@ -23,8 +21,11 @@ import { dropIndex } from './indexes/drop.ts';
 import { indexReader } from './indexes/lookups.ts';
 import type { CollectionIndex, CollectionOptions, IndexBuildOptions } from './indexes/types.ts';
 import { IndexedWriter } from './indexes/writer.ts';
-import { PAGE_SIZE, type Page, type PageOptions, Queries } from './queries.ts';
-import { type Bounds, rangeByKey } from './query-range.ts';
+import { keyOrdering } from './key-ordering.ts';
+import { KeyWriteOrder } from './key-write-order.ts';
+import { parseQuery, type QueryCall } from './parse-query.ts';
+import { type EntryCountOptions, keyListCall, type Page, type PageOptions, Queries } from './queries.ts';
+import type { Bounds } from './query-range.ts';
 import { snapshotsOf } from './snapshot.ts';
 import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
 
@@ -61,7 +62,7 @@ export interface Collection<Input, Output = Input, Indexes = unknown> {
   /** Reads one page of entries in key order, and returns the cursor for the next. */
   page(options?: Bounds & PageOptions & GetOptions): Promise<Page<Output>>;
   /** Counts the entries, including those that fail the schema. */
-  count(options?: Bounds & GetOptions): Promise<number>;
+  count(options?: Bounds & EntryCountOptions & GetOptions): Promise<number>;
   /** Returns one of the declared indexes: `await users.index('email').get('ada@example.com')`. */
   index<Name extends keyof Indexes & string>(name: Name): CollectionIndex<Output, Indexes[Name]>;
   /**
@@ -69,8 +70,8 @@ export interface Collection<Input, Output = Input, Indexes = unknown> {
    * there is no such index. After an interruption, call it again.
    */
   dropIndex(name: string, options?: CallOptions): Promise<boolean>;
-  /** Streams changes to the collection, with the same guarantees as `Store.watch`. */
-  watch(options?: WatchOptions & InvalidEntryOptions): AsyncIterable<EntryChange<Output>>;
+  /** Streams changes to the entries within the bounds, with the same guarantees as `Store.watch`. */
+  watch(options?: WatchOptions & Bounds & InvalidEntryOptions): AsyncIterable<EntryChange<Output>>;
   /** Returns the collection as part of a transaction of the same store: `await orders.in(tx).put(key, value)`. */
   in(transaction: Transaction): CollectionInTransaction<Input, Output, Indexes>;
 }
@@ -80,6 +81,12 @@ const BUILD_OPTIONS: OptionNames<IndexBuildOptions> = { onProblem: true, signal:
 const DELETE_OPTIONS: OptionNames<ConditionOptions> = { if: true, signal: true };
 const PUT_OPTIONS: OptionNames<EntryPutOptions> = { ttlMs: true, lease: true, ifAbsent: true, ...DELETE_OPTIONS };
 const UPDATE_OPTIONS: OptionNames<UpdateOptions> = { lease: true, ttlMs: true, repair: true, signal: true };
+const LIST = keyListCall('collection.list', RANGE_OPTIONS);
+const WATCH: QueryCall = {
+  name: 'collection.watch',
+  optionNames: { ...WATCH_OPTIONS, onInvalid: true },
+  unknownOptions: 'warn',
+};
 
 export class StoredCollection<Input, Output, Indexes> implements Collection<Input, Output, Indexes> {
   readonly #store: KeyValueStore;
@@ -88,6 +95,7 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
   readonly #definitions: IndexDefinitions;
   readonly #writer: EntryWriter;
   readonly #byKey: Queries<Output>;
+  readonly #order = new KeyWriteOrder();
 
   constructor(
     store: KeyValueStore,
@@ -101,7 +109,7 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     this.#codec = new EntryCodec(prefix, schema);
     this.#definitions = new IndexDefinitions(this.#codec, options?.indexes);
     this.#writer = options?.indexes === undefined ? plainWriter(prefix) : new IndexedWriter(prefix, this.#definitions);
-    this.#byKey = new Queries(snapshotsOf(store), this.#codec);
+    this.#byKey = new Queries(snapshotsOf(store), this.#codec, keyOrdering(this.#codec));
   }
 
   async get(key: string, options: GetOptions = {}): Promise<Entry<Output> | null> {
@@ -117,9 +125,9 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     checkWriteOptions('collection.put', options, PUT_OPTIONS);
     const key = entryKey(this.#prefix, given, 'write');
     const { lease = 0n, ttlMs } = options;
-    return await asWrite(this.#store, 'collection.put()', async () => {
-      const encoded = await this.#codec.encode(key, value);
-      return await this.#write(key, { ...encoded, expiry: { lease, ttlMs } }, options);
+    return await asWrite(this.#store, 'collection.put()', () => {
+      const put = this.#codec.encode(key, value).then((encoded) => ({ ...encoded, expiry: { lease, ttlMs } }));
+      return this.#write(key, put, options);
     });
   }
 
@@ -168,69 +176,28 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     return this.#byKey.page(options);
   }
 
-  async count(options: Bounds & GetOptions = {}): Promise<number> {
-    const { keys } = this.#byKey.rangeOf('count', options);
-    const { revision, consistency = 'linearizable', signal } = options;
-    if (keys !== null && revision === undefined) {
-      // If no key has a lease, none belongs to a lock, and the store's count is right.
-      const txn = { compares: [compare.lease(keys).equals(0n)], success: [op.count(keys)] };
-      const [counted] = (await this.#store.commit(txn, { consistency, signal })).results;
-      if (counted?.type === 'get') return counted.count;
-    }
+  count(options?: Bounds & EntryCountOptions & GetOptions): Promise<number> {
     return this.#byKey.count(options);
   }
 
-  list(options: RangeOptions & Bounds & PageOptions = {}): AsyncIterable<Entry<Output>> {
-    return { [Symbol.asyncIterator]: () => this.#list(options) };
+  list(options?: RangeOptions & Bounds & PageOptions): AsyncIterable<Entry<Output>> {
+    return this.#byKey.list(options, LIST);
   }
 
-  watch(options: WatchOptions & InvalidEntryOptions = {}): AsyncIterable<EntryChange<Output>> {
+  watch(options: WatchOptions & Bounds & InvalidEntryOptions = {}): AsyncIterable<EntryChange<Output>> {
     return { [Symbol.asyncIterator]: () => this.#changes(options) };
   }
 
-  async *#list(query: RangeOptions & Bounds & PageOptions): AsyncGenerator<Entry<Output>> {
-    const { onInvalid, from, to, prefix, cursor, ...options } = query;
-    const { keysOnly, order, sortBy = 'key' } = options;
-    if (keysOnly && onInvalid === undefined) {
-      const remedy = `leave it out and use each entry's key, or call store.range({ prefix: '${this.#prefix}' }, { keysOnly: true })`;
-      throw new InvalidArgumentError(`a collection's list() validates values, so it cannot take keysOnly: ${remedy}`);
+  async *#changes(query: WatchOptions & Bounds & InvalidEntryOptions): AsyncGenerator<EntryChange<Output>> {
+    const { range, options } = parseQuery(keyOrdering(this.#codec), WATCH, query);
+    const { onInvalid, ...watchOptions } = options;
+    if (range.keys === null) {
+      const bounds = [query.from, query.to, query.prefix].map(describe).join(', ');
+      throw new InvalidArgumentError(`watch range is empty: no key fits "from", "to" and "prefix" (got ${bounds})`);
     }
-    if (cursor && sortBy !== 'key')
-      throw new InvalidArgumentError(
-        'list options "cursor" and "sortBy" cannot be combined: use an index for another order',
-      );
-    const limit = wholeNumber(options.limit, 'limit');
-    const { keys } = rangeByKey(this.#prefix, { from, to, prefix, cursor, order });
-    if (keys === null) return;
-    yield* this.#codec.entries(await this.#keysForList(keys, options, onInvalid !== undefined), limit, onInvalid);
-  }
-
-  /**
-   * Reads enough keys to return `limit` entries, although some keys under the prefix may belong to locks or be invalid,
-   * and are skipped.
-   */
-  async #keysForList(
-    keys: Selection,
-    options: RangeOptions,
-    skipsInvalid: boolean,
-  ): Promise<AsyncIterable<KeyValue> | KeyValue[]> {
-    const { limit = 0, sortBy = 'key', pageSize = Math.min(limit, PAGE_SIZE) } = options;
-    if (limit === 0) return this.#store.range(keys, options);
-    if (sortBy === 'key') return this.#store.range(keys, { ...options, limit: 0, pageSize });
-    if (skipsInvalid) return this.#store.range(keys, { ...options, limit: 0 });
-    // A range read can be paginated only in key order. For other orders, repeat the read with double the limit until it
-    // has enough entries.
-    for (let requested = limit; ; requested *= 2) {
-      const kvs: KeyValue[] = [];
-      for await (const kv of this.#store.range(keys, { ...options, limit: requested })) kvs.push(kv);
-      if (kvs.length < requested || kvs.filter((kv) => !isWaiter(kv)).length >= limit) return kvs;
-    }
-  }
-
-  async *#changes({ onInvalid, ...options }: WatchOptions & InvalidEntryOptions): AsyncGenerator<EntryChange<Output>> {
     // Request previous values, because a delete event alone does not show whether the key was an entry or a lock's key
     // under the same prefix.
-    const changes = this.#store.watch({ prefix: this.#prefix }, { ...options, previous: true });
+    const changes = this.#store.watch(range.keys, { ...watchOptions, previous: true });
     for await (const { keyText, revision, kv, previous } of changes) {
       if (kv !== null) {
         const entry = await this.#codec.readListed(kv, onInvalid);
@@ -241,7 +208,15 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     }
   }
 
-  async #write(key: string, put: EntryPut | null, options: EntryPutOptions): Promise<boolean> {
+  /** @param put  null for a delete */
+  #write(key: string, put: Promise<EntryPut> | null, options: EntryPutOptions): Promise<boolean> {
+    const { signal, ttlMs } = options;
+    // An indexed write reads first, and a TTL may need a new lease.
+    const isOneRequest = !(this.#writer instanceof IndexedWriter) && ttlMs === undefined;
+    return this.#order.run(key, put, (ready) => this.#send(key, ready, options), { isOneRequest, signal });
+  }
+
+  async #send(key: string, put: EntryPut | null, options: EntryPutOptions): Promise<boolean> {
     const { signal } = options;
     const expected = expectedRead(options);
     if (this.#writer instanceof IndexedWriter)

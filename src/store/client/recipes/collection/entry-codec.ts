@@ -136,22 +136,6 @@ export class EntryCodec<Input, Output> {
     return isWaiter(kv) && (await this.readListed(kv, undefined)) === null;
   }
 
-  /** @param limit  maximum number of entries, or 0 for all */
-  async *entries(
-    kvs: AsyncIterable<KeyValue> | KeyValue[],
-    limit: number,
-    onInvalid: OnInvalid,
-  ): AsyncGenerator<Entry<Output>> {
-    let count = 0;
-    for await (const kv of kvs) {
-      const entry = await this.readListed(kv, onInvalid);
-      if (entry === null) continue;
-      yield entry;
-      count += 1;
-      if (count === limit) return;
-    }
-  }
-
   /** Runs the function of an `update` on the stored key, and returns what to store. */
   async updated(
     key: string,

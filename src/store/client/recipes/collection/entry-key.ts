@@ -1,4 +1,5 @@
 /** Checks the keys that callers pass to a collection. JavaScript would turn any value into a string without complaint. */
+import { isDate } from 'node:util/types';
 import { describe } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import { warnOnce } from '../../kv/warnings.ts';
@@ -18,7 +19,20 @@ export function entryKey(prefix: string, key: unknown, use: 'read' | 'write'): s
   const message = `${problem}, which becomes the key "${text}". Pass the entry's id`;
   if (isShared && use === 'write') throw new InvalidArgumentError(message);
   if (isShared || key === null || Number.isNaN(key)) warnOnce('suspiciousKey', `${prefix} ${text}`, message);
+  if (Array.isArray(key)) {
+    const remedy = 'For several entries, call getMany(keys), or make one call for each. For one key, join its parts';
+    warnOnce('suspiciousKey', `${prefix} array`, `${problem}, which becomes the one key "${text}". ${remedy}`);
+  }
   return text;
+}
+
+/** Returns the bound `name` of a query as a string, or undefined if there is none. */
+export function keyBound(prefix: string, name: string, bound: unknown): string | undefined {
+  if (bound === undefined || bound === null) return undefined;
+  if (!isDate(bound)) return entryKey(prefix, bound, 'read');
+  const problem = `"${name}" is compared with the keys of the collection '${prefix}', so it must be a string`;
+  const remedy = 'write the time as the keys have it, such as date.toISOString(), or query an index on the field';
+  throw new InvalidArgumentError(`${problem}: got a Date, whose text starts with its weekday. Instead, ${remedy}`);
 }
 
 /** Returns the store's keys for the argument of `getMany`. */

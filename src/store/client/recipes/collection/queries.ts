@@ -2,18 +2,26 @@
 import { describe } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
-import { positive, wholeNumber } from '../../kv/operations.ts';
-import type { GetOptions } from '../../kv/options/call-options.ts';
-import { adviceFor, type OptionNames, unknownNames } from '../../kv/options/unknown-options.ts';
+import { positive, type RangeOptions, wholeNumber } from '../../kv/operations.ts';
+import type { GetOptions, ReadOptions } from '../../kv/options/call-options.ts';
+import type { OptionNames } from '../../kv/options/unknown-options.ts';
 import type { Selection } from '../../kv/selection.ts';
 import type { Entry, EntryCodec, InvalidEntryOptions } from './entry-codec.ts';
-import { isFields } from './merge-update.ts';
-import { type Bounds, type CursorOptions, type QueryRange, rangeByKey, type UncheckedQuery } from './query-range.ts';
-import type { Reader, ReadScope } from './snapshot.ts';
+import { type ParsedQuery, parseQuery, type QueryCall, type QueryTarget } from './parse-query.ts';
+import type { Bounds, CursorOptions, UncheckedQuery } from './query-range.ts';
+import type { CountingReader, Reader, ReadScope } from './snapshot.ts';
 
 export interface PageOptions extends CursorOptions, InvalidEntryOptions {
   /** Maximum number of entries. Default: 100 for a page, and no limit for a list. */
   readonly limit?: number | undefined;
+}
+
+export interface EntryCountOptions {
+  /**
+   * With false, the store counts keys or index rows, and no entry is read. That is much quicker. But it includes locks
+   * below the prefix, and rows that writes without the `indexes` option have left behind. Default: true.
+   */
+  readonly verify?: boolean | undefined;
 }
 
 /** Consecutive entries, read at one revision. */
@@ -29,45 +37,60 @@ export interface Match {
   readonly kv: KeyValue;
 }
 
-export interface ScanShape {
+/** Only a list in key order has the options of `store.range`. */
+export interface ScanShape extends Omit<RangeOptions, keyof ReadOptions | 'revision'> {
   readonly order: 'ascend' | 'descend';
   readonly pageSize: number;
+  /** The number of entries after which the caller stops, or 0 if that is unknown. A scan may yield more. */
+  readonly limit?: number;
 }
 
-export interface Ordering {
-  readonly optionNames: Readonly<Record<string, true>>;
-  rangeOf(query: UncheckedQuery): QueryRange;
+export interface Ordering extends QueryTarget {
   scan(reader: Reader, keys: Selection, shape: ScanShape): AsyncIterable<Match>;
+  count(reader: CountingReader, keys: Selection, verify: boolean): Promise<number>;
 }
 
-type Query = UncheckedQuery & PageOptions & GetOptions;
+type Query = UncheckedQuery & GetOptions;
+type ListOptions = PageOptions & Omit<RangeOptions, keyof PageOptions>;
 
 const DEFAULT_LIMIT = 100;
 export const PAGE_SIZE = 512;
 export const BOUNDS: OptionNames<Bounds> = { from: true, to: true, prefix: true };
-export const PAGE_OPTIONS: OptionNames<PageOptions> = { order: true, limit: true, cursor: true, onInvalid: true };
+const PAGE_OPTIONS: OptionNames<PageOptions> = { order: true, limit: true, cursor: true, onInvalid: true };
+const COUNT_OPTIONS: OptionNames<EntryCountOptions> = { verify: true };
+
+const PAGE: QueryCall = { name: 'page', optionNames: PAGE_OPTIONS, unknownOptions: 'refuse' };
+const LIST: QueryCall = { name: 'list', optionNames: PAGE_OPTIONS, unknownOptions: 'refuse' };
+const COUNT: QueryCall = { name: 'count', optionNames: COUNT_OPTIONS, unknownOptions: 'refuse' };
+
+/** Describes a list in key order, which also takes some options of a range read. */
+export function keyListCall(name: string, rangeOptions: QueryCall['optionNames']): QueryCall {
+  return { name, optionNames: { ...PAGE_OPTIONS, ...rangeOptions }, unknownOptions: 'warn' };
+}
 
 export class Queries<Output> {
   readonly #scope: ReadScope;
   readonly #codec: EntryCodec<unknown, Output>;
   readonly #ordering: Ordering;
 
-  constructor(scope: ReadScope, codec: EntryCodec<unknown, Output>, ordering: Ordering = keyOrdering(codec)) {
+  constructor(scope: ReadScope, codec: EntryCodec<unknown, Output>, ordering: Ordering) {
     this.#scope = scope;
     this.#codec = codec;
     this.#ordering = ordering;
   }
 
-  page(query: Query = {}): Promise<Page<Output>> {
+  page(query: Query & PageOptions = {}): Promise<Page<Output>> {
     return this.#scope.run(query ?? {}, async (reader) => {
-      const range = this.rangeOf('page', query, PAGE_OPTIONS);
-      const limit = positive(query.limit ?? DEFAULT_LIMIT, 'limit');
+      const { range, options } = this.#parse(PAGE, query);
+      const { order = 'ascend', onInvalid } = options;
+      const limit = positive(options.limit ?? DEFAULT_LIMIT, 'limit');
       const entries: Entry<Output>[] = [];
       let cursor: string | null = null;
       // One more match shows whether there is a next page.
-      for await (const { sortKey, kv } of this.#scan(reader, range, query, limit + 1)) {
+      const shape = { order, pageSize: Math.min(limit + 1, PAGE_SIZE) };
+      for await (const { sortKey, kv } of range.keys === null ? [] : this.#ordering.scan(reader, range.keys, shape)) {
         if (cursor !== null) return { entries, cursor };
-        const entry = await this.#codec.readListed(kv, query.onInvalid);
+        const entry = await this.#codec.readListed(kv, onInvalid);
         if (entry !== null) entries.push(entry);
         if (entries.length === limit) cursor = range.cursorAt(sortKey);
       }
@@ -75,50 +98,53 @@ export class Queries<Output> {
     });
   }
 
-  async *list(query: Query = {}): AsyncGenerator<Entry<Output>> {
-    const range = this.rangeOf('list', query, PAGE_OPTIONS);
-    const limit = wholeNumber(query.limit, 'limit');
-    const matches = this.#scan(await this.#scope.open(query), range, query, limit || PAGE_SIZE);
-    yield* this.#codec.entries(storedEntries(matches), limit, query.onInvalid);
+  list(query: Query & ListOptions = {}, call: QueryCall = LIST): AsyncIterable<Entry<Output>> {
+    return { [Symbol.asyncIterator]: () => this.#list(query, call) };
   }
 
-  count(query: Query = {}): Promise<number> {
+  count(query: Query & EntryCountOptions = {}): Promise<number> {
     return this.#scope.run(query ?? {}, async (reader) => {
-      let count = 0;
-      for await (const _ of this.#scan(reader, this.rangeOf('count', query), query, PAGE_SIZE)) count += 1;
-      return count;
+      const { range, options } = this.#parse(COUNT, query);
+      const { verify = true } = options;
+      if (typeof verify !== 'boolean')
+        throw new InvalidArgumentError(`"verify" must be true or false: got ${describe(verify)}`);
+      return range.keys === null ? 0 : this.#ordering.count(reader, range.keys, verify);
     });
   }
 
-  /** An unknown option is refused: it may be a filter, without which one user would get the entries of another. */
-  rangeOf(call: string, query: Query, optionNames: Readonly<Record<string, true>> = {}): QueryRange {
-    const known = { ...this.#ordering.optionNames, ...optionNames, ...this.#scope.optionNames };
-    if (!isFields(query))
-      throw new InvalidArgumentError(`${call}() takes { ${Object.keys(known).join(', ')} }: got ${describe(query)}`);
-    const [unknown] = unknownNames(query, known);
-    if (unknown !== undefined)
-      throw new InvalidArgumentError(`${call}() has no option "${unknown}": ${adviceFor(unknown, known)}`);
-    const { order = 'ascend' } = query;
-    if (order !== 'ascend' && order !== 'descend')
-      throw new InvalidArgumentError(`order must be 'ascend' or 'descend': got ${describe(order)}`);
-    return this.#ordering.rangeOf(query);
+  async *#list(query: ListOptions, call: QueryCall): AsyncGenerator<Entry<Output>> {
+    const { range, options } = this.#parse(call, query);
+    const shape = this.#listShape(options);
+    const limit = wholeNumber(options.limit, 'limit');
+    if (range.keys === null) return;
+    let count = 0;
+    for await (const { kv } of this.#ordering.scan(await this.#scope.open(options), range.keys, shape)) {
+      const entry = await this.#codec.readListed(kv, options.onInvalid);
+      if (entry === null) continue;
+      yield entry;
+      count += 1;
+      if (count === limit) return;
+    }
   }
 
-  #scan(reader: Reader, { keys }: QueryRange, { order = 'ascend' }: Query, wanted: number): AsyncIterable<Match> | [] {
-    return keys === null ? [] : this.#ordering.scan(reader, keys, { order, pageSize: Math.min(wanted, PAGE_SIZE) });
+  #listShape({ onInvalid, cursor, ...options }: ListOptions): ScanShape {
+    const { order = 'ascend', sortBy = 'key' } = options;
+    if (options.keysOnly && onInvalid === undefined) {
+      const remedy = `leave it out and use each entry's key, or call store.range({ prefix: '${this.#codec.prefix}' }, { keysOnly: true })`;
+      throw new InvalidArgumentError(`a collection's list() validates values, so it cannot take keysOnly: ${remedy}`);
+    }
+    if (cursor && sortBy !== 'key')
+      throw new InvalidArgumentError(
+        'list options "cursor" and "sortBy" cannot be combined: use an index for another order',
+      );
+    const limit = wholeNumber(options.limit, 'limit');
+    const { pageSize = Math.min(limit || PAGE_SIZE, PAGE_SIZE) } = options;
+    // With `onInvalid`, any number of entries may be skipped.
+    return { ...options, order, pageSize, limit: onInvalid === undefined ? limit : 0 };
   }
-}
 
-function keyOrdering(codec: EntryCodec<unknown, unknown>): Ordering {
-  return {
-    optionNames: BOUNDS,
-    rangeOf: (query) => rangeByKey(codec.prefix, query),
-    async *scan(reader, keys, shape) {
-      for await (const kv of reader.range(keys, shape)) if (!(await codec.isLock(kv))) yield { sortKey: kv.key, kv };
-    },
-  };
-}
-
-async function* storedEntries(matches: AsyncIterable<Match> | []): AsyncGenerator<KeyValue> {
-  for await (const { kv } of matches) yield kv;
+  #parse<Options extends object>(call: QueryCall, query: Options): ParsedQuery<Options> {
+    const optionNames = { ...call.optionNames, ...this.#scope.optionNames };
+    return parseQuery(this.#ordering, { ...call, optionNames }, query);
+  }
 }

@@ -10,7 +10,6 @@ import { justAfter, spanOf } from '../../../api/span.ts';
 import { describe, toBytes } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import { type Selection, toKeyRange } from '../../kv/selection.ts';
-import { entryKey } from './entry-key.ts';
 
 /** Bounds on the keys of a collection, without its prefix, or on one field of an index. */
 export interface Bounds<T = string> {
@@ -72,13 +71,6 @@ export class QueryRange {
 
 /** A query as a JavaScript caller may pass it. */
 export type UncheckedQuery = CursorOptions & { readonly [Name in keyof Bounds | 'where']?: unknown };
-
-export function rangeByKey(collection: string, query: UncheckedQuery): QueryRange {
-  const [from, to, prefix] = [query.from, query.to, query.prefix].map((bound) =>
-    bound === undefined || bound === null ? undefined : entryKey(collection, bound, 'read'),
-  );
-  return new QueryRange(collection, { from, to, prefix }, query);
-}
 
 function utf8(key: string): string {
   return toByteString(toBytes(key, 'a bound'));

@@ -3,7 +3,7 @@ import type { Bytes } from '../../kv/bytes.ts';
 import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
-import { op, wholeNumber } from '../../kv/operations.ts';
+import { compare, op, wholeNumber } from '../../kv/operations.ts';
 import { type CallOptions, GET_OPTIONS, type GetOptions, type ReadOptions } from '../../kv/options/call-options.ts';
 import { keysRead } from '../../kv/results.ts';
 import { type Selection, toKeyRange } from '../../kv/selection.ts';
@@ -12,20 +12,29 @@ import type { TransactionRangeOptions } from '../../kv/transact/transaction.ts';
 
 export type Reader = Pick<OpenTransaction, 'getMany' | 'range'>;
 
+export interface CountingReader extends Reader {
+  count(keys: Selection): Promise<number>;
+  /** Counts the keys without reading them. Resolves with null if one has a lease, or if that cannot be checked. */
+  countIfNoLease(keys: Selection): Promise<number | null>;
+}
+
+/** Keys per request, when they are read without their values to count them. */
+export const COUNTED_PAGE_SIZE = 4_096;
+
 /** Where queries run: on snapshots of a store, or in one transaction. */
 export interface ReadScope {
   /** The options that it takes besides those of the query. */
   readonly optionNames: Readonly<Record<string, true>>;
-  /** Returns a reader for an iteration. */
+  /** Returns a reader for an iteration. If its first read is a range, that must be its only read. */
   open(options: GetOptions): Promise<Reader>;
   /** Runs a query, possibly more than once. */
-  run<R>(options: GetOptions, query: (reader: Reader) => Promise<R>): Promise<R>;
+  run<R>(options: GetOptions, query: (reader: CountingReader) => Promise<R>): Promise<R>;
 }
 
 export function snapshotsOf(store: KeyValueStore): ReadScope {
   return {
     optionNames: GET_OPTIONS,
-    open: async (options) => new Snapshot(store, options),
+    open: async (options) => new Snapshot(store, options).forIteration(),
     async run(options, query) {
       for (;;) {
         try {
@@ -37,6 +46,19 @@ export function snapshotsOf(store: KeyValueStore): ReadScope {
         }
       }
     },
+  };
+}
+
+/** A transaction must read the keys that it counts, to notice a later change. */
+export function countingByReading(reader: Reader): CountingReader {
+  return {
+    ...reader,
+    async count(keys) {
+      let count = 0;
+      for await (const _ of reader.range(keys, { keysOnly: true, pageSize: COUNTED_PAGE_SIZE })) count += 1;
+      return count;
+    },
+    countIfNoLease: async () => null,
   };
 }
 
@@ -54,7 +76,7 @@ export function lastKeyRead(
 }
 
 /** The first read chooses the revision. It must fit one request, and end before the next read starts. */
-class Snapshot implements Reader {
+class Snapshot implements CountingReader {
   readonly #store: KeyValueStore;
   readonly #options: ReadOptions;
   /** 0 until it is chosen. */
@@ -77,6 +99,28 @@ class Snapshot implements Reader {
   async *range(keys: Selection, options: TransactionRangeOptions = {}): AsyncGenerator<KeyValue> {
     // Without a revision, `store.range` would count the whole range.
     if (this.#revision === 0) await this.getMany([toKeyRange(keys).key]);
-    yield* this.#store.range(keys, { ...options, ...this.#options, revision: this.#revision });
+    yield* this.#range(keys, options);
+  }
+
+  count(keys: Selection): Promise<number> {
+    return this.#store.count(keys, { ...this.#options, revision: this.#revision });
+  }
+
+  async countIfNoLease(keys: Selection): Promise<number | null> {
+    // A compare sees only the latest revision.
+    if (this.#revision > 0) return null;
+    const txn = { compares: [compare.lease(keys).equals(0n)], success: [op.count(keys)] };
+    const { revision, results } = await this.#store.commit(txn, this.#options);
+    this.#revision = revision;
+    return results[0]?.type === 'get' ? results[0].count : null;
+  }
+
+  /** Lets `store.range` choose the revision of a first read, because it can then outlast a compaction. */
+  forIteration(): Reader {
+    return { getMany: (keys) => this.getMany(keys), range: (keys, options) => this.#range(keys, options) };
+  }
+
+  #range(keys: Selection, options: TransactionRangeOptions = {}): AsyncIterable<KeyValue> {
+    return this.#store.range(keys, { ...options, ...this.#options, revision: this.#revision });
   }
 }

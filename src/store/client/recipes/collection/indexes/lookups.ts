@@ -6,7 +6,7 @@ import type { GetOptions } from '../../../kv/options/call-options.ts';
 import { warnOfUnknownOptions } from '../../../kv/options/unknown-options.ts';
 import type { Entry, EntryCodec } from '../entry-codec.ts';
 import { isFields } from '../merge-update.ts';
-import { BOUNDS, type Match, type Ordering, Queries } from '../queries.ts';
+import { BOUNDS, type Match, type Ordering, PAGE_SIZE, Queries } from '../queries.ts';
 import { QueryRange, type UncheckedQuery } from '../query-range.ts';
 import type { Reader, ReadScope } from '../snapshot.ts';
 import type { IndexDefinitions } from './definitions.ts';
@@ -37,7 +37,7 @@ export function indexReader<Output, Definition>(
       return scope.run(options, (reader) => get(reader, value));
     },
     page: (query) => queries.page(query),
-    list: (query) => ({ [Symbol.asyncIterator]: () => queries.list(query) }),
+    list: (query) => queries.list(query),
     count: (query) => queries.count(query),
   };
 }
@@ -58,6 +58,16 @@ function indexOrdering(definitions: IndexDefinitions, index: IndexLayout): Order
         batchSize *= 2; // to get past many stale rows
       }
       yield* await matchesOf(reader, index, rows);
+    },
+    async count(reader, keys, verify) {
+      if (!verify) {
+        const [stored = null] = await reader.getMany([definitions.key]);
+        await definitions.requireReady(reader, index, stored);
+        return reader.count(keys);
+      }
+      let count = 0;
+      for await (const _ of this.scan(reader, keys, { order: 'ascend', pageSize: PAGE_SIZE })) count += 1;
+      return count;
     },
   };
 }

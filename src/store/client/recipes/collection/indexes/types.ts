@@ -1,7 +1,7 @@
 /** The public types of indexes. Names, fields and lookup values are inferred from the schema's output. */
 import type { CallOptions, GetOptions } from '../../../kv/options/call-options.ts';
 import type { Entry } from '../entry-codec.ts';
-import type { Page, PageOptions } from '../queries.ts';
+import type { EntryCountOptions, Page, PageOptions } from '../queries.ts';
 import type { Bounds } from '../query-range.ts';
 
 type Indexable = string | number | boolean | Date;
@@ -82,8 +82,8 @@ export interface IndexReader<T, Definition, Options = unknown> {
   page(query?: IndexQuery<T, Definition> & PageOptions & Options): Promise<Page<T>>;
   /** Iterates over a consistent snapshot of the matching entries. */
   list(query?: IndexQuery<T, Definition> & PageOptions & Options): AsyncIterable<Entry<T>>;
-  /** Counts the matching entries, by reading them. */
-  count(query?: IndexQuery<T, Definition> & Options): Promise<number>;
+  /** Counts the matching entries. It reads them, unless you pass `verify: false`. */
+  count(query?: IndexQuery<T, Definition> & EntryCountOptions & Options): Promise<number>;
 }
 
 export interface CollectionIndex<T, Definition> extends IndexReader<T, Definition, GetOptions> {

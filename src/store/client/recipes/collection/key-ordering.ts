@@ -1,0 +1,66 @@
+/** Queries in the order of a collection's keys. They leave out the keys of locks below its prefix. */
+import { isWaiter } from '../../../api/lock-keys.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
+import type { Selection } from '../../kv/selection.ts';
+import type { EntryCodec } from './entry-codec.ts';
+import { keyBound } from './entry-key.ts';
+import { BOUNDS, type Ordering, type ScanShape } from './queries.ts';
+import { QueryRange } from './query-range.ts';
+import { COUNTED_PAGE_SIZE, type Reader } from './snapshot.ts';
+
+/** Keys per request, when their values decide whether they belong to locks. */
+const LOCK_CANDIDATES_MAX = 128;
+
+export function keyOrdering(codec: EntryCodec<unknown, unknown>): Ordering {
+  return {
+    optionNames: BOUNDS,
+    rangeOf(query) {
+      const [from, to, prefix] = (['from', 'to', 'prefix'] as const).map((name) =>
+        keyBound(codec.prefix, name, query[name]),
+      );
+      return new QueryRange(codec.prefix, { from, to, prefix }, query);
+    },
+    async *scan(reader, keys, shape) {
+      for await (const kv of await keysToScan(reader, keys, shape))
+        if (!(await codec.isLock(kv))) yield { sortKey: kv.key, kv };
+    },
+    async count(reader, keys, verify) {
+      if (!verify) return reader.count(keys);
+      // If no key has a lease, none belongs to a lock.
+      return (await reader.countIfNoLease(keys)) ?? countEntries(reader, codec, keys);
+    },
+  };
+}
+
+/** Reads only the keys, and the values of those that are named like a lock's. */
+async function countEntries(reader: Reader, codec: EntryCodec<unknown, unknown>, keys: Selection): Promise<number> {
+  let count = 0;
+  const candidates: Uint8Array[] = [];
+  const subtractLocks = async (): Promise<void> => {
+    for (const kv of await reader.getMany(candidates.splice(0)))
+      if (kv !== null && (await codec.isLock(kv))) count -= 1;
+  };
+  for await (const kv of reader.range(keys, { keysOnly: true, pageSize: COUNTED_PAGE_SIZE })) {
+    count += 1;
+    if (isWaiter(kv)) candidates.push(kv.key);
+    if (candidates.length === LOCK_CANDIDATES_MAX) await subtractLocks();
+  }
+  await subtractLocks();
+  return count;
+}
+
+/** Returns at least `shape.limit` keys that do not belong to locks, if there are that many. */
+async function keysToScan(
+  reader: Reader,
+  keys: Selection,
+  { limit = 0, ...shape }: ScanShape,
+): Promise<AsyncIterable<KeyValue> | KeyValue[]> {
+  if (limit === 0 || (shape.sortBy ?? 'key') === 'key') return reader.range(keys, shape);
+  // A range read can be paginated only in key order. For other orders, repeat the read with double the limit until it
+  // has enough entries.
+  for (let requested = limit; ; requested *= 2) {
+    const kvs: KeyValue[] = [];
+    for await (const kv of reader.range(keys, { ...shape, limit: requested })) kvs.push(kv);
+    if (kvs.length < requested || kvs.filter((kv) => !isWaiter(kv)).length >= limit) return kvs;
+  }
+}

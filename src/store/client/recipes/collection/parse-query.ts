@@ -1,0 +1,83 @@
+/** Checks the argument of every call that selects entries: `page`, `list`, `count`, `watch` and the bulk calls. */
+import { describe } from '../../kv/bytes.ts';
+import { InvalidArgumentError } from '../../kv/errors.ts';
+import { adviceFor, unknownNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
+import { isFields } from './merge-update.ts';
+import type { QueryRange, UncheckedQuery } from './query-range.ts';
+
+type KnownNames = Readonly<Record<string, true>>;
+
+/** What a query is about: the keys of a collection, or one of its indexes. */
+export interface QueryTarget {
+  /** The options that select entries. */
+  readonly optionNames: KnownNames;
+  rangeOf(query: UncheckedQuery): QueryRange;
+}
+
+export interface QueryCall {
+  /** The name of the function, as users write it. */
+  readonly name: string;
+  /** The options that it takes besides those that select entries. */
+  readonly optionNames: KnownNames;
+  /**
+   * An unknown option may be a filter, without which one user would get the entries of another. So it is refused, except
+   * by the calls that have always accepted one. Those refuse only `FILTERS`.
+   */
+  readonly unknownOptions: 'refuse' | 'warn';
+}
+
+export interface ParsedQuery<Options> {
+  readonly range: QueryRange;
+  /** The call's own options, without the unknown ones and those that select entries. */
+  readonly options: Partial<Options>;
+}
+
+const FILTERS = ['where', 'filter'];
+const FILTER_ADVICE =
+  'to select by a field, use index(name).list({ where }). To select by key, pass { prefix } or { from, to }. Otherwise, filter the results yourself';
+
+export function parseQuery<Options extends object>(
+  target: QueryTarget,
+  call: QueryCall,
+  given: Options,
+): ParsedQuery<Options> {
+  const known = { ...target.optionNames, ...call.optionNames };
+  if (call.unknownOptions === 'refuse') refuseUnknownOptions(call.name, given, known);
+  else refuseFilters(call.name, given, known);
+  const query: UncheckedQuery = pick(given, known);
+  const { order = 'ascend' } = query;
+  if (order !== 'ascend' && order !== 'descend')
+    throw new InvalidArgumentError(`order must be 'ascend' or 'descend': got ${describe(order)}`);
+  return { range: target.rangeOf(query), options: pick(given, call.optionNames) };
+}
+
+function refuseUnknownOptions(call: string, given: unknown, known: KnownNames): void {
+  if (!isFields(given)) throw notAQuery(call, given, known);
+  const [unknown] = unknownNames(given, known);
+  if (unknown === undefined) return;
+  const advice = FILTERS.includes(unknown) ? FILTER_ADVICE : adviceFor(unknown, known);
+  throw new InvalidArgumentError(`${call}() has no option "${unknown}": ${advice}`);
+}
+
+function refuseFilters(call: string, given: unknown, known: KnownNames): void {
+  // A string, an array or a function in place of the options is a prefix, a list of keys or a predicate.
+  if (typeof given === 'function' || ((typeof given === 'string' || Array.isArray(given)) && given.length > 0))
+    throw notAQuery(call, given, known);
+  const filter = FILTERS.find((name) => excludesEntries(Object(given)[name]));
+  if (filter !== undefined) throw new InvalidArgumentError(`${call}() has no option "${filter}": ${FILTER_ADVICE}`);
+  warnOfUnknownOptions(call, given, known);
+}
+
+function excludesEntries(filter: unknown): boolean {
+  return filter !== undefined && filter !== null && !(isFields(filter) && Object.keys(filter).length === 0);
+}
+
+function notAQuery(call: string, given: unknown, known: KnownNames): InvalidArgumentError {
+  return new InvalidArgumentError(`${call}() takes { ${Object.keys(known).join(', ')} }: got ${describe(given)}`);
+}
+
+function pick<Options extends object>(given: Options, names: KnownNames): Partial<Options> {
+  const picked: Partial<Options> = {};
+  for (const name of Object.keys(names) as (keyof Options)[]) if (name in Object(given)) picked[name] = given[name];
+  return picked;
+}
