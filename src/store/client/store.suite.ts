@@ -5,6 +5,7 @@ import { type Change, compare, type KeyValue, op, type Store } from '../../expor
 import { watchUntilRefused } from './kv/compaction.fixture.ts';
 import { keysSuite } from './kv/keys.suite.ts';
 import { additionSuite } from './kv/transact/addition.suite.ts';
+import { largeTransactionsSuite } from './kv/transact/large-transactions.suite.ts';
 
 /** Gives an empty store of its own, and takes it down again. */
 export interface StoreFixture {
@@ -29,6 +30,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
 
     keysSuite(() => store);
     additionSuite(() => store);
+    largeTransactionsSuite(() => store);
 
     function assertRevision(revision: number, dense: number): void {
       assert.equal(fixture.hasGaps ? Math.min(revision, dense) : revision, dense);

@@ -78,13 +78,12 @@ async function readAt(
 }
 
 /** Returns at least one batch, so that a call without keys still notices a closed store or an aborted signal. */
-export function inBatches(keys: readonly Uint8Array[]): Uint8Array[][] {
+function inBatches(keys: readonly Uint8Array[]): Uint8Array[][] {
   let batch: Uint8Array[] = [];
   const batches = [batch];
   let bytes = 0;
   for (const key of keys) {
-    const isFull = batch.length === DEFAULT_REQUEST_LIMITS.txnOperationsMax || bytes + key.length > BATCH_BYTES_MAX;
-    if (isFull && batch.length > 0) {
+    if (batch.length > 0 && !fitsBatch(batch.length, bytes, key)) {
       batch = [];
       batches.push(batch);
       bytes = 0;
@@ -93,4 +92,9 @@ export function inBatches(keys: readonly Uint8Array[]): Uint8Array[][] {
     bytes += key.length;
   }
   return batches;
+}
+
+/** Whether one request can read `key` beside `count` other keys, whose names have `bytes` in all. */
+export function fitsBatch(count: number, bytes: number, key: Uint8Array): boolean {
+  return count < DEFAULT_REQUEST_LIMITS.txnOperationsMax && bytes + key.length <= BATCH_BYTES_MAX;
 }

@@ -148,10 +148,10 @@ export function additionSuite(current: () => Store): void {
 
   it('adds to as many keys as a transaction may write', async () => {
     const store = current();
-    const keys = Array.from({ length: 128 }, (_, at) => `k${at}`);
+    const keys = Array.from({ length: 1_024 }, (_, at) => `k${at}`);
     const addToAll = () => store.transact((tx) => keys.map((key) => tx.add(key, 1, { max: key === 'k99' ? 1 : 2 })));
     await addToAll();
     await assert.rejects(addToAll(), { code: 'outOfBounds', key: 'k99', message: /above the maximum of 1/ });
-    assert.deepEqual([await textOf('k0'), await textOf('k127')], ['1', '1']);
+    assert.deepEqual([await textOf('k0'), await textOf('k1023')], ['1', '1']);
   });
 }

@@ -1,9 +1,10 @@
 /**
- * Commits writes under more compares than one transaction may have.
+ * Commits more writes, under more compares, than one list of a transaction may have.
  *
  * etcd allows 128 compares, and nested transactions cannot pass a result to their parent. But an invalid operation in
  * any branch that runs makes it refuse the whole request. So the compares are spread over nested transactions whose
- * failure branch reads at a revision that will never exist. Only the request size then limits their number.
+ * failure branch reads at a revision that will never exist. The writes follow in nested transactions of their own.
+ * That leaves space for over 30,000 compares. A sharded store also limits the total of compares and operations.
  */
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../../machine/validate.ts';
@@ -20,7 +21,7 @@ const FAN_OUT = Math.floor(txnOperationsMax / 3);
 /** The part of the limit that is left for the lists within a write, such as those that add a job to a group. */
 const NESTED_OPERATIONS_MAX = 16;
 /** More writes are sent as one list, which the store refuses unless its limit was raised. */
-export const WRITES_MAX: number = txnOperationsMax;
+export const WRITES_MAX = 1_024;
 
 /** Applies `writes` if all `compares` hold, and returns whether they did. */
 export async function commitIf(

@@ -8,7 +8,6 @@ import { type Bytes, toBytes, toKey } from '../bytes.ts';
 import { rejectForCaller } from '../caller-stack.ts';
 import { incremented, validateIncrement } from '../counter.ts';
 import { InvalidArgumentError, RefusedError } from '../errors.ts';
-import { inBatches } from '../get-many.ts';
 import type { KeyValue } from '../key-value.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
 import { compare, op, PUT_OPTIONS, type PutShape, wholeNumber } from '../operations.ts';
@@ -21,6 +20,7 @@ import { type Addition, type AddOptions, boundsOf, evaluate, toTerm } from './ad
 import { afterWrite, type BufferedWrite, toOperation } from './buffered-write.ts';
 import { commitIf, readIf } from './commit-if.ts';
 import { PendingWork } from './pending-work.ts';
+import { ReadBatcher } from './read-batcher.ts';
 import { type OwnWrite, RangeRead } from './transact-range.ts';
 import type { Transaction, TransactionRangeOptions } from './transaction.ts';
 import type { ReadWriteSet } from './turns.ts';
@@ -74,11 +74,12 @@ export class Attempt implements OpenTransaction {
   initializes: string | null = null;
   readonly #store: Pick<KeyValueStore, 'commit' | 'range'>;
   readonly #options: CallOptions;
-  /** Result of the first read. Its revision is the snapshot for all later reads. */
+  /** Result of the first read that the store has not refused. Its revision is the snapshot for all later reads. */
   #first: Promise<TxnResult> | null = null;
   /** The read set and the write set, both indexed by `toByteString(key)`. */
   readonly #reads = new Map<string, TrackedRead>();
   readonly #writes = new Map<string, BufferedWrite>();
+  readonly #batcher = new ReadBatcher((keys) => this.#fetch(keys));
   readonly #ranges: RangeRead[] = [];
   readonly #spans: Span[] = [];
   /** Each key's latest write, if that is an increment or an addition which still waits for its read. */
@@ -328,16 +329,18 @@ export class Attempt implements OpenTransaction {
   /** Reads keys from the snapshot, and adds them to the read set. */
   async #stored(keys: readonly Uint8Array[]): Promise<(KeyValue | null)[]> {
     const unread = keys.filter((key) => !this.#reads.has(toByteString(key)));
-    for (const batch of unread.length === 0 ? [] : inBatches(unread)) {
-      const { results } = await this.#read(batch);
-      for (const [at, key] of batch.entries()) {
-        const name = toByteString(key);
-        if (!this.#reads.has(name)) this.#reads.set(name, { key, kv: keysRead(results[at])[0] ?? null });
-      }
-    }
+    if (unread.length > 0) await this.#forCaller(this.#batcher.read(unread));
     const compacted = this.#compacted;
     if (compacted !== null && !(await this.#areReadsCurrent())) throw compacted;
     return keys.map((key) => this.#reads.get(toByteString(key))?.kv ?? null);
+  }
+
+  async #fetch(keys: readonly Uint8Array[]): Promise<void> {
+    const { results } = await this.#read(keys);
+    for (const [at, key] of keys.entries()) {
+      const name = toByteString(key);
+      if (!this.#reads.has(name)) this.#reads.set(name, { key, kv: keysRead(results[at])[0] ?? null });
+    }
   }
 
   /** Returns false also if the reads are too many to check after each one. */
@@ -383,29 +386,44 @@ export class Attempt implements OpenTransaction {
     }
   }
 
-  async #snapshotRevision({ key }: KeyRange): Promise<number> {
-    this.#first ??= this.#store.commit({ success: [op.count(key)] }, this.#options);
-    return (await this.#forCaller(this.#first)).revision;
+  #snapshotRevision({ key }: KeyRange): Promise<number> {
+    const choose = async () => (await this.#sendFirst([op.count(key)])).revision;
+    return this.#forCaller(this.#withSnapshot(choose, async (revision) => revision));
+  }
+
+  /** Calls `use` with the snapshot's revision, or `choose` if there is none. That must call `#sendFirst` at once. */
+  async #withSnapshot<R>(choose: () => Promise<R>, use: (revision: number) => Promise<R>): Promise<R> {
+    while (this.#first !== null) {
+      const first = await this.#first.catch((error) => (error instanceof RefusedError ? null : Promise.reject(error)));
+      if (first !== null) return use(first.revision);
+    }
+    return choose();
+  }
+
+  #sendFirst(reads: readonly Operation[]): Promise<TxnResult> {
+    this.#first = this.#store.commit({ success: reads }, this.#options).catch((error: unknown) => {
+      if (error instanceof RefusedError) this.#first = null;
+      throw error;
+    });
+    return this.#first;
   }
 
   async #read(keys: readonly Uint8Array[]): Promise<TxnResult> {
-    const revision =
-      this.#first === null || this.#compacted !== null ? 0 : (await this.#forCaller(this.#first)).revision;
-    const reading = this.#store.commit({ success: keys.map((key) => op.get(key, { revision })) }, this.#options);
-    this.#first ??= reading;
+    const readsAt = (revision: number) => keys.map((key) => op.get(key, { revision }));
+    const readAt = (revision: number) => this.#store.commit({ success: readsAt(revision) }, this.#options);
+    if (this.#compacted !== null) return readAt(0);
     try {
-      return await this.#forCaller(reading);
+      return await this.#withSnapshot(() => this.#sendFirst(readsAt(0)), readAt);
     } catch (error) {
       // A range may still be reading the snapshot, so an attempt with ranges cannot leave it.
-      const isOvertaken = error instanceof RefusedError && error.code === 'compacted' && revision > 0;
-      if (!isOvertaken || this.#ranges.length > 0) throw error;
+      if (!(error instanceof RefusedError && error.code === 'compacted') || this.#ranges.length > 0) throw error;
       this.#compacted = error;
-      return this.#read(keys);
+      return readAt(0);
     }
   }
 
-  /** Concurrent reads share the first read, and so its failure. */
-  #forCaller(reading: Promise<TxnResult>): Promise<TxnResult> {
+  /** Concurrent reads share requests, and so their failures. */
+  #forCaller<R>(reading: Promise<R>): Promise<R> {
     return reading.catch((error) => rejectForCaller(error, this.#options.signal));
   }
 

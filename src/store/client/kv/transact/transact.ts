@@ -23,6 +23,9 @@ export type { OpenTransaction } from './transact-attempt.ts';
 
 export const TRANSACT_OPTIONS: OptionNames<TransactOptions> = { if: true, signal: true };
 
+const SHARDED_LIMIT =
+  'A sharded store also allows only 4096 compares and operations in all: a read takes one, and a job three or more';
+
 interface RunOptions<R> extends TransactOptions {
   /**
    * Replaces the commit, and is also called if the body has written nothing. It must apply `writes` only if all
@@ -81,6 +84,9 @@ export async function retryOnConflict<R>(
         () => commit?.(compares, writes, result) ?? commitIf(store, compares, writes, { signal }),
       );
     } catch (error) {
+      // etcd looks for the leases of a nested commit before its compares. A key that was read may have had that lease.
+      const isLeaseGone = error instanceof RefusedError && error.code === 'leaseNotFound';
+      if (isLeaseGone && !(await commitIf(store, [...conditions, ...attempt.compares()], [], { signal }))) return false;
       const cannotAdd = bounds.length > 0 && error instanceof RefusedError && error.code === 'malformedRequest';
       if (!cannotAdd) throw explainLimit(error, compares.length - bounds.length, writes.length);
       await attempt.readAddedKeys();
@@ -202,5 +208,7 @@ function explainLimit(error: unknown, reads: number, writes: number): unknown {
   const limits = `a transaction can have ${WRITES_MAX} writes (keys, index keys, jobs and messages) and 1.5 MiB`;
   const excess = error.code === 'requestTooLarge' ? 'is too large' : 'has too many operations';
   const size = `this one has ${writes} writes and ${reads} reads. Nothing was written; split it`;
-  return withCallerStack(new RefusedError(error.code, `the transaction ${excess}: ${limits}, and ${size}`));
+  const isOtherLimit = error.code === 'tooManyOperations' && writes <= WRITES_MAX;
+  const note = isOtherLimit ? `. ${SHARDED_LIMIT}` : '';
+  return withCallerStack(new RefusedError(error.code, `the transaction ${excess}: ${limits}, and ${size}${note}`));
 }

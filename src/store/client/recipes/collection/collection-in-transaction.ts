@@ -1,6 +1,7 @@
 /**
  * A collection as part of a transaction. Validation is asynchronous, so a write reaches the transaction some time after
  * the call. Each call therefore waits for the earlier writes, and takes effect in order even if it is not awaited.
+ * The keys that a write needs are fetched without that wait, so writes that are started together share their requests.
  */
 
 import { AsyncLocalStorage } from 'node:async_hooks';
@@ -9,9 +10,9 @@ import type { OptionNames } from '../../kv/options/unknown-options.ts';
 import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
 import type { OpenTransaction } from '../../kv/transact/transact.ts';
 import type { TransactionRangeOptions } from '../../kv/transact/transaction.ts';
-import type { Entry, EntryCodec } from './entry-codec.ts';
+import { type Entry, type EntryCodec, jsonOrText } from './entry-codec.ts';
 import { entryKey, storeKeys } from './entry-key.ts';
-import { type EntryWriter, writeIf } from './entry-writer.ts';
+import { type EntryPut, type EntryWriter, writeIf } from './entry-writer.ts';
 import type { IndexDefinitions } from './indexes/definitions.ts';
 import { indexReader } from './indexes/lookups.ts';
 import type { IndexReader } from './indexes/types.ts';
@@ -50,6 +51,8 @@ interface WriteOrder {
   readonly transaction: OpenTransaction;
   /** Resolves when the latest write has ended, in any way. */
   last: Promise<unknown>;
+  /** Number of writes that have not ended. */
+  pending: number;
 }
 
 const DELETE_OPTIONS: OptionNames<Omit<ConditionOptions, 'signal'>> = { if: true };
@@ -119,9 +122,14 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     const { lease = 0n, ttlMs } = options;
     const entry = expectedRead(options);
     const key = entryKey(this.#codec.prefix, given, 'write');
-    return this.#write(this.#codec.encode(key, value), (encoded) =>
-      writeIf(this.#writer, this.#transaction, key, { ...encoded, expiry: { lease, ttlMs } }, entry),
-    );
+    const transaction = this.#transaction;
+    const prepare = async (): Promise<EntryPut> => {
+      const put = { ...(await this.#codec.encode(key, value)), expiry: { lease, ttlMs } };
+      const fetched = entry === undefined ? null : this.#writer.read(transaction, key, put);
+      await Promise.all([fetched, this.#writer.prefetch(transaction, key, put.json)]);
+      return put;
+    };
+    return this.#write(prepare(), (put) => writeIf(this.#writer, transaction, key, put, entry));
   }
 
   delete(given: string, options: Omit<ConditionOptions, 'signal'> = {}): Promise<boolean> {
@@ -141,9 +149,15 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     const transaction = this.#transaction;
     const key = entryKey(this.#codec.prefix, given, 'write');
     const read = () => this.#writer.read(transaction, key, null);
-    return this.#write(read(), async () => {
+    const isWaiting = this.#order().pending > 0;
+    const prepare = async (): Promise<void> => {
       const kv = await read();
-      const inner: WriteOrder = { transaction, last: Promise.resolve() };
+      // Most updates keep their unique values. Only an update that must wait anyway has time for this guess.
+      if (isWaiting && kv !== null) await this.#writer.prefetch(transaction, key, jsonOrText(kv));
+    };
+    return this.#write(prepare(), async () => {
+      const kv = await read();
+      const inner: WriteOrder = { transaction, last: Promise.resolve(), pending: 0 };
       const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, change, repair));
       await inner.last;
       await this.#writer.write(transaction, key, { ...encoded, expiry: { lease, ttlMs } });
@@ -167,7 +181,11 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   #write<Prepared, R>(prepared: Promise<Prepared>, write: (prepared: Prepared) => Promise<R>): Promise<R> {
     const order = this.#order();
     const written = Promise.allSettled([order.last, prepared]).then(async () => write(await prepared));
-    order.last = written.catch(() => {});
+    const onEnded = (): void => {
+      order.pending -= 1;
+    };
+    order.pending += 1;
+    order.last = written.then(onEnded, onEnded);
     return this.#transaction.waitFor(written);
   }
 
@@ -175,7 +193,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     const transaction = this.#transaction;
     const inner = orderInUpdate.getStore();
     if (inner?.transaction === transaction) return inner;
-    const order = orders.get(transaction) ?? { transaction, last: Promise.resolve() };
+    const order = orders.get(transaction) ?? { transaction, last: Promise.resolve(), pending: 0 };
     orders.set(transaction, order);
     return order;
   }

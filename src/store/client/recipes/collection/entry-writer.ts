@@ -9,6 +9,8 @@ export type EntryPut = EncodedValue & { readonly expiry: Pick<PutShape, 'lease' 
 export interface EntryWriter {
   /** Reads an entry that is about to be written. The same request fetches what `write` will need. */
   read(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<KeyValue | null>;
+  /** Fetches what a put of `json` will need into the transaction's cache, so that concurrent puts share requests. */
+  prefetch(transaction: OpenTransaction, key: string, json: unknown): Promise<void>;
   /** Puts the entry, or deletes it for null. If this rejects, the entry is unchanged. */
   write(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<void>;
 }
@@ -16,6 +18,7 @@ export interface EntryWriter {
 export function plainWriter(prefix: string): EntryWriter {
   return {
     read: (transaction, key) => transaction.get(prefix + key),
+    async prefetch() {},
     async write(transaction, key, put) {
       if (put === null) transaction.delete(prefix + key);
       else transaction.put(prefix + key, put.text, put.expiry);

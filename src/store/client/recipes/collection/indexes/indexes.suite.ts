@@ -68,19 +68,19 @@ export function indexTests(current: () => Store): void {
     assert.equal(await users.index('team').count(), 2);
   });
 
-  it('a transaction can use all of its 128 writes for entries and rows', async () => {
+  it('a transaction can use all of its 1,024 writes for entries and rows', async () => {
     const users = usersAt('full');
     const putAll = (count: number, domain: string) =>
       current().transact((tx) => {
         for (let at = 0; at < count; at += 1) void users.in(tx).put(`${at}`, { email: `${at}@${domain}` });
       });
-    await putAll(43, 'a');
-    await assert.rejects(putAll(43, 'b'), {
+    await putAll(342, 'a');
+    await assert.rejects(putAll(342, 'b'), {
       code: 'tooManyOperations',
-      message: /^the transaction.*index keys.*129 writes/,
+      message: /^the transaction.*index keys.*1026 writes/,
     });
-    await putAll(42, 'b');
-    assert.equal((await rowsAt('full')).length, 43);
+    await putAll(341, 'b');
+    assert.equal((await rowsAt('full')).length, 342);
   });
 
   it('rows share the lease of their entry, also when it changes', async () => {

@@ -29,11 +29,26 @@ export class IndexedWriter implements EntryWriter {
     this.#expected = [...definitions.declared.values()];
   }
 
-  async read(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<KeyValue | null> {
+  read(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<KeyValue | null> {
+    return this.#read(transaction, key, put?.json, this.#expected);
+  }
+
+  async prefetch(transaction: OpenTransaction, key: string, json: unknown): Promise<void> {
+    await this.#read(transaction, key, json, this.#expected);
+    // The store may have unique indexes that this writer has not seen yet. As for a delete, this call stores nothing.
+    await this.#read(transaction, key, json, await this.#definitions.register(transaction, true));
+  }
+
+  async #read(
+    transaction: OpenTransaction,
+    key: string,
+    json: unknown,
+    indexes: readonly IndexLayout[],
+  ): Promise<KeyValue | null> {
     const entryKey = toKey(this.#prefix + key);
-    const rowKeys = this.#expected
+    const rowKeys = indexes
       .filter(({ definition }) => definition.unique)
-      .map((index) => index.rowKey(entryKey, put?.json))
+      .map((index) => index.rowKey(entryKey, json))
       .filter((rowKey) => rowKey !== null);
     const [entry = null] = await transaction.getMany([entryKey, this.#definitions.key, ...rowKeys]);
     return entry;

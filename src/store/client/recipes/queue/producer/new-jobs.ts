@@ -52,6 +52,7 @@ export interface DuplicateOption {
 
 export interface Addition {
   readonly id: string;
+  readonly isIdGenerated: boolean;
   /** Call this just before sending, because a job of a group gets its position then. It succeeds if the id is new. */
   txn(): Txn;
 }
@@ -149,7 +150,8 @@ export class NewJobs {
           : keys.put('delayed', sortableTimestamp(micros), id, progress);
       return progress.deadLetter === undefined ? [put] : keys.withIndex(id, put);
     };
-    return { id, txn: () => ({ compares: [compare.version(body.key).equals(0)], success: [body, ...enqueue()] }) };
+    const txn = () => ({ compares: [compare.version(body.key).equals(0)], success: [body, ...enqueue()] });
+    return { id, isIdGenerated: chosenId === null, txn };
   }
 }
 

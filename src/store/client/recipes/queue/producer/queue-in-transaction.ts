@@ -10,7 +10,7 @@ import type { Addition, AddOptions, DuplicateOption, NewJob } from './new-jobs.t
 export interface QueueInTransaction<T> {
   /** Adds a job, and returns its id. */
   add(value: T, options?: AddOptions & DuplicateOption): string;
-  /** Adds jobs, and returns their ids in the same order. Each counts as one of the transaction's 128 writes. */
+  /** Adds jobs, and returns their ids in the same order. Each counts as one of the transaction's 1,024 writes. */
   addMany(jobs: readonly NewJob<T>[], options?: DuplicateOption): string[];
 }
 
@@ -18,10 +18,11 @@ export interface QueueInTransaction<T> {
 export function addInTransaction(
   transaction: OpenTransaction,
   keys: JobKeys,
-  { id, txn }: Addition,
+  { id, isIdGenerated, txn }: Addition,
   onDuplicate: ((id: string) => void) | null,
 ): string {
-  const isFirst = transaction.append(keys.body(id), () => op.txn(txn()));
+  // A generated id is new. Without its compare, the most jobs that a transaction may add also fit a sharded store's limit.
+  const isFirst = transaction.append(keys.body(id), () => op.txn({ ...txn(), ...(isIdGenerated && { compares: [] }) }));
   if (onDuplicate === null) return id;
   // The commit's response may be lost. A read, which the commit validates, also shows whether the id is taken.
   const report = async (): Promise<void> => {

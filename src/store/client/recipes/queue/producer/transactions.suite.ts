@@ -43,12 +43,12 @@ export function transactionCases(current: () => Store): void {
     assert.deepEqual([(await pay.get('taken'))?.value, (await ship.get(id))?.value], ['old', 'later']);
   });
 
-  it('a transaction adds up to 128 jobs, and those of a group in order', async () => {
+  it('a transaction adds up to 1,024 jobs, and those of a group in order', async () => {
     const store = current();
     const queue = store.queue<number>('tx-group');
     const add = (count: number) => store.transact((tx) => queue.in(tx).addMany(jobs(count)));
-    await assert.rejects(add(129), { code: 'tooManyOperations', message: /128 writes.*has 129 writes/ });
-    const ids = await add(128);
+    await assert.rejects(add(1_025), { code: 'tooManyOperations', message: /1024 writes.*has 1025 writes/ });
+    const ids = await add(1_024);
     const seen: number[] = [];
     await using _worker = queue.work(({ value }) => void seen.push(value), { concurrency: 3 });
     await queue.result(ids[2] ?? '');
@@ -74,6 +74,31 @@ export function transactionCases(current: () => Store): void {
     );
     assert.deepEqual([result, await queue.result(id), changes.length], [1, 1, 0]);
     assert.deepEqual([(await store.get('tx-count'))?.version, (await next.counts()).delayed], [1, 124]);
+  });
+
+  it('job.transact commits 1,024 writes beside small completions, and leaves the job held at 1,025', async (t) => {
+    collectWarnings(t);
+    const store = current();
+    const queue = store.queue<number>('tx-large', { attempts: 1 });
+    const counts = [1, 30, 1_025, 200, 1];
+    const ids = await queue.addMany(counts.map((value) => ({ value })));
+    const changes = [() => store.put('tx-large/1025/0', '10')];
+    const write = (job: Job<number>, count: number) =>
+      job.transact(async (tx) => {
+        const keys = numbers(count - 1).map((number) => `tx-large/${job.value}/${number}`);
+        const [first = 0] = await Promise.all(keys.map((key) => tx.increment(key)));
+        if (count === 1_024) await changes.shift()?.();
+        store.queue('tx-large-next').in(tx).add(null, { group: job.id });
+        return first;
+      });
+    const handler = async (job: Job<number>) => {
+      if (job.value <= 1_024) return write(job, job.value);
+      await assert.rejects(write(job, job.value), { code: 'tooManyOperations', message: /has 1025 writes/ });
+      return write(job, 1_024);
+    };
+    await using _worker = queue.work(handler, { concurrency: counts.length });
+    assert.deepEqual(await Promise.all(ids.map((id) => queue.result(id))), [0, 1, 11, 1, 0]);
+    assert.equal(await store.count({ prefix: 'tx-large/' }), 29 + 1_023 + 199);
   });
 
   it('job.transact validates a read-only body, leaves the job held after a throw, and is fenced', async (t) => {

@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import type { Store } from '../../../../exports/coterie.ts';
+import { collectWarnings } from '../warnings.fixture.ts';
+
+const HOUR_MS = 3_600_000;
+/** They lie in several shards of the store of ranges. */
+const keysOf = (length: number): string[] => Array.from({ length }, (_, at) => `${'abk'[at % 3]}${at}`);
+
+/** The part of `storeSuite` for transactions with more writes than one list of operations may have. */
+export function largeTransactionsSuite(current: () => Store): void {
+  it('commits 1,024 writes at one revision, and only if none of 1,024 reads has changed', async (t) => {
+    collectWarnings(t);
+    const store = current();
+    const keys = keysOf(1_024);
+    const changes = [() => store.put('a1023', 'changed')];
+    await store.transact(async (tx) => {
+      const read = await Promise.all(keys.map((key) => tx.get(key)));
+      await changes.shift()?.();
+      for (const [at, key] of keys.entries()) {
+        if (at === 1) tx.delete(key);
+        else tx.put(key, `was ${read[at]?.valueText}`, at % 100 === 0 ? { ttlMs: HOUR_MS } : {});
+      }
+    });
+    const stored = (await store.getMany(keys)).filter((kv) => kv !== null);
+    assert.deepEqual(
+      [stored.length, stored[0]?.version, stored.at(-1)?.valueText, stored.filter(({ lease }) => lease !== 0n).length],
+      [1_023, 1, 'was changed', 11],
+    );
+    assert.equal(new Set(stored.map(({ modRevision }) => modRevision)).size, 1);
+  });
+
+  it('refuses 1,025 writes, or too many bytes, and says what the limits are', async () => {
+    const store = current();
+    const putAll = (count: number, value: string) =>
+      store.transact((tx) => keysOf(count).map((key) => tx.put(key, value)));
+    await assert.rejects(putAll(1_025, ''), { code: 'tooManyOperations', message: /1024 writes.*has 1025 writes/ });
+    for (const bytes of [1_600, 5_000]) {
+      const message = /is too large.*1\.5 MiB.*has 1000 writes/;
+      await assert.rejects(putAll(1_000, 'x'.repeat(bytes)), { code: 'requestTooLarge', message });
+    }
+    assert.equal(await store.count({ prefix: 'a' }), 0);
+  });
+
+  it('runs a large transaction again if a key that it read has expired with the lease that it writes', async (t) => {
+    collectWarnings(t);
+    const store = current();
+    const lease = await store.lease(60);
+    await store.put('leased', '', { lease });
+    await store.transact(async (tx) => {
+      const kv = await tx.get('leased');
+      await lease.close();
+      if (kv !== null) tx.put('leased', 'new', { lease: kv.lease });
+      for (const key of keysOf(130)) tx.put(key, '');
+    });
+    assert.deepEqual([await store.get('leased'), (await store.get('a0'))?.version], [null, 1]);
+    const withLostLease = store.transact(async (tx) => {
+      await tx.get('leased');
+      for (const key of keysOf(130)) tx.put(key, '', { lease: lease.id });
+    });
+    await assert.rejects(withLostLease, { code: 'leaseNotFound' });
+  });
+}
