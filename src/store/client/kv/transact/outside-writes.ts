@@ -23,6 +23,7 @@ const ADVICE = {
   'collection.put()': 'write await collection.in(tx).put(key, value)',
   'collection.delete()': 'write collection.in(tx).delete(key)',
   'collection.update()': 'write await collection.in(tx).update(key, change)',
+  'deleteMany() or updateMany()': 'call it after the transaction, or change each entry through collection.in(tx)',
   'job.done() or job.transact()':
     'make the outer call job.transact(async (tx) => …), which completes the job when the function returns',
 } as const;

@@ -56,6 +56,25 @@ export function collectionTests(current: () => Store): void {
     );
   });
 
+  it('bulk calls keep indexes and TTLs, and leave out locks', async () => {
+    const indexes = { count: { fields: ['count'], unique: true } } as const;
+    const counts = current().collection('bulk/', schema, { indexes });
+    await current().transact((tx) => {
+      for (let count = 0; count < 30; count += 1) void counts.in(tx).put(`k${count}`, { count });
+    });
+    await counts.put('expiring', { count: 30 }, { ttlMs: 600_000 });
+    const { lease } = (await current().get('bulk/expiring')) ?? {};
+    await using lock = await current().lock('bulk/lock');
+    const byCount = counts.index('count');
+    assert.equal(await byCount.updateMany({ from: 10 }, ({ count }) => ({ count: count + 100 })), 21);
+    assert.equal((await byCount.get(130))?.key, 'expiring');
+    assert.equal((await current().get('bulk/expiring'))?.lease, lease);
+    assert.equal(await byCount.deleteMany({ to: 120 }), 20);
+    assert.equal(await counts.deleteMany({ all: true }), 11);
+    assert.equal(await byCount.count({ verify: false }), 0);
+    await current().transact(() => {}, { if: lock.holds });
+  });
+
   it('a transaction that is conditional on a lock retries conflicts, and fails once the lock is lost', async () => {
     const lock = await current().lock('fence');
     const add = () => current().transact((tx) => tx.increment('fenced-count'), { if: lock.holds });

@@ -11,17 +11,20 @@ import { asWrite } from '../../kv/transact/outside-writes.ts';
 import { joinTransaction, type OpenTransaction, retryOnConflict } from '../../kv/transact/transact.ts';
 import type { Transaction } from '../../kv/transact/transaction.ts';
 import type { StandardSchema } from '../standard-schema.ts';
+import { type BulkTarget, BulkWrites } from './bulk.ts';
+import type { BulkOptions, BulkUpdateOptions, BulkWriter } from './bulk-types.ts';
 import { type CollectionInTransaction, JoinedCollection } from './collection-in-transaction.ts';
 import { type Entry, EntryCodec, type InvalidEntryOptions } from './entry-codec.ts';
 import { entryKey, storeKeys } from './entry-key.ts';
 import { type EntryPut, type EntryWriter, plainWriter, writeIf } from './entry-writer.ts';
 import { IndexBuild } from './indexes/build.ts';
+import { indexTarget } from './indexes/bulk-target.ts';
 import { IndexDefinitions } from './indexes/definitions.ts';
 import { dropIndex } from './indexes/drop.ts';
 import { indexReader } from './indexes/lookups.ts';
 import type { CollectionIndex, CollectionOptions, IndexBuildOptions } from './indexes/types.ts';
 import { IndexedWriter } from './indexes/writer.ts';
-import { keyOrdering } from './key-ordering.ts';
+import { keyOrdering, keyTarget } from './key-ordering.ts';
 import { KeyWriteOrder } from './key-write-order.ts';
 import { parseQuery, type QueryCall } from './parse-query.ts';
 import { type EntryCountOptions, keyListCall, type Page, type PageOptions, Queries } from './queries.ts';
@@ -38,7 +41,7 @@ export type EntryChange<T> = Entry<T> | { readonly key: string; readonly value: 
  * JSON values under a key prefix, validated against a schema on every read and write.
  * @throws InvalidValueError if a value does not match the schema; the message names the key and the field
  */
-export interface Collection<Input, Output = Input, Indexes = unknown> {
+export interface Collection<Input, Output = Input, Indexes = unknown> extends BulkWriter<Input, Output, Bounds> {
   /** Reads one entry. Resolves with null if the key does not exist. */
   get(key: string, options?: GetOptions): Promise<Entry<Output> | null>;
   /** Reads any number of entries at one revision. The result has an entry or null for each key. */
@@ -64,7 +67,7 @@ export interface Collection<Input, Output = Input, Indexes = unknown> {
   /** Counts the entries, including those that fail the schema. */
   count(options?: Bounds & EntryCountOptions & GetOptions): Promise<number>;
   /** Returns one of the declared indexes: `await users.index('email').get('ada@example.com')`. */
-  index<Name extends keyof Indexes & string>(name: Name): CollectionIndex<Output, Indexes[Name]>;
+  index<Name extends keyof Indexes & string>(name: Name): CollectionIndex<Output, Indexes[Name], Input>;
   /**
    * Drops an index for all instances, and deletes its keys. Its name cannot be used again. Resolves with false if
    * there is no such index. After an interruption, call it again.
@@ -152,14 +155,28 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     await asWrite(this.#store, 'collection.update()', () => retryOnConflict(this.#store, body, { signal }));
   }
 
+  deleteMany(query: Bounds & BulkOptions): Promise<number> {
+    return this.#bulk(keyTarget(this.#store, this.#codec)).deleteMany(query);
+  }
+
+  updateMany(
+    query: Bounds & BulkUpdateOptions,
+    change: (value: Output, key: string) => Input | Promise<Input>,
+  ): Promise<number> {
+    return this.#bulk(keyTarget(this.#store, this.#codec)).updateMany(query, change);
+  }
+
   in(transaction: Transaction): CollectionInTransaction<Input, Output, Indexes> {
     const joined = joinTransaction(this.#store, transaction, `collection "${this.#prefix}"`);
     return new JoinedCollection(joined, this.#codec, this.#writer, this.#definitions);
   }
 
-  index<Name extends keyof Indexes & string>(name: Name): CollectionIndex<Output, Indexes[Name]> {
+  index<Name extends keyof Indexes & string>(name: Name): CollectionIndex<Output, Indexes[Name], Input> {
+    const bulk = this.#bulk(indexTarget(this.#store, this.#definitions, this.#definitions.named(name)));
     return {
       ...indexReader<Output, Indexes[Name]>(snapshotsOf(this.#store), this.#codec, this.#definitions, name),
+      deleteMany: (query) => bulk.deleteMany(query),
+      updateMany: (query, change) => bulk.updateMany(query, change),
       build: async (options = {}) => {
         checkWriteOptions('index.build', options, BUILD_OPTIONS);
         await new IndexBuild(this.#store, this.#codec, this.#definitions, name, options).run();
@@ -206,6 +223,10 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
         yield { key: keyText.slice(this.#prefix.length), value: null, revision };
       }
     }
+  }
+
+  #bulk(target: BulkTarget): BulkWrites<Input, Output> {
+    return new BulkWrites(this.#store, this.#codec, this.#writer, target);
   }
 
   /** @param put  null for a delete */

@@ -1,7 +1,12 @@
 /** Queries in the order of a collection's keys. They leave out the keys of locks below its prefix. */
 import { isWaiter } from '../../../api/lock-keys.ts';
+import { describe } from '../../kv/bytes.ts';
+import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
+import { scan } from '../../kv/scan.ts';
 import type { Selection } from '../../kv/selection.ts';
+import type { BulkTarget } from './bulk.ts';
 import type { EntryCodec } from './entry-codec.ts';
 import { keyBound } from './entry-key.ts';
 import { BOUNDS, type Ordering, type ScanShape } from './queries.ts';
@@ -29,6 +34,26 @@ export function keyOrdering(codec: EntryCodec<unknown, unknown>): Ordering {
       // If no key has a lease, none belongs to a lock.
       return (await reader.countIfNoLease(keys)) ?? countEntries(reader, codec, keys);
     },
+  };
+}
+
+export function keyTarget(store: KeyValueStore, codec: EntryCodec<unknown, unknown>): BulkTarget {
+  const { optionNames, rangeOf } = keyOrdering(codec);
+  return {
+    optionNames,
+    rangeOf,
+    mayRepeat: false,
+    async checkBounds(query) {
+      for (const name of ['from', 'to', 'prefix'] as const)
+        if (name in query && typeof query[name] !== 'string')
+          throw new InvalidArgumentError(
+            `"${name}" must be a string, like the keys of the collection '${codec.prefix}': got ${describe(query[name])}`,
+          );
+    },
+    async *entryKeys(keys, { signal }) {
+      for await (const { key } of scan(store, keys, { keysOnly: true, signal })) yield key;
+    },
+    isInRange: () => true,
   };
 }
 

@@ -73,8 +73,12 @@ export class IndexLayout {
     return entryKey.subarray(this.#collection.length);
   }
 
+  entryKeyOf(row: KeyValue): Uint8Array {
+    return concatBytes([this.#collection, row.value]);
+  }
+
   async resolve(reader: Reader, rows: readonly KeyValue[]): Promise<ResolvedRow[]> {
-    const named = rows.map((row) => ({ row, entryKey: concatBytes([this.#collection, row.value]) }));
+    const named = rows.map((row) => ({ row, entryKey: this.entryKeyOf(row) }));
     const entries = await reader.getMany(named.map(({ entryKey }) => entryKey));
     return named.map(({ row, entryKey }, at) => {
       const entry = entries[at] ?? null;

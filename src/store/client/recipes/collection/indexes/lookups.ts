@@ -42,7 +42,7 @@ export function indexReader<Output, Definition>(
   };
 }
 
-function indexOrdering(definitions: IndexDefinitions, index: IndexLayout): Ordering {
+export function indexOrdering(definitions: IndexDefinitions, index: IndexLayout): Ordering {
   return {
     optionNames: { where: true, ...BOUNDS },
     rangeOf: (query) => rangeOf(index, query),
@@ -105,7 +105,7 @@ function rangeOf(index: IndexLayout, query: UncheckedQuery): QueryRange {
   return new QueryRange(index.rowPrefix + values.join(''), bounds, query);
 }
 
-function encodeWhere(index: IndexLayout, where: unknown): string[] {
+export function encodeWhere(index: IndexLayout, where: unknown): string[] {
   const { fields } = index.definition;
   const invalid = (got: string) =>
     new InvalidArgumentError(

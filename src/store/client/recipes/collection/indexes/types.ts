@@ -1,5 +1,6 @@
 /** The public types of indexes. Names, fields and lookup values are inferred from the schema's output. */
 import type { CallOptions, GetOptions } from '../../../kv/options/call-options.ts';
+import type { BulkWriter } from '../bulk-types.ts';
 import type { Entry } from '../entry-codec.ts';
 import type { EntryCountOptions, Page, PageOptions } from '../queries.ts';
 import type { Bounds } from '../query-range.ts';
@@ -86,7 +87,9 @@ export interface IndexReader<T, Definition, Options = unknown> {
   count(query?: IndexQuery<T, Definition> & EntryCountOptions & Options): Promise<number>;
 }
 
-export interface CollectionIndex<T, Definition> extends IndexReader<T, Definition, GetOptions> {
+export interface CollectionIndex<T, Definition, Input = T>
+  extends IndexReader<T, Definition, GetOptions>,
+    BulkWriter<Input, T, IndexQuery<T, Definition>> {
   /**
    * Indexes the existing entries while other writes go on. After an interruption, the next call resumes. On a finished
    * index, it reads everything again and repairs what writes without the `indexes` option have left.

@@ -1,0 +1,70 @@
+/**
+ * Processes any number of items in a series of transactions. A batch grows while all goes well. It is halved after a
+ * conflict, so that one busy entry cannot hold up the others for good, and when the store refuses it as too large.
+ */
+import { RefusedError } from '../../kv/errors.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
+import type { CallOptions } from '../../kv/options/call-options.ts';
+import { type OpenTransaction, retryOnConflict } from '../../kv/transact/transact.ts';
+
+/** The sizes of the entries are unknown until the first batch has read some. */
+const FIRST_ITEMS = 8;
+const ITEMS_MAX = 128;
+const TARGET_BYTES = 512 * 1024;
+/** Growth of a batch once one has failed. Doubling would make every second batch fail. */
+const CAUTIOUS_GROWTH = 1.125;
+const RETRY_MS = 10;
+
+/** What the transaction of a batch returns. */
+export interface BatchResult {
+  /** Size of the values that it has read or written. */
+  readonly bytes: number;
+}
+
+/**
+ * Yields the result of each batch after its commit.
+ * @param body  may run several times for an item, in batches of different sizes
+ */
+export async function* commitInBatches<Item, Result extends BatchResult>(
+  store: KeyValueStore,
+  items: AsyncIterable<Item>,
+  body: (transaction: OpenTransaction, batch: readonly Item[]) => Promise<Result>,
+  { signal }: CallOptions,
+): AsyncGenerator<Result> {
+  const waiting: Item[] = [];
+  let size = FIRST_ITEMS;
+  let growth = 2;
+  const halve = (): void => {
+    size = Math.ceil(Math.min(size, waiting.length) / 2);
+    growth = CAUTIOUS_GROWTH;
+  };
+  const commitFirst = async (): Promise<Result> => {
+    for (;;) {
+      let runs = 0;
+      const run = (transaction: OpenTransaction): Promise<Result> => {
+        runs += 1;
+        if (runs > 1) halve();
+        return body(transaction, waiting.slice(0, size));
+      };
+      try {
+        const result = await retryOnConflict(store, run, { signal });
+        const { length } = waiting.splice(0, size);
+        const fitting = Math.floor((TARGET_BYTES * length) / Math.max(1, result.bytes));
+        size = Math.max(1, Math.min(Math.ceil(size * growth), fitting, ITEMS_MAX));
+        return result;
+      } catch (error) {
+        if (!(error instanceof RefusedError)) throw error;
+        const isTooLarge = error.code === 'requestTooLarge' || error.code === 'tooManyOperations';
+        if (isTooLarge && Math.min(size, waiting.length) > 1) halve();
+        // The lease of an entry has expired, so that entry is about to be deleted.
+        else if (error.code === 'leaseNotFound') await store.clock.wait(RETRY_MS, signal);
+        else throw error;
+      }
+    }
+  };
+  for await (const item of items) {
+    waiting.push(item);
+    while (waiting.length >= size) yield await commitFirst();
+  }
+  while (waiting.length > 0) yield await commitFirst();
+}

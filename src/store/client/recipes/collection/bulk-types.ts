@@ -1,0 +1,30 @@
+/** The public types of `deleteMany` and `updateMany`. */
+import type { CallOptions } from '../../kv/options/call-options.ts';
+import type { InvalidEntryOptions } from './entry-codec.ts';
+import type { UpdateOptions } from './write-options.ts';
+
+export interface BulkOptions extends CallOptions {
+  /** Allows a query that selects every entry, which is otherwise refused. Default: false. */
+  readonly all?: boolean | undefined;
+  /** Called, and awaited, after each batch, with the numbers of matching and of changed entries so far. */
+  readonly onProgress?: ((progress: { readonly matched: number; readonly changed: number }) => unknown) | undefined;
+}
+
+export type BulkUpdateOptions = BulkOptions & InvalidEntryOptions & Pick<UpdateOptions, 'repair'>;
+
+/**
+ * Changes the entries that match a query, in batches. Each batch is a transaction, and the call as a whole is not: after
+ * an error or an abort, the earlier batches stay. An entry is changed only if it still matches in its batch.
+ */
+export interface BulkWriter<Input, Output, Query> {
+  /** Deletes the matching entries, also those that fail the schema. Resolves with their number. */
+  deleteMany(query: Query & BulkOptions): Promise<number>;
+  /**
+   * Like `update` for each matching entry, except that the entry keeps its TTL or lease. Resolves with the number of
+   * entries whose stored value has changed. Make `change` idempotent, so that an interrupted call can be repeated.
+   */
+  updateMany(
+    query: Query & BulkUpdateOptions,
+    change: (value: Output, key: string) => Input | Promise<Input>,
+  ): Promise<number>;
+}

@@ -1,0 +1,158 @@
+/** What does not depend on the backend. `collection.suite.ts` has the rest. */
+import assert from 'node:assert/strict';
+import { after, beforeEach, test } from 'node:test';
+import { z } from 'zod';
+import { BackedStore } from '../../backed-store.ts';
+import { EmbeddedBackend } from '../../backends/embedded.ts';
+import { outliving } from '../embedded.fixture.ts';
+
+const backend = await EmbeddedBackend.start(null, 'a');
+const other = new BackedStore(backend);
+const writes = (request) => ['put', 'delete'].includes(request.type) || (request.success?.some(writes) ?? false);
+/** Runs before each write of `store`. */
+let onWrite = () => {};
+const store = new BackedStore({
+  ...outliving(backend),
+  async call(request, signal) {
+    if (writes(request)) await onWrite();
+    return backend.call(request, signal);
+  },
+});
+after(() => other.close());
+beforeEach(() => {
+  onWrite = () => {};
+  return other.delete({ prefix: '' });
+});
+
+const Task = z.object({ at: z.number(), visits: z.number().default(0), text: z.string().optional() });
+const indexes = { at: { fields: ['at'] } };
+const tasks = store.collection('t/', Task, { indexes });
+const otherTasks = other.collection('t/', Task, { indexes });
+const byTime = tasks.index('at');
+const keyOf = (at) => String(1_000 + at);
+const visit = (task) => ({ ...task, visits: task.visits + 1 });
+const visitCounts = async () => new Set(await Array.fromAsync(tasks.list(), ({ value }) => value.visits));
+const fill = (length, text) => Promise.all(Array.from({ length }, (_, at) => otherTasks.put(keyOf(at), { at, text })));
+
+function beforeFirstWrite(work) {
+  onWrite = () => {
+    onWrite = () => {};
+    return work();
+  };
+}
+
+test('a query that may select more than was meant is refused, and changes nothing', async () => {
+  await fill(3);
+  const common = [undefined, null, 'a', {}, { all: false }, { all: 'yes' }, { prefix: '' }, { from: '' }];
+  const unknown = ['limit', 'filter', 'dryRun', 'cursor', 'revision'].map((name) => ({ all: true, [name]: 1 }));
+  const byKey = [{ where: { at: 1 } }, { from: '1', to: undefined }, { to: null }, { to: 2_000 }, { to: new Date() }];
+  const byIndex = [
+    ...[{ where: {} }, { where: undefined, from: 0 }, { where: { at: undefined } }, { from: 0, to: undefined }],
+    ...[{ to: new Date() }, { to: '5' }, { from: 0, to: new Date() }, { from: true }, { to: new Date('never') }],
+  ];
+  for (const [target, queries] of [
+    [tasks, byKey],
+    [byTime, byIndex],
+  ]) {
+    for (const query of [...common, ...unknown, { all: true, onProgress: 1 }, ...queries]) {
+      await assert.rejects(target.deleteMany(query), { code: 'invalidArgument' }, JSON.stringify(query));
+      await assert.rejects(target.updateMany(query, visit), { code: 'invalidArgument' }, JSON.stringify(query));
+    }
+    await assert.rejects(target.updateMany({ all: true }, { visits: 1 }), /a function/);
+  }
+  assert.deepEqual([await tasks.count(), await visitCounts()], [3, new Set([0])]);
+});
+
+test('an index that is not ready is refused, and an empty collection is not', async () => {
+  assert.equal(await byTime.deleteMany({ to: new Date() }), 0);
+  await other.put('t/raw', '{"at":1}');
+  await assert.rejects(byTime.deleteMany({ to: 5 }), { code: 'indexNotReady' });
+});
+
+test('an update visits each entry once, although it moves entries ahead and the history is compacted', async () => {
+  await fill(60);
+  onWrite = async () => other.compact((await other.put('x', '')).revision);
+  assert.equal(await byTime.updateMany({ from: 0 }, (task) => visit({ ...task, at: task.at + 1_000 })), 60);
+  assert.deepEqual(await visitCounts(), new Set([1]));
+  assert.equal(await byTime.count({ from: 1_000, verify: false }), 60);
+});
+
+test('an entry is changed only if it still matches, wherever in the range it has moved', async () => {
+  await fill(60);
+  beforeFirstWrite(async () => {
+    for (const at of [0, 40]) await otherTasks.put(keyOf(at), { at: 500 });
+    await otherTasks.put(keyOf(41), { at: -1 });
+    await otherTasks.delete(keyOf(42));
+  });
+  assert.equal(await byTime.deleteMany({ to: 100 }), 57);
+  assert.deepEqual(await Array.fromAsync(tasks.list(), ({ key }) => key), [keyOf(0), keyOf(40)]);
+});
+
+test('a call ends although entries are added faster than it deletes them', async () => {
+  await fill(20);
+  let added = 20;
+  onWrite = () => Promise.all(Array.from({ length: 20 }, () => otherTasks.put(keyOf(added++), { at: added })));
+  assert.equal(await tasks.deleteMany({ all: true }), 20);
+});
+
+test('a conflict repeats fewer entries each time', async () => {
+  await fill(8);
+  const runs = [];
+  let conflicts = 3;
+  onWrite = () => conflicts-- > 0 && otherTasks.put(keyOf(0), { at: 0 });
+  await tasks.updateMany({ all: true }, (task, key) => runs.push(key) && visit(task));
+  assert.deepEqual([runs.length, await visitCounts()], [8 + 4 + 2 + 8, new Set([1])]);
+});
+
+test('large values are split over requests that fit, and one that is too large fails the call', async () => {
+  await fill(10, 'x'.repeat(400_000));
+  assert.equal(await tasks.updateMany({ all: true }, visit), 10);
+  const grow = (task) => ({ ...task, text: 'x'.repeat(2_000_000) });
+  await assert.rejects(tasks.updateMany({ all: true }, grow), { code: 'requestTooLarge' });
+});
+
+test('progress is reported for each batch, an abort keeps the finished batches, and a repeat skips them', async () => {
+  await fill(40);
+  const cancel = new AbortController();
+  const markDone = (task) => ({ ...task, visits: 1 });
+  const interrupted = tasks.updateMany(
+    { all: true, signal: cancel.signal, onProgress: () => cancel.abort() },
+    markDone,
+  );
+  await assert.rejects(interrupted, { name: 'AbortError' });
+  const reports = [];
+  assert.equal(await tasks.updateMany({ all: true, onProgress: (report) => reports.push(report) }, markDone), 32);
+  assert.deepEqual(
+    [reports[0], reports.at(-1)],
+    [
+      { matched: 8, changed: 0 },
+      { matched: 40, changed: 32 },
+    ],
+  );
+});
+
+test('an entry that fails the schema is refused, reported or repaired, and is deleted like any other', async () => {
+  await fill(2);
+  await other.put('t/old', '{"time":7}');
+  await other.put('t/text', 'no JSON');
+  await assert.rejects(tasks.updateMany({ all: true }, visit), { code: 'invalidValue' });
+  const invalid = [];
+  const query = { all: true, onInvalid: (_, { key }) => invalid.push(key) };
+  assert.equal(await tasks.updateMany(query, visit), 2);
+  assert.equal(await tasks.updateMany({ ...query, repair: ({ time }) => ({ at: time }) }, (task) => task), 1);
+  assert.deepEqual([invalid, await byTime.count({ where: { at: 7 } })], [['old', 'text', 'text'], 1]);
+  await assert.rejects(
+    tasks.updateMany(query, () => ({ at: 'never' })),
+    { code: 'invalidValue' },
+  );
+  assert.equal(await tasks.deleteMany({ from: 'a' }), 2);
+});
+
+test('an entry whose lease ends during its batch is not brought back', async () => {
+  await fill(2);
+  const lease = await other.lease(600);
+  await otherTasks.put('leased', { at: 5 }, { lease });
+  beforeFirstWrite(() => lease[Symbol.asyncDispose]());
+  assert.equal(await byTime.updateMany({ all: true }, visit), 2);
+  assert.equal(await tasks.get('leased'), null);
+});

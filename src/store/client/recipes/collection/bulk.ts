@@ -1,0 +1,184 @@
+/**
+ * `deleteMany` and `updateMany`.
+ *
+ *   1. Scan a snapshot for the keys of the matching entries. So the call ends however fast entries are added, and an entry
+ *      that moves in the index is found once. After a compaction, the scan continues at the latest revision.
+ *   2. In a transaction for each batch of keys, read the entries again, and change those that still match.
+ */
+import { toByteString } from '../../../api/byte-string.ts';
+import { describe, toKey } from '../../kv/bytes.ts';
+import { InvalidArgumentError, InvalidValueError } from '../../kv/errors.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
+import type { CallOptions } from '../../kv/options/call-options.ts';
+import type { OptionNames } from '../../kv/options/unknown-options.ts';
+import type { Selection } from '../../kv/selection.ts';
+import { asWrite } from '../../kv/transact/outside-writes.ts';
+import type { OpenTransaction } from '../../kv/transact/transact.ts';
+import { commitInBatches } from './batches.ts';
+import type { BulkOptions, BulkUpdateOptions, BulkWriter } from './bulk-types.ts';
+import { type Entry, type EntryCodec, jsonOrText } from './entry-codec.ts';
+import type { EntryWriter } from './entry-writer.ts';
+import { isSameKey } from './indexes/layout.ts';
+import { isFields } from './merge-update.ts';
+import { parseQuery, type QueryCall, type QueryTarget } from './parse-query.ts';
+import type { UncheckedQuery } from './query-range.ts';
+
+/** The entries of a collection, selected by key or by an index. */
+export interface BulkTarget extends QueryTarget {
+  /** Whether `entryKeys` can yield a key twice. */
+  readonly mayRepeat: boolean;
+  /** @throws InvalidArgumentError if a bound has another type than the values with which it is compared */
+  checkBounds(query: UncheckedQuery, options: CallOptions): Promise<void>;
+  /** Yields the store's keys of the entries in the range, and possibly of others. */
+  entryKeys(keys: Selection, options: CallOptions): AsyncIterable<Uint8Array>;
+  isInRange(entry: KeyValue, keys: Selection): boolean;
+}
+
+/** What a batch has done to one entry. */
+type Outcome = 'changed' | 'unchanged' | InvalidValueError;
+
+interface BulkCall {
+  readonly query: UncheckedQuery;
+  readonly keys: Selection | null;
+  readonly options: BulkUpdateOptions;
+  /** Whether the call must remember its entries, so that it changes none twice. */
+  readonly skipsRepeats: boolean;
+  apply(transaction: OpenTransaction, key: string, kv: KeyValue): Promise<Outcome>;
+}
+
+const BULK_OPTIONS: OptionNames<BulkOptions> = { all: true, onProgress: true, signal: true };
+const UPDATE_OPTIONS: OptionNames<BulkUpdateOptions> = { ...BULK_OPTIONS, onInvalid: true, repair: true };
+const DELETE_MANY: QueryCall = { name: 'deleteMany', optionNames: BULK_OPTIONS, unknownOptions: 'refuse' };
+const UPDATE_MANY: QueryCall = { name: 'updateMany', optionNames: UPDATE_OPTIONS, unknownOptions: 'refuse' };
+
+export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, UncheckedQuery> {
+  readonly #store: KeyValueStore;
+  readonly #codec: EntryCodec<Input, Output>;
+  readonly #writer: EntryWriter;
+  readonly #target: BulkTarget;
+
+  constructor(store: KeyValueStore, codec: EntryCodec<Input, Output>, writer: EntryWriter, target: BulkTarget) {
+    this.#store = store;
+    this.#codec = codec;
+    this.#writer = writer;
+    this.#target = target;
+  }
+
+  async deleteMany(query: UncheckedQuery & BulkOptions = {}): Promise<number> {
+    const apply: BulkCall['apply'] = async (transaction, key) => {
+      await this.#writer.write(transaction, key, null);
+      return 'changed';
+    };
+    const call = { ...this.#parse(DELETE_MANY, query), skipsRepeats: false, apply };
+    return await asWrite(this.#store, 'deleteMany() or updateMany()', () => this.#run(call));
+  }
+
+  async updateMany(
+    query: UncheckedQuery & BulkUpdateOptions,
+    change: (value: Output, key: string) => Input | Promise<Input>,
+  ): Promise<number> {
+    if (typeof change !== 'function')
+      throw new InvalidArgumentError(
+        `updateMany() takes a query, and a function that returns an entry's new value: got ${describe(change)}`,
+      );
+    const parsed = this.#parse(UPDATE_MANY, query);
+    const { onInvalid, repair } = parsed.options;
+    const apply: BulkCall['apply'] = async (transaction, key, kv) => {
+      let isStoredValueValid = false;
+      const changeValue = (value: Output | null): Input | Promise<Input> => {
+        isStoredValueValid = true;
+        return change(value as Output, key); // null only if the schema accepts that
+      };
+      try {
+        const encoded = await this.#codec.updated(key, kv, changeValue, repair);
+        if (encoded.text === kv.valueText) return 'unchanged';
+        await this.#writer.write(transaction, key, { ...encoded, expiry: { lease: kv.lease } });
+        return 'changed';
+      } catch (error) {
+        if (error instanceof InvalidValueError && !isStoredValueValid && onInvalid !== undefined) return error;
+        throw error;
+      }
+    };
+    const call = { ...parsed, skipsRepeats: this.#target.mayRepeat, apply };
+    return await asWrite(this.#store, 'deleteMany() or updateMany()', () => this.#run(call));
+  }
+
+  #parse(call: QueryCall, query: UncheckedQuery & BulkUpdateOptions): Pick<BulkCall, 'query' | 'keys' | 'options'> {
+    const { range, options } = parseQuery(this.#target, call, query);
+    requireExplicitSelection(call.name, query);
+    for (const name of ['onProgress', 'onInvalid', 'repair'] as const)
+      if (options[name] !== undefined && typeof options[name] !== 'function')
+        throw new InvalidArgumentError(`"${name}" must be a function: got ${describe(options[name])}`);
+    return { query, keys: range.keys, options };
+  }
+
+  async #run(call: BulkCall): Promise<number> {
+    const { query, keys, options } = call;
+    const { signal, onProgress, onInvalid } = options;
+    await this.#target.checkBounds(query, { signal });
+    if (keys === null) return 0;
+    const found = this.#target.entryKeys(keys, { signal });
+    const body = async (transaction: OpenTransaction, batch: readonly Uint8Array[]) => {
+      const outcomes: { kv: KeyValue; outcome: Outcome }[] = [];
+      let bytes = 0;
+      for (const kv of await transaction.getMany(withoutRepeats(batch))) {
+        bytes += kv?.value.length ?? 0;
+        if (kv === null || !this.#target.isInRange(kv, keys) || (await this.#codec.isLock(kv))) continue;
+        outcomes.push({ kv, outcome: await call.apply(transaction, this.#keyOf(kv), kv) });
+      }
+      return { outcomes, bytes };
+    };
+    let matched = 0;
+    let changed = 0;
+    const batches = commitInBatches(this.#store, call.skipsRepeats ? firstOccurrences(found) : found, body, { signal });
+    for await (const { outcomes } of batches) {
+      for (const { kv, outcome } of outcomes) {
+        matched += 1;
+        if (outcome === 'changed') changed += 1;
+        else if (outcome !== 'unchanged') await onInvalid?.(outcome, this.#invalidEntry(kv));
+      }
+      await onProgress?.({ matched, changed });
+    }
+    return changed;
+  }
+
+  #keyOf({ key, keyText }: KeyValue): string {
+    if (isSameKey(toKey(keyText), key)) return keyText.slice(this.#codec.prefix.length);
+    throw new InvalidValueError(keyText, [{ message: 'the key is not valid UTF-8: delete it with store.delete()' }]);
+  }
+
+  #invalidEntry(kv: KeyValue): Entry<unknown> {
+    return { key: this.#keyOf(kv), value: jsonOrText(kv), revision: kv.modRevision };
+  }
+}
+
+/** A missing variable must not widen a delete, as `{ to: undefined }` or `{ prefix: '' }` would. */
+function requireExplicitSelection(call: string, query: UncheckedQuery & BulkOptions): void {
+  for (const name of ['from', 'to', 'prefix', 'where'] as const)
+    if (name in query && (query[name] === undefined || query[name] === null))
+      throw new InvalidArgumentError(
+        `in ${call}(), "${name}" is ${query[name]}: give it a value, or leave it out to select without it`,
+      );
+  const { all = false, from = '', to, prefix = '', where = {} } = query;
+  if (typeof all !== 'boolean') throw new InvalidArgumentError(`"all" must be true or false: got ${describe(all)}`);
+  const hasFields = isFields(where) && Object.keys(where).length > 0;
+  if (all || from !== '' || to !== undefined || prefix !== '' || hasFields) return;
+  throw new InvalidArgumentError(
+    `this query of ${call}() selects every entry: narrow it, or pass { all: true } if you mean that`,
+  );
+}
+
+function withoutRepeats(keys: readonly Uint8Array[]): Uint8Array[] {
+  return [...new Map(keys.map((key) => [toByteString(key), key])).values()];
+}
+
+async function* firstOccurrences(keys: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const seen = new Set<string>();
+  for await (const key of keys) {
+    const name = toByteString(key);
+    if (seen.has(name)) continue;
+    seen.add(name);
+    yield key;
+  }
+}

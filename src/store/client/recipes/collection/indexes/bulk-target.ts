@@ -1,0 +1,55 @@
+/** Selects the entries of `deleteMany` and `updateMany` by an index. */
+import { toByteString } from '../../../../api/byte-string.ts';
+import { includes, spanOf } from '../../../../api/span.ts';
+import { describe } from '../../../kv/bytes.ts';
+import { InvalidArgumentError } from '../../../kv/errors.ts';
+import type { KeyValueStore } from '../../../kv/key-value-store.ts';
+import type { CallOptions } from '../../../kv/options/call-options.ts';
+import { scan } from '../../../kv/scan.ts';
+import { toKeyRange } from '../../../kv/selection.ts';
+import type { BulkTarget } from '../bulk.ts';
+import { jsonOrText } from '../entry-codec.ts';
+import { lastKeyRead, snapshotsOf } from '../snapshot.ts';
+import type { IndexDefinitions } from './definitions.ts';
+import { asStored } from './encoding.ts';
+import type { IndexLayout } from './layout.ts';
+import { encodeWhere, indexOrdering } from './lookups.ts';
+
+const TYPES = ['boolean', 'number', 'string'];
+
+export function indexTarget(store: KeyValueStore, definitions: IndexDefinitions, index: IndexLayout): BulkTarget {
+  const { optionNames, rangeOf } = indexOrdering(definitions, index);
+  const requireReady = (options: CallOptions): Promise<void> =>
+    snapshotsOf(store).run(options, async (reader) => {
+      const [stored = null] = await reader.getMany([definitions.key]);
+      await definitions.requireReady(reader, index, stored);
+    });
+  return {
+    optionNames,
+    rangeOf,
+    mayRepeat: true,
+    async checkBounds(query, options) {
+      const bounds = (['from', 'to', 'prefix'] as const).filter((name) => name in query);
+      if (bounds.length === 0) return;
+      const base = index.rowPrefix + encodeWhere(index, query.where ?? {}).join('');
+      const stored: string[] = [];
+      for (const type of TYPES)
+        if (await lastKeyRead(store, { prefix: base + type[0] }, { limit: 1, ...options })) stored.push(type);
+      const wrong = bounds.find((name) => !stored.includes(typeof asStored(query[name])));
+      if (wrong === undefined || stored.length === 0) return;
+      throw new InvalidArgumentError(
+        `"${wrong}" must be a ${stored.join(' or a ')}, like the values of ${index.title}: got ${describe(query[wrong])}`,
+      );
+    },
+    async *entryKeys(keys, options) {
+      await requireReady(options);
+      for await (const row of scan(store, keys, options)) yield index.entryKeyOf(row);
+      // If the index was dropped meanwhile, rows may have been missing.
+      await requireReady(options);
+    },
+    isInRange(entry, keys) {
+      const rowKey = index.rowKey(entry.key, jsonOrText(entry));
+      return rowKey !== null && includes(spanOf(toKeyRange(keys)), toByteString(rowKey));
+    },
+  };
+}
