@@ -21,12 +21,16 @@ const Order = OrderRequest.extend({
   state: z.enum(['placed', 'paid', 'shipped', 'cancelled']),
 });
 
+/** A recent order is kept, because its steps may still be running. */
+const RECENT_MS = 30 * 24 * 60 * 60 * 1_000;
+
 export function orderCollection(store) {
   return store.collection('orders/', Order, { indexes: { byCustomer: { fields: ['customer', 'placedAt'] } } });
 }
 
 export function openOrders(store, providerUrl) {
   const orders = orderCollection(store);
+  const byCustomer = orders.index('byCustomer');
   const patient = { attempts: 1_000, backoffMaxMs: 5_000, keepResultsMs: 60_000 };
   const payments = store.queue('payments', { ...patient, deadLetter: 'cancellations' });
   const shipments = store.queue('shipments', { ...patient, deadLetter: 'cancellations' });
@@ -45,10 +49,18 @@ export function openOrders(store, providerUrl) {
     });
   }
 
-  /** Returns a page of a customer's orders, newest first, and the cursor of the next page or null. */
+  /** Returns a page of a customer's orders, newest first, the cursor of the next page or null, and their total number. */
   async function list(customer, cursor) {
-    const page = await orders.index('byCustomer').page({ where: { customer }, order: 'descend', limit: 10, cursor });
-    return { orders: page.entries.map(({ key, value }) => ({ id: key, ...value })), cursor: page.cursor };
+    const [page, total] = await Promise.all([
+      byCustomer.page({ where: { customer }, order: 'descend', limit: 10, cursor }),
+      byCustomer.count({ where: { customer }, verify: false }),
+    ]);
+    return { orders: page.entries.map(({ key, value }) => ({ id: key, ...value })), cursor: page.cursor, total };
+  }
+
+  /** Deletes a customer's old orders, and returns their number. After an interruption, it can be called again. */
+  function deleteHistory(customer) {
+    return byCustomer.deleteMany({ where: { customer }, to: Date.now() - RECENT_MS });
   }
 
   /** A job runs at least once, so each call needs an idempotency key, by which the provider recognizes a repeat. */
@@ -63,10 +75,10 @@ export function openOrders(store, providerUrl) {
     if (!response.ok) throw new Error(`the provider answered ${response.status}`);
   }
 
-  /** Returns false if the order has moved on, as when an operator retries a failed job of a cancelled order. */
+  /** Returns false if the order has moved on or is deleted, as when an operator retries a failed job of a cancelled order. */
   async function advance(tx, id, { from, to }) {
-    const { value: current } = await orders.in(tx).get(id);
-    if (!from.includes(current.state)) return false;
+    const current = await orders.in(tx).get(id);
+    if (!from.includes(current?.value.state)) return false;
     await orders.in(tx).update(id, (order) => ({ ...order, state: to }));
     return true;
   }
@@ -98,5 +110,5 @@ export function openOrders(store, providerUrl) {
     return [payments.work(pay, options), shipments.work(ship, options), cancellations.work(cancel, options)];
   }
 
-  return { place, list, get: async (id) => (await orders.get(id))?.value, startWorkers };
+  return { place, list, deleteHistory, get: async (id) => (await orders.get(id))?.value, startWorkers };
 }

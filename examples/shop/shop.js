@@ -29,6 +29,10 @@ app.get('/customers/:customer/orders', async (request, response) => {
   response.json(await orders.list(request.params.customer, request.query.cursor));
 });
 
+app.delete('/customers/:customer/orders', async (request, response) => {
+  response.json({ deleted: await orders.deleteHistory(request.params.customer) });
+});
+
 // A linearizable read succeeds only while this instance reaches a majority of the store.
 app.get('/ready', async (_request, response) => {
   await store.get('ready', { signal: AbortSignal.timeout(1_000) });

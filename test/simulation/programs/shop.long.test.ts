@@ -58,10 +58,24 @@ describe('the example shop', () => {
     assert.deepEqual([status, stderr], [0, '']);
   });
 
+  it("counts a customer's orders, and deletes only her old ones", () => {
+    const scenario = `
+      const { orderCollection } = await import('./orders.js');
+      await simulate({ seed: 1, faults: [], setup }, async () => {
+        for (const [id, customer, placedAt] of [['old', 'ada', 0], ['new', 'ada', Date.now()], ['other', 'bob', 0]])
+          await orderCollection(store).put(id, { ...PLAIN, customer, placedAt, state: 'shipped' });
+        const call = async (method) => (await fetch('http://shop-1:3000/customers/ada/orders', { method })).json();
+        assert.deepEqual([(await call('GET')).total, await call('DELETE')], [2, { deleted: 1 }]);
+        assert.deepEqual(await Array.fromAsync(orderCollection(store).list(), ({ key }) => key), ['new', 'other']);
+      });`;
+    const { status, stderr } = simulateCopy({ 'simulation.js': [/await simulate\(.*/s, scenario] });
+    assert.deepEqual([status, stderr], [0, '']);
+  });
+
   const mistakes = [
     ["without the charge's idempotency key", [/, { 'idempotency-key': `charge.*` }/, ''], /was charged [2-9] times/],
     ['if it returns no stock', [/tx.add\(.*job.value.quantity\);/, ''], /lamps are sold/],
-    ['if it cancels an order twice', ['if (!from.includes(current.state)) return false;', ''], /lamps are sold/],
+    ['if it cancels an order twice', ['if (!from.includes(current?.value.state)) return false;', ''], /lamps are sold/],
   ] as const;
   for (const [mistake, edit, failure] of sample(mistakes, (_, index) => index < 2)) {
     it(`fails with the default seeds ${mistake}`, () => {
