@@ -153,7 +153,7 @@ export class ProgramMachine {
   }
 
   #createProgram(incarnation: Incarnation, count: number, { file, parent, onExit }: MachineCode): Program {
-    const { simulation, loop, plan, aliases, members, isFirst, record, wake } = this.#context();
+    const { simulation, loop, plan, aliases, members, isFirst, record } = this.#context();
     const program = new Program({
       host: incarnation.host,
       loop,
@@ -179,7 +179,8 @@ export class ProgramMachine {
     const open = async (settings: OpenSettings): Promise<Store> => {
       await incarnation.clock.wait(0); // the test's function starts before its machine boots
       assert(this.#machine !== null, `machine ${this.name} must have booted`);
-      return this.#context().stores.open(settings, { program, incarnation, machine: this.#machine, wake });
+      const context = this.#context();
+      return context.stores.open(settings, { program, incarnation, machine: this.#machine, context });
     };
     const connect = (settings: ConnectSettings): Store => {
       const known = members.map(clientAddress);

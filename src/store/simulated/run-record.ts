@@ -4,6 +4,7 @@ import type { NetworkPacket } from '../../runtimes/programs/network/packet.ts';
 import type { TriggeredFault } from '../../runtimes/sim/aimed-faults.ts';
 import type { Fault } from '../../runtimes/sim/faults.ts';
 import type { Packet } from './connection.ts';
+import type { Content } from './report/transfer.ts';
 
 /** Random loss, duplication and reordering of the packets between programs, for as long as faults last. */
 interface UnreliableNetwork {
@@ -42,6 +43,12 @@ export type PlannedFault = (MachineFault<Fault | TriggeredFault> | Condition) & 
 /** A packet that a program's machine sends or receives. The sender's and the receiver's events share the object. */
 export type AnyPacket = Packet | NetworkPacket;
 
+/** What passes between a program and its embedded store. No packet carries it. */
+export type EmbeddedMessage =
+  | { readonly role: 'request' | 'message'; readonly content: Content }
+  /** `request` is the object in the request's own event. */
+  | { readonly role: 'response'; readonly content: Content; readonly request: EmbeddedMessage };
+
 export type Happening = {
   readonly machine: NodeId;
 } /** With `isReboot`, the machine only restarts a program that has exited. */ & (
@@ -51,6 +58,7 @@ export type Happening = {
   | { readonly type: 'output'; readonly stream: 'stdout' | 'stderr'; readonly text: string }
   | { readonly type: 'send'; readonly to: NodeId; readonly packet: AnyPacket }
   | { readonly type: 'receive'; readonly from: NodeId; readonly packet: AnyPacket }
+  | { readonly type: 'embedded'; readonly message: EmbeddedMessage }
 );
 
 /** `atMs` is virtual time since the start of the run. The messages between members are not recorded. */

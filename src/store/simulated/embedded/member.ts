@@ -1,21 +1,34 @@
 import { type Address, address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
 import type { Message } from '../../../kernel/process.ts';
+import { isError } from '../../../kernel/realms.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Program } from '../../../runtimes/programs/program.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend, StoreStatus } from '../../client/backends/backend.ts';
 import type { Clock } from '../../client/kv/clock.ts';
 import { DirectoryError } from '../../client/kv/errors.ts';
-import { isReadOnly } from '../../machine/validate.ts';
+import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
 import { watchParts } from '../../server/keyspace/watch-parts.ts';
 import { Lifecycle } from '../../server/lifecycle.ts';
 import { RunningMember } from '../../server/member/member.ts';
 import { defineMemberNode } from '../../server/member/node-definition.ts';
 import type { MemberOptions } from '../../server/member/options.ts';
+import { AIMED_DELAY_MS } from '../faults/plan.ts';
 import type { Incarnation } from '../incarnation.ts';
 import { type HostingMachine, IO } from '../machine.ts';
 import { memberNode, serveClients } from '../member.ts';
+import type { RunContext } from '../program-machine.ts';
+import {
+  contentOfFailure,
+  contentOfRequest,
+  contentOfResponse,
+  contentOfWatch,
+  contentOfWatchEvents,
+  OK,
+} from '../report/store-content.ts';
+import type { Content } from '../report/transfer.ts';
+import type { EmbeddedMessage } from '../run-record.ts';
 import type { SimulatedDirectory } from './directory.ts';
 
 /** What a member sends to the port of another. `closed` stands for the end of their connection. */
@@ -28,7 +41,7 @@ export interface Opener {
   readonly program: Program;
   readonly incarnation: Incarnation;
   readonly machine: HostingMachine;
-  readonly wake: () => void;
+  readonly context: Pick<RunContext, 'wake' | 'record' | 'plan'>;
 }
 
 /** The real member inside a simulated program, from `open()` until it is closed or the program ends. */
@@ -77,13 +90,31 @@ export class EmbeddedMember implements Backend {
     else this.#notify(() => this.member.onExternalMessage(process, from, received.message));
   }
 
-  readonly call: Backend['call'] = (request, signal) => {
-    if (!isReadOnly(request)) this.#opener.incarnation.onStoreWrite();
-    return this.member.call(request, signal === undefined ? {} : { signal });
+  readonly call: Backend['call'] = async (request, signal) => {
+    const { context, machine } = this.#opener;
+    const respond = this.#recordRequest(contentOfRequest(request));
+    if (!isReadOnly(request)) context.plan.onSend(machine.id, 'write');
+    try {
+      const response = await this.member.call(request, signal === undefined ? {} : { signal });
+      respond(contentOfResponse(response));
+      // A fault that is aimed at the commit must strike before the program can act on the result.
+      if (!isIdempotent(request) && context.plan.onSend(machine.id, 'commit'))
+        await this.clock.wait(2 * AIMED_DELAY_MS);
+      return response;
+    } catch (error) {
+      respond(contentOfFailure(isError(error) ? error.message : String(error)));
+      throw error;
+    }
   };
 
   async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
-    for await (const part of watchParts(this.member.watches, request, signal)) yield toWatchResponse(part);
+    this.#recordRequest(contentOfWatch(request))(OK);
+    for await (const part of watchParts(this.member.watches, request, signal)) {
+      const response = toWatchResponse(part);
+      const { events } = response;
+      if (events.length > 0) this.#record({ role: 'message', content: contentOfWatchEvents(events) });
+      yield response;
+    }
   }
 
   async status(): Promise<StoreStatus> {
@@ -107,9 +138,21 @@ export class EmbeddedMember implements Backend {
     this.#stop();
   }
 
+  /** Returns the function that records the response. */
+  #recordRequest(content: Content): (response: Content) => void {
+    const request = { role: 'request', content } as const;
+    this.#record(request);
+    return (response) => this.#record({ role: 'response', content: response, request });
+  }
+
+  #record(message: EmbeddedMessage): void {
+    const { program, machine, context } = this.#opener;
+    if (program.isAlive) context.record({ type: 'embedded', machine: machine.id, message });
+  }
+
   #notify(callback: () => void): void {
     if (!this.#isRunning) return;
-    this.#opener.wake();
+    this.#opener.context.wake();
     this.#opener.program.call(callback);
   }
 

@@ -43,10 +43,10 @@ const AIMED_COUNT_MAX = 3;
 const AIMED_SEND_MAX = 100;
 const AIMED_MS_MIN = 100;
 /** Time from a send to the fault that is aimed at it. The packet has then left, and no reply can have arrived. */
-const AIMED_DELAY_MS = 0.002;
+export const AIMED_DELAY_MS = 0.002;
 
-/** A TCP write, a UDP datagram, or a write to the store. */
-export type SendType = 'segment' | 'datagram' | 'write';
+/** A TCP write, a UDP datagram, a write to the store, or the result of a write that an embedded store has committed. */
+export type SendType = 'segment' | 'datagram' | 'write' | 'commit';
 
 /** How a machine's code starts: from a file, from a function, or as a client that the test itself calls. */
 export type MachineType = 'file' | 'function' | 'client';
@@ -137,19 +137,22 @@ export class FaultPlan {
     if (this.#simulation !== null && this.#kinds.length > 0) this.#planMachine(this.#simulation, name, type);
   }
 
-  /** Counts a machine's send, and starts the fault that is aimed at it. */
-  onSend(machine: NodeId, type: SendType): void {
+  /** Counts a machine's send, and starts the fault that is aimed at it. Returns whether there is one. */
+  onSend(machine: NodeId, type: SendType): boolean {
     const simulation = this.#simulation;
-    if (simulation === null) return;
+    if (simulation === null) return false;
     const nth = (this.#sendCounts.get(`${machine} ${type}`) ?? 0) + 1;
     this.#sendCounts.set(`${machine} ${type}`, nth);
+    // Only a machine that embeds a store gets these faults, so that a report counts none without effect.
+    if (type === 'commit' && nth === 1) this.#aimAtStore(machine, type);
     const fault = this.#aimed.get(`${machine} ${type} ${nth}`);
-    if (fault === undefined || !('forMs' in fault)) return;
+    if (fault === undefined || !('forMs' in fault)) return false;
     simulation.after(AIMED_DELAY_MS, () => {
       const atMs = simulation.nowMs;
       const forMs = Math.min(fault.forMs, this.#untilMs - atMs);
       if (forMs > 0) this.#start(simulation, { ...fault, atMs, forMs });
     });
+    return true;
   }
 
   /** Returns how long a machine's program takes to start now. */
@@ -205,7 +208,12 @@ export class FaultPlan {
       if (type === 'file' && this.#kinds.includes('crashes')) this.#schedule(simulation, `${name} stops`, stops);
       if (this.#kinds.includes('clocks')) this.#schedule(simulation, `${name} clock`, steps);
     }
-    if (this.#options.aimAtWrites ?? type === 'file') this.#aim(name, 'write', type);
+    this.#aimAtStore(name, 'write');
+  }
+
+  #aimAtStore(name: NodeId, sendType: 'write' | 'commit'): void {
+    const type = this.#machines.get(name);
+    if (type !== undefined && (this.#options.aimAtWrites ?? type === 'file')) this.#aim(name, sendType, type);
   }
 
   /**

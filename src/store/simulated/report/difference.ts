@@ -64,6 +64,8 @@ function describeAt(run: RunRecord, index: number): readonly [lead: string, text
       return [`${at} ${event.machine} sent to ${event.to}:`, describePacket(event.packet)];
     case 'receive':
       return [`${at} ${event.machine} received from ${event.from}:`, describePacket(event.packet)];
+    case 'embedded':
+      return [`${at} at the embedded store of ${event.machine}:`, event.message.content.text];
     default:
       return event satisfies never;
   }

@@ -1,6 +1,7 @@
 /** Describes the faults of a run. */
 import type { NodeId } from '../../../kernel/address.ts';
 import { describeFault } from '../../../lab/scenarios/describe-fault.ts';
+import type { MessageSelector } from '../../../runtimes/sim/aimed-faults.ts';
 import type { Condition, MachineFault, PlannedFault, RunRecord } from '../run-record.ts';
 import type { Transfer } from './transfer.ts';
 
@@ -25,30 +26,41 @@ export function machinesOf(fault: PlannedFault): readonly NodeId[] {
 }
 
 /** Returns the faults that have started, in order. */
-export function describeFaults(
-  { faults, events, members }: RunRecord,
-  transfers: readonly Transfer[],
-): DescribedFault[] {
+export function describeFaults(run: RunRecord, transfers: readonly Transfer[]): DescribedFault[] {
+  const { faults, events } = run;
   const described: DescribedFault[] = faults
     .filter(isCondition)
     .map((fault) => ({ fault, startedIn: -1, text: describeCondition(fault) }));
   for (const [startedIn, event] of events.entries()) {
     if (event.type !== 'fault' || isCondition(event.fault)) continue;
     const { fault, atMs } = event;
-    let text = describeMachineFault({ ...fault, atMs });
-    if ('afterMessage' in fault) {
-      const { from, type } = fault.afterMessage;
-      const sent = transfers.findLast(
-        (each) => each.sentIn < startedIn && each.from === from && members.includes(each.to) === (type === 'write'),
-      );
-      if (sent !== undefined) {
-        const when = atMs - (events[sent.sentIn]?.atMs ?? 0) < AT_ONCE_MS ? 'right after' : 'after';
-        text += `, ${when} ${from} sent ${sent.text} to ${type === 'write' ? 'the store' : sent.to}`;
-      }
-    }
-    described.push({ fault, startedIn, text });
+    const trigger = 'afterMessage' in fault ? describeTrigger(fault.afterMessage, startedIn, run, transfers) : '';
+    described.push({ fault, startedIn, text: describeMachineFault({ ...fault, atMs }) + trigger });
   }
   return described;
+}
+
+/** Names the message at which a fault was aimed, as the end of a sentence. */
+function describeTrigger(
+  { from, type }: MessageSelector,
+  startedIn: number,
+  { events, members }: RunRecord,
+  transfers: readonly Transfer[],
+): string {
+  if (type === 'commit') {
+    const committedIn = ({ response }: Transfer): number => response?.sentIn ?? startedIn;
+    const commits = transfers.filter((each) => each.isEmbedded && each.from === from && committedIn(each) < startedIn);
+    const last = commits.sort((a, b) => committedIn(a) - committedIn(b)).at(-1);
+    return last === undefined ? '' : `, right after ${from} committed ${last.text}`;
+  }
+  const isToStore = ({ to, isEmbedded = false }: Transfer): boolean => isEmbedded || members.includes(to);
+  const sent = transfers.findLast(
+    (each) => each.sentIn < startedIn && each.from === from && isToStore(each) === (type === 'write'),
+  );
+  if (sent === undefined) return '';
+  const delayMs = (events[startedIn]?.atMs ?? 0) - (events[sent.sentIn]?.atMs ?? 0);
+  const when = delayMs < AT_ONCE_MS ? 'right after' : 'after';
+  return `, ${when} ${from} sent ${sent.text} to ${type === 'write' ? 'the store' : sent.to}`;
 }
 
 function describeMachineFault(fault: MachineFault): string {

@@ -105,15 +105,16 @@ function linesByMachine({ events, members }: RunRecord, transfers: readonly Tran
     else if (event.type === 'boot') booted.add(machine);
   }
   for (const transfer of transfers) {
-    const { from, to, sentIn, receivedIn, role, text, response } = transfer;
+    const { from, to, sentIn, receivedIn, role, text, response, isEmbedded = false } = transfer;
     if (role === 'response') continue;
-    const kind = members.includes(from) || members.includes(to) ? 'store' : 'network';
-    const name = (machine: NodeId): string => (members.includes(machine) ? 'store' : machine);
+    const kind = isEmbedded || members.includes(from) || members.includes(to) ? 'store' : 'network';
+    const name = (machine: NodeId): string => (isEmbedded || members.includes(machine) ? 'store' : machine);
     const isTrouble = receivedIn === null || (role === 'request' && !isSuccess(response));
     const sent = `to ${name(to)}: ${text}${outcomeForSender(transfer)}`;
     const shared = { kind, isTrouble, answeredIn: kind === 'network' ? response?.sentIn : undefined } as const;
-    all.push({ machine: from, position: sentIn, text: sent, ...shared });
-    if (receivedIn === null || from === to) continue;
+    const isFromEmbedded = isEmbedded && role === 'message';
+    if (!isFromEmbedded) all.push({ machine: from, position: sentIn, text: sent, ...shared });
+    if (receivedIn === null || (from === to && !isFromEmbedded)) continue;
     const outcome = role === 'request' ? ` → ${response?.text ?? 'no response'}` : '';
     all.push({ machine: to, position: receivedIn, text: `from ${name(from)}: ${text}${outcome}`, ...shared });
   }

@@ -1,21 +1,24 @@
 /** Decodes the calls that clients make to the simulated store. Handshakes, views and pings are left out. */
 import { decode } from '../../../kernel/data/decode.ts';
-import { toByteString } from '../../api/byte-string.ts';
-import { describeKey } from '../../api/calls/describe-key.ts';
 import type { NativeReply, ToClient, ToMember } from '../../api/calls/native-messages.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { kvService } from '../../api/kv_pb.ts';
 import { leaseService } from '../../api/lease_pb.ts';
 import { nativeService } from '../../api/native_pb.ts';
 import { WatchRequest, WatchResponse, watchService } from '../../api/watch_pb.ts';
-import { isAddition } from '../../machine/txn/numbers.ts';
 import type { ClientFrame, ServerFrame } from '../grpc-transport.ts';
-import { asLabel, type Content, previewBytes, shorten, type Transfer } from './transfer.ts';
+import {
+  contentOfFailure,
+  contentOfRequest,
+  contentOfResponse,
+  contentOfText,
+  contentOfWatch,
+  contentOfWatchEvents,
+  OK,
+} from './store-content.ts';
+import type { Content, Transfer } from './transfer.ts';
 
 type Route = Pick<Transfer, 'from' | 'to' | 'sentIn' | 'receivedIn'>;
-
-/** A few words for the result of a call, or why the call failed. */
-type Outcome = string | { readonly error: string };
 
 interface Decoder<T> {
   decode(bytes: Uint8Array): T;
@@ -38,9 +41,6 @@ const METHODS: readonly {
   leaseService.leaseKeepAlive,
 ];
 
-const VALUE_LENGTH_MAX = 40;
-const TEXT_LENGTH_MAX = 100;
-
 export class StoreCalls {
   readonly transfers: Transfer[] = [];
   /** The latest request by connection and call. */
@@ -58,19 +58,23 @@ export class StoreCalls {
   #addNative(connection: string, message: ToMember | ToClient, route: Route): void {
     switch (message[0]) {
       case 'execute':
-        return this.#request(`${connection} ${message[1]} ${message[2]}`, ofRequest(message[4], StoreRequest), route);
+        return this.#request(
+          `${connection} ${message[1]} ${message[2]}`,
+          contentOfRequest(StoreRequest.decode(message[4])),
+          route,
+        );
       case 'read':
-        return this.#request(`${connection} ${message[1]}`, ofRequest(message[2], StoreRequest), route);
+        return this.#request(`${connection} ${message[1]}`, contentOfRequest(StoreRequest.decode(message[2])), route);
       case 'reply':
-        return this.#respond(`${connection} ${message[1]} ${message[2]}`, describeReply(message[3]), route);
+        return this.#respond(`${connection} ${message[1]} ${message[2]}`, contentOfReply(message[3]), route);
       case 'readReply':
-        return this.#respond(`${connection} ${message[1]}`, describeReply(message[2]), route);
+        return this.#respond(`${connection} ${message[1]}`, contentOfReply(message[2]), route);
       case 'other': {
         const [, refusal] = message;
         if (refusal.type !== 'refused') return;
         const command = `${connection} ${refusal.session} ${refusal.of}`;
         const call = this.#requests.has(command) ? command : `${connection} ${refusal.of}`;
-        return this.#respond(call, { error: refusal.reason }, route);
+        return this.#respond(call, contentOfFailure(refusal.reason), route);
       }
       default:
         return;
@@ -86,21 +90,20 @@ export class StoreCalls {
     const isWatch = path === watchService.watch.path;
     if (frame.type === 'call') {
       const { body } = frame.request;
-      if (method !== undefined) return this.#request(call, ofRequest(body, method.request), route);
+      if (method !== undefined) return this.#request(call, contentOfRequest(method.request.decode(body)), route);
       const watch = isWatch ? WatchRequest.decode(body) : null;
-      return this.#request(call, plain(watch?.type === 'create' ? `watch ${keysOf(watch)}` : path), route);
+      return this.#request(call, watch?.type === 'create' ? contentOfWatch(watch) : contentOfText(path), route);
     }
     const { response } = frame;
     if (response.type === 'end') {
-      if (response.failure !== null) this.#respond(call, { error: response.failure.details }, route);
+      if (response.failure !== null) this.#respond(call, contentOfFailure(response.failure.details), route);
       return;
     }
     const events = isWatch ? WatchResponse.decode(response.body).events : [];
     if (events.length === 0) {
-      return this.#respond(call, method ? describeResponse(method.response.decode(response.body)) : 'ok', route);
+      return this.#respond(call, method ? contentOfResponse(method.response.decode(response.body)) : OK, route);
     }
-    const changes = events.map(({ type, kv }) => `${type} ${kv === null ? '' : keysOf(kv)}`);
-    this.transfers.push({ ...route, ...plain(`watch event: ${changes.join(', ')}`, 'watch event'), role: 'message' });
+    this.transfers.push({ ...route, ...contentOfWatchEvents(events), role: 'message' });
   }
 
   #request(call: string, content: Content, route: Route): void {
@@ -109,68 +112,15 @@ export class StoreCalls {
     this.transfers.push(request);
   }
 
-  #respond(call: string, outcome: Outcome, route: Route): void {
+  #respond(call: string, content: Content, route: Route): void {
     const request = this.#requests.get(call);
     // A refusal that is not definite may be followed by the reply.
     if (request === undefined || (request.response !== undefined && !request.response.isError)) return;
-    const isError = typeof outcome !== 'string';
-    const text = isError ? `failed: ${outcome.error}` : outcome;
-    request.response = { ...route, ...plain(text), role: 'response', isError };
+    request.response = { ...route, ...content, role: 'response' };
     this.transfers.push(request.response);
   }
 }
 
-function plain(text: string, title: string = text): Content {
-  const label = asLabel(title);
-  return { label, text: shorten(text, TEXT_LENGTH_MAX), details: label === text ? {} : { text: shorten(text, 1_000) } };
-}
-
-function ofRequest(bytes: Uint8Array, decoder: Decoder<StoreRequest>): Content {
-  const request = decoder.decode(bytes);
-  return plain(describeRequest(request), titleOf(request));
-}
-
-function describeRequest(request: StoreRequest): string {
-  if (request.type === 'put') {
-    const value = previewBytes(request.value, VALUE_LENGTH_MAX);
-    return isAddition(request) ? `add ${value} to ${keysOf(request)}` : `put ${keysOf(request)} = ${value}`;
-  }
-  if (request.type === 'txn') {
-    return `txn [${(request.success.length > 0 ? request.success : request.failure).map(describeRequest).join(', ')}]`;
-  }
-  return titleOf(request);
-}
-
-function titleOf(request: StoreRequest): string {
-  if (!('key' in request)) return request.type;
-  return `${request.type === 'range' && request.end.length === 0 ? 'get' : request.type} ${keysOf(request)}`;
-}
-
-function keysOf({ key, end }: { readonly key: Uint8Array; readonly end?: Uint8Array }): string {
-  return `${describeKey(toByteString(key))}${end !== undefined && end.length > 0 ? '…' : ''}`;
-}
-
-function describeReply(reply: NativeReply): Outcome {
-  return reply instanceof Uint8Array ? describeResponse(StoreResponse.decode(reply)) : 'ok';
-}
-
-function describeResponse(response: StoreResponse): Outcome {
-  switch (response.type) {
-    case 'refused':
-      return { error: response.message };
-    case 'range': {
-      const [first, second] = response.kvs;
-      if (first === undefined) return response.count > 0 ? `count ${response.count}` : 'no keys';
-      if (second !== undefined) return `${response.kvs.length} keys`;
-      return first.value.length > 0 ? previewBytes(first.value, VALUE_LENGTH_MAX) : '1 key';
-    }
-    case 'txn':
-      return response.succeeded ? 'ok' : 'comparison failed';
-    case 'increment':
-      return String(response.value);
-    case 'leaseKeepAlive':
-      return response.ttlSeconds > 0 ? 'ok' : 'expired';
-    default:
-      return 'ok';
-  }
+function contentOfReply(reply: NativeReply): Content {
+  return reply instanceof Uint8Array ? contentOfResponse(StoreResponse.decode(reply)) : OK;
 }

@@ -24,6 +24,8 @@ export interface Transfer extends Content {
   /** Null if the message never arrived in full. */
   readonly receivedIn: number | null;
   readonly role: 'request' | 'response' | 'message';
+  /** True if one end is the embedded store of the machine, which is then both `from` and `to`. */
+  readonly isEmbedded?: boolean;
   /** The response to a request, if one was sent. */
   response?: Transfer;
 }

@@ -1,10 +1,10 @@
 import type { NodeId } from '../../../kernel/address.ts';
-import type { AnyPacket, RunEvent, RunRecord } from '../run-record.ts';
+import type { AnyPacket, EmbeddedMessage, RunEvent, RunRecord } from '../run-record.ts';
 import { StoreCalls } from './store-calls.ts';
 import { tcpTransfers } from './tcp.ts';
 import { contentOfBytes, type Transfer } from './transfer.ts';
 
-/** Returns the messages that the packets of a run carried, in the order in which they were sent. */
+/** Returns the messages of a run, in the order in which they were sent. */
 export function transfersOf({ events }: RunRecord): Transfer[] {
   const firstArrivals = firstArrivalsOf(events);
   const calls = new StoreCalls();
@@ -17,7 +17,22 @@ export function transfersOf({ events }: RunRecord): Transfer[] {
     if (packet.type === 'datagram')
       datagrams.push({ ...route, ...contentOfBytes('udp', packet.bytes), role: 'message' });
   }
-  return [...tcpTransfers(events), ...datagrams, ...calls.transfers].sort((a, b) => a.sentIn - b.sentIn);
+  const all = [...tcpTransfers(events), ...datagrams, ...calls.transfers, ...embeddedTransfers(events)];
+  return all.sort((a, b) => a.sentIn - b.sentIn);
+}
+
+function embeddedTransfers(events: readonly RunEvent[]): Iterable<Transfer> {
+  const transfers = new Map<EmbeddedMessage, Transfer>();
+  for (const [index, event] of events.entries()) {
+    if (event.type !== 'embedded') continue;
+    const { machine, message } = event;
+    const route = { from: machine, to: machine, sentIn: index, receivedIn: index, isEmbedded: true };
+    const transfer = { ...route, ...message.content, role: message.role };
+    transfers.set(message, transfer);
+    const request = message.role === 'response' ? transfers.get(message.request) : undefined;
+    if (request !== undefined) request.response = transfer;
+  }
+  return transfers.values();
 }
 
 /**
