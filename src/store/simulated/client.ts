@@ -8,6 +8,7 @@ import { SimulatedEndpoint } from './grpc-transport.ts';
 import type { Incarnation } from './incarnation.ts';
 import { clientAddress } from './member.ts';
 import { nativeTransport } from './native-transport.ts';
+import { trackWrites } from './points/store-writes.ts';
 
 /** The host to which clients connect if there are no members. Their clocks work, and their errors name this host. */
 const NO_STORE = 'no-store-is-simulated';
@@ -22,7 +23,8 @@ export function connectFrom(
   const createEndpoint = (at: string) => new SimulatedEndpoint(at, byAddress.get(at) ?? null, incarnation);
   const grpc = new RemoteBackend(addresses, createEndpoint, timeoutMs, incarnation.clock, user);
   const transport = nativeTransport(incarnation, byAddress);
-  return new BackedStore(new NativeBackend({ addresses, discover, transport }, grpc, timeoutMs));
+  const backend = new NativeBackend({ addresses, discover, transport }, grpc, timeoutMs);
+  return new BackedStore(trackWrites(backend, incarnation.track, timeoutMs));
 }
 
 function defaultSettings(members: readonly NodeId[]): ConnectSettings {

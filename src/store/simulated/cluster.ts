@@ -20,6 +20,7 @@ import { Histories } from './history.ts';
 import { Incarnation, OBSERVER } from './incarnation.ts';
 import { HostingMachine } from './machine.ts';
 import { clientAddress, simulatedMember } from './member.ts';
+import { CallTracker, type FaultPoint } from './points/calls.ts';
 import { errorText, exitError, ProgramMachine, type RunContext } from './program-machine.ts';
 import type { ManualFault, PlannedFault, RunEvent, RunFailure, RunRecord } from './run-record.ts';
 import type { OutputLine, SimulatedCluster, SimulatedProgram, SimulateOptions, StartOptions } from './types.ts';
@@ -35,6 +36,8 @@ const READY_LATE_CHECK_MS = 1_000;
 export interface Repetition {
   /** The only faults to inject. Default: all. */
   readonly faults: readonly PlannedFault[] | undefined;
+  /** The fault point to try. Default: none. */
+  readonly point?: FaultPoint | undefined;
 }
 
 export type TestFunction<R> = (cluster: SimulatedCluster) => Promise<R>;
@@ -99,7 +102,13 @@ class Cluster implements SimulatedCluster {
   constructor(options: SimulateOptions, repetition: Repetition | null) {
     const members = Array.from({ length: options.members ?? 3 }, (_, index) => String.fromCharCode(97 + index));
     const plan = new FaultPlan(options, members, repetition?.faults, (fault) => {
-      this.#events.push({ type: 'fault', atMs: this.simulation.nowMs, fault });
+      const atMs = this.simulation.nowMs;
+      this.#events.push({ type: 'fault', atMs, fault });
+      if ('point' in fault) {
+        // The transport of the call has already dropped a lost reply.
+        if (fault.type === 'crash') startFault(this.#context.simulation, { ...fault, type: 'crash', atMs });
+        return;
+      }
       if (fault.type !== 'crash' || fault.graceMs === undefined) return startFault(this.#context.simulation, fault);
       this.#filePrograms.find(({ machine }) => fault.nodes.includes(machine.name))?.stop(fault.graceMs, fault.forMs);
     });
@@ -131,10 +140,12 @@ class Cluster implements SimulatedCluster {
     simulation.machines = this.#machines;
     const recordManualFault = (call: string): void => void this.#manualFaults.push({ atMs: simulation.nowMs, call });
     this.simulation = reportingFaults(simulation, recordManualFault);
+    const loop = new EventLoop(this.#wake);
     this.#context = {
       simulation,
-      loop: new EventLoop(this.#wake),
+      loop,
       plan,
+      calls: options.faultPoints ? new CallTracker(plan, loop, repetition?.point) : null,
       members,
       aliases: options.hosts ?? {},
       stores: new EmbeddedStores(),
@@ -225,6 +236,7 @@ class Cluster implements SimulatedCluster {
   async runTest(test: TestFunction<void>): Promise<RunRecord> {
     const { plan, members } = this.#context;
     using loop = this.#context.loop;
+    using tracked = this.#context.calls;
     const { seed, setup } = this.#options;
     const setUpAndTest = async (): Promise<void> => {
       if (setup !== undefined) await setup(this);
@@ -259,6 +271,7 @@ class Cluster implements SimulatedCluster {
         ...describeMissingServers(this.#observer.program),
       ],
       events: this.#events,
+      tracked,
       failure: this.#firstFailure(),
     };
   }

@@ -9,6 +9,8 @@ import type { Clock } from '../client/kv/clock.ts';
 import type { Environment } from '../server/environment.ts';
 import { Connections } from './connection.ts';
 import { type HostedCode, IO, type IoCommand, type IoEvent } from './machine.ts';
+import type { TrackCall } from './points/calls.ts';
+import { RequestTracker } from './points/requests.ts';
 import type { AnyPacket, Happening } from './run-record.ts';
 
 /** Wall-clock time at the start of every run. */
@@ -43,6 +45,8 @@ export class Incarnation implements HostedCode {
    * Default: drops them.
    */
   onExternalMessage: (event: Extract<IoEvent, { type: 'external' }>) => void = () => undefined;
+  /** Null unless the node's calls are fault points. */
+  track: TrackCall | null = null;
   isCrashed = false;
   /** The sum of the steps of the wall clock. They do not move the monotonic clock. */
   clockStepsMs = 0;
@@ -51,6 +55,7 @@ export class Incarnation implements HostedCode {
   readonly #wake: () => void;
   readonly #idPrefix: string;
   readonly #timers = new Map<string, () => void>();
+  #requests: RequestTracker | null = null;
   #idCount = 0;
 
   /** @param wake  called when hosted code may have promise continuations to run before virtual time advances */
@@ -81,7 +86,9 @@ export class Incarnation implements HostedCode {
         ...machine,
         random: random.fork('network'),
         machines: () => [OBSERVER, ...simulation.nodes],
-        transmit: (to, packet) => this.#transmit(to, packet),
+        transmit: (to, packet) => {
+          if (!this.isCrashed && this.#requests?.onSend(to, packet) !== false) this.#transmit(to, packet);
+        },
       }),
     };
     this.clock = {
@@ -104,6 +111,12 @@ export class Incarnation implements HostedCode {
       keepProcess,
       randomBytes: (count) => Buffer.from(Array.from({ length: count }, () => random.integer(256))),
     };
+  }
+
+  /** Makes the node's requests fault points, and the writes of the store clients that are created from now on. */
+  trackCalls(track: TrackCall): void {
+    this.track = track;
+    this.#requests = new RequestTracker(this.host, track);
   }
 
   onOutput(_process: string, output: unknown): void {
@@ -143,12 +156,13 @@ export class Incarnation implements HostedCode {
   }
 
   #receive(from: NodeId, packet: AnyPacket): void {
+    const isForStore = packet.type === 'open' || packet.type === 'data' || packet.type === 'reset';
+    if (!isForStore && this.#requests?.onReceive(from, packet) === false) return;
     this.onPacket({ type: 'receive', machine: this.#node, from, packet });
-    if (packet.type === 'open' || packet.type === 'data' || packet.type === 'reset') {
-      // After the program's exit, its machine still resets connections.
-      if (this.program?.isAlive === false) this.connections.receive(from, packet);
-      else this.#call(() => this.connections.receive(from, packet));
-    } else this.host.network.receive(from, packet);
+    if (!isForStore) this.host.network.receive(from, packet);
+    // After the program's exit, its machine still resets connections.
+    else if (this.program?.isAlive === false) this.connections.receive(from, packet);
+    else this.#call(() => this.connections.receive(from, packet));
   }
 
   /** Calls the code of a member or of a store client. */

@@ -14,9 +14,10 @@ import type { Store } from '../client/store.ts';
 import { connectFrom } from './client.ts';
 import type { EmbeddedStores } from './embedded/stores.ts';
 import type { FaultPlan } from './faults/plan.ts';
-import { Incarnation } from './incarnation.ts';
+import { Incarnation, OBSERVER } from './incarnation.ts';
 import { type HostingMachine, hostingNode } from './machine.ts';
 import { clientAddress } from './member.ts';
+import type { CallTracker } from './points/calls.ts';
 import type { Happening } from './run-record.ts';
 
 /** What the machines of one run share. */
@@ -24,6 +25,8 @@ export interface RunContext {
   readonly simulation: Simulation;
   readonly loop: EventLoop;
   readonly plan: FaultPlan;
+  /** Null without the option `faultPoints`. */
+  readonly calls: CallTracker | null;
   readonly stores: EmbeddedStores;
   readonly aliases: Program['aliases'];
   readonly members: readonly NodeId[];
@@ -138,7 +141,7 @@ export class ProgramMachine {
   }
 
   #createIncarnation(count: number): Incarnation {
-    const { simulation, wake, record, plan } = this.#context();
+    const { simulation, wake, record, plan, calls } = this.#context();
     const incarnation = new Incarnation(this.name, count, simulation, wake);
     incarnation.clockStepsMs = this.#incarnation?.clockStepsMs ?? 0;
     incarnation.onPacket = (happening) => {
@@ -148,6 +151,9 @@ export class ProgramMachine {
     };
     incarnation.onStoreWrite = () => plan.onSend(this.name, 'write');
     const code = this.#code;
+    const canCrash = !(code instanceof ProgramMachine);
+    if (calls !== null && this.name !== OBSERVER)
+      incarnation.trackCalls((describe) => calls.track(this.name, canCrash, describe));
     incarnation.program = code instanceof ProgramMachine ? code.program : this.#createProgram(incarnation, count, code);
     return incarnation;
   }

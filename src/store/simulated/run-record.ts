@@ -4,6 +4,7 @@ import type { NetworkPacket } from '../../runtimes/programs/network/packet.ts';
 import type { TriggeredFault } from '../../runtimes/sim/aimed-faults.ts';
 import type { Fault } from '../../runtimes/sim/faults.ts';
 import type { Packet } from './connection.ts';
+import type { CallTracker } from './points/calls.ts';
 import type { Content } from './report/transfer.ts';
 
 /** Random loss, duplication and reordering of the packets between programs, for as long as faults last. */
@@ -37,6 +38,14 @@ export type Condition = UnreliableNetwork | SkewedClocks | Weakness;
 /** A `crash` with `graceMs` ends only the program: with `SIGTERM`, and `SIGKILL` that much later. 0 sends no `SIGTERM`. */
 export type MachineFault<F = Fault> = F & { readonly graceMs?: number };
 
+/** The fault of a run that tries a fault point. `point` names the call, and for a crash also the moment. */
+export interface FaultAtPoint {
+  readonly type: 'crash' | 'lostReply';
+  readonly nodes: readonly NodeId[];
+  readonly forMs: number;
+  readonly point: string;
+}
+
 /** A fault of a run. Its `id` is the same in every run of the seed, so that a later run can omit or shorten it. */
 export type PlannedFault = (MachineFault<Fault | TriggeredFault> | Condition) & { readonly id: string };
 
@@ -65,7 +74,7 @@ export type Happening = {
 export type RunEvent = { readonly atMs: number } & (
   | Happening
   /** A fault has started. Its targets are the names of machines. */
-  | { readonly type: 'fault'; readonly fault: PlannedFault }
+  | { readonly type: 'fault'; readonly fault: PlannedFault | FaultAtPoint }
 );
 
 export interface RunFailure {
@@ -91,6 +100,8 @@ export interface RunRecord {
   /** What to do about the things that programs have asked for in vain. */
   readonly advice?: readonly string[];
   readonly events: readonly RunEvent[];
+  /** Null without the option `faultPoints`. */
+  readonly tracked?: Pick<CallTracker, 'calls' | 'lateCount' | 'hasReachedPoint'> | null;
   /** Null if the run passed. */
   readonly failure: RunFailure | null;
 }

@@ -1,4 +1,7 @@
+import { relative, sep } from 'node:path';
+import { assert } from '../../kernel/assert.ts';
 import { print } from '../../kernel/data/print.ts';
+import { siteOf } from '../../runtimes/programs/call-origins.ts';
 import { replacePlatform } from '../../runtimes/programs/platform.ts';
 import { currentProgram } from '../../runtimes/programs/program.ts';
 import { FAULT_KINDS } from '../../runtimes/sim/swarm.ts';
@@ -6,10 +9,15 @@ import { describe } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { SIMULATED_CONNECT } from '../client/simulated-connect.ts';
-import { type Repetition, runOnce } from './cluster.ts';
+import { runOnce, type TestFunction } from './cluster.ts';
+import type { Call, FaultPoint } from './points/calls.ts';
+import { listPoints, nameOf } from './points/choice.ts';
+import { type PointSettings, pointSettingsOf } from './points/options.ts';
+import { PointSummary } from './points/summary.ts';
 import { connectOf } from './program-machine.ts';
 import { explainFailure } from './report/explain.ts';
 import { saveTrace } from './report/trace.ts';
+import type { RunRecord } from './run-record.ts';
 import type { SimulatedCluster, SimulateOptions } from './types.ts';
 
 const DEFAULT_SEED_COUNT = 50;
@@ -22,6 +30,7 @@ const SIMULATE_OPTIONS: OptionNames<SimulateOptions> = {
   hosts: true,
   setup: true,
   faults: true,
+  faultPoints: true,
   faultKinds: true,
   faultsUntilMs: true,
   aimAtWrites: true,
@@ -47,7 +56,8 @@ export class SimulationError extends Error {
 /**
  * Runs a test against simulated machines with faults, in virtual time, once for each seed. The machines run ordinary
  * Node programs and the real store; only time, randomness, the network and the members' disks are simulated. A seed that
- * fails is run again, so `program` must keep its state inside. Resolves with the last seed's result.
+ * fails is run again, so `program` must keep its state inside. Resolves with the last seed's result. With
+ * `faultPoints`, a pass prints how many points it has tried.
  *
  * @throws SimulationError  if the program throws (its error is the `cause`) or does not finish, if a machine's program
  *   fails, or if any of them depends on the real world
@@ -68,9 +78,20 @@ export async function simulate<R>(
   program: (cluster: SimulatedCluster) => Promise<R>,
 ): Promise<R> {
   checkArguments(options, program);
-  const { seed: first = 1, seeds = options.seed === undefined ? DEFAULT_SEED_COUNT : 1 } = options;
-  let result = await runSeed({ ...options, seed: first }, program);
-  for (let index = 1; index < seeds; index += 1) result = await runSeed({ ...options, seed: first + index }, program);
+  const settings = pointSettingsOf(options);
+  const summary = new PointSummary();
+  const run = async (seed: number): Promise<R> => {
+    const seeded = { ...options, seed };
+    const { record, result } = await runReplaced(seeded, program, null);
+    if (record.failure !== null) throw await errorOf(record, seeded, program);
+    if (options.trace !== undefined) await saveTrace(record, options.trace);
+    if (settings !== null) await tryPoints(record, settings, summary, (point) => tryPoint(point, seeded, program));
+    return result as R;
+  };
+  const { seed: first = 1, seeds = options.seed === undefined && settings === null ? DEFAULT_SEED_COUNT : 1 } = options;
+  let result = await run(first);
+  for (let index = 1; index < seeds; index += 1) result = await run(first + index);
+  if (settings !== null) console.log(`simulate: ${summary.describe(settings.only !== undefined)}`);
   return result;
 }
 
@@ -86,21 +107,56 @@ export const runReplaced: typeof runOnce = async (options, program, repetition) 
   return await runOnce(options, program, repetition);
 };
 
-async function runSeed<R>(options: SimulateOptions, program: (cluster: SimulatedCluster) => Promise<R>): Promise<R> {
-  const run = (repetition: Repetition | null) => runReplaced(options, program, repetition);
-  const { record, result } = await run(null);
-  const { failure } = record;
-  if (failure === null) {
-    if (options.trace !== undefined) await saveTrace(record, options.trace);
-    return result as R;
+/** Tries the fault points that a passing run has listed. */
+async function tryPoints(
+  { tracked }: RunRecord,
+  { faults, runsMax, only }: PointSettings,
+  summary: PointSummary,
+  tryOne: (point: FaultPoint) => Promise<void>,
+): Promise<void> {
+  assert(tracked !== null && tracked !== undefined, 'a run with faultPoints must list its calls');
+  const points = listPoints(tracked.calls, faults, lineOf);
+  const chosen = only === undefined ? points.slice(0, runsMax) : points.filter((point) => nameOf(point) === only);
+  if (only !== undefined && chosen.length === 0) {
+    throw new InvalidArgumentError(
+      `this run has no fault point "${only}": a name holds only for the same code and options, so use faultPoints: true`,
+    );
   }
+  for (const point of chosen) await tryOne(point);
+  summary.add(points, chosen, tracked.lateCount);
+}
+
+function lineOf({ origin }: Call): string | null {
+  const site = siteOf(origin);
+  return site?.startsWith(process.cwd() + sep) ? relative('.', site) : site;
+}
+
+async function tryPoint(point: FaultPoint, options: SimulateOptions, program: TestFunction<unknown>): Promise<void> {
+  const { record } = await runReplaced(options, program, { faults: undefined, point });
+  if (record.failure !== null) throw await errorOf(record, options, program, point);
+  if (record.tracked?.hasReachedPoint) return;
+  const problem = `this test does not repeat: a later run of the same seed did not come to ${point.callText}`;
+  throw new SimulationError(`seed ${options.seed}: ${problem}. Keep all state inside the test's function`, options);
+}
+
+/** Explains a failed run. A run with a fault point is not shrunk, as the point's number would then mean another call. */
+async function errorOf(
+  record: RunRecord,
+  options: SimulateOptions,
+  program: TestFunction<unknown>,
+  point?: FaultPoint,
+): Promise<SimulationError> {
+  const { failure } = record;
+  assert(failure !== null, 'only a failed run has an error');
   const explanation = await explainFailure(record, {
-    rerun: async (faults) => (await run({ faults })).record,
-    shrinkRunsMax: options.shrink === false ? 0 : SHRINK_RUNS_MAX,
+    rerun: async (faults) => (await runReplaced(options, program, { faults, point })).record,
+    shrinkRunsMax: options.shrink === false || point !== undefined ? 0 : SHRINK_RUNS_MAX,
     tracePath: options.trace,
   });
   const headline = `seed ${options.seed}, after ${failure.atMs} ms: ${failure.summary}`;
-  throw new SimulationError([headline, ...explanation].join('\n'), options, failure.cause);
+  const note = options.faultPoints && point === undefined ? ['the test fails before any fault point is tried'] : [];
+  const replay = point === undefined ? options : { ...options, faultPoints: { only: nameOf(point) } };
+  return new SimulationError([headline, ...note, ...explanation].join('\n'), replay, failure.cause);
 }
 
 function checkArguments(options: Partial<SimulateOptions>, program: unknown): void {

@@ -16,7 +16,7 @@ export type GivenFault<F = Fault> = {
 export interface SimulateOptions {
   /** The random seed, or the first of `seeds`. The same seed, options and program reproduce the same run. Default: 1. */
   readonly seed: number;
-  /** Number of consecutive seeds to run. Default: 50, or 1 if `seed` is given. */
+  /** Number of consecutive seeds to run. Default: 50, or 1 with `seed` or `faultPoints`. */
   readonly seeds?: number;
   /** Number of members of the store. They are named `a`, `b`, `c` and so on. 0 runs no store. Default: 3. */
   readonly members?: number;
@@ -29,9 +29,19 @@ export interface SimulateOptions {
    * `faultsUntilMs`. Default: random faults, for the members and for the programs' machines.
    */
   readonly faults?: readonly GivenFault[];
-  /** The kinds of random faults. Default: all kinds, or none if `faults` is given. */
+  /**
+   * Replaces the random faults with a search. A first run lists the writes to the store and the requests to other
+   * machines. Each further run has one fault: a crash just before or just after one of these calls, or the loss of its
+   * reply. `runsMax` limits those runs for each seed, by default to 200. `only` tries the one point that a failure has
+   * named. Default: false.
+   */
+  readonly faultPoints?: boolean | { readonly runsMax?: number; readonly only?: string };
+  /**
+   * The kinds of random faults. Default: all kinds, or none if `faults` is given. With `faultPoints`, `crashes` selects
+   * its crashes, and `partitions` or `drops` its lost replies.
+   */
   readonly faultKinds?: readonly Exclude<FaultKind, 'corruptions'>[];
-  /** Virtual time by which the random faults have ended. Default: 20,000. */
+  /** Virtual time by which the random faults have ended, and after which a call is no fault point. Default: 20,000. */
   readonly faultsUntilMs?: number;
   /** Whether faults are also aimed at a machine's writes to the store. Default: only if it starts from a file. */
   readonly aimAtWrites?: boolean;

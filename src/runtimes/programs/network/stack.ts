@@ -95,9 +95,12 @@ export class NetworkStack {
     return this.#open({ peer, id: this.host.random.next(), local, remote }, 'synSent');
   }
 
-  /** Resets all connections with another machine. */
-  disconnect(peer: string): void {
-    for (const connection of this.#connections.values()) if (connection.route.peer === peer) connection.break();
+  /** Resets all connections with another machine, or only the one with the given id. */
+  disconnect(peer: string, id?: number): void {
+    for (const connection of this.#connections.values()) {
+      const { route } = connection;
+      if (route.peer === peer && (id === undefined || route.id === id)) connection.break();
+    }
   }
 
   /** Sends a datagram. Returns false if no machine has the address. */

@@ -103,3 +103,38 @@ describe('open() in a simulated program', () => {
     await assert.rejects(moved, /changes a cluster's members cannot be simulated/);
   });
 });
+
+describe('a failure of a program with an embedded store', () => {
+  it('shows its calls and watch events', async () => {
+    const path = file(`import { open } from 'coterie';
+      const store = await open(':memory:');
+      const { revision } = await store.put('a', '1');
+      for await (const _ of store.watch('a', { revision })) break;
+      await store.get('a');
+      await store.get('a', { revision: 99 }).catch(() => {});`);
+    const run = simulate({ ...CALM, trace }, async ({ start }) => {
+      await (await start('app', path)).exited;
+      assert.fail();
+    });
+    const lines = [
+      'to store: put "a" = 1 → ok',
+      'to store: watch "a" → ok',
+      'from store: watch event: put "a"',
+      'to store: get "a" → 1',
+      'to store: get "a" → failed: ',
+    ];
+    await assert.rejects(run, new RegExp(lines.join('.*'), 's'));
+  });
+
+  it('can come from a random crash between a commit and the next step', async () => {
+    const path = file(`import { open } from 'coterie';
+      const store = await open('data');
+      for (let n = 0; n < 20; n++) if ((await store.get('k' + n)) === null) console.log(await store.put('k' + n, '').then(() => n));`);
+    const options = { members: 0, seeds: 20, faultKinds: ['crashes'], trace };
+    const run = simulate(options, async (cluster) => {
+      await (await cluster.start('app', path)).exited;
+      assert.equal(texts(cluster, 'app').length, 20);
+    });
+    await assert.rejects(run, /faults that matter.*\n.*, right after app committed put "k\d+"/);
+  });
+});

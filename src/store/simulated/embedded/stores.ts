@@ -9,8 +9,10 @@ import type { OpenSettings } from '../../client/simulated-connect.ts';
 import type { Store } from '../../client/store.ts';
 import { simulatedDiskSpace } from '../../machine/node.ts';
 import { REPLICA } from '../../machine/process-names.ts';
+import { TIMEOUT_DEFAULT_MS } from '../../server/keyspace/dispatcher.ts';
 import { defineMemberNode } from '../../server/member/node-definition.ts';
 import type { MemberOptions } from '../../server/member/options.ts';
+import { trackWrites } from '../points/store-writes.ts';
 import { SimulatedDirectory } from './directory.ts';
 import { EmbeddedMember, type Opener, type PeerMessage } from './member.ts';
 
@@ -48,7 +50,9 @@ export class EmbeddedStores {
       await embedded.close();
       throw error;
     }
-    return new BackedStore(embedded);
+    // A write waits for a disk or for other instances, and can time out. A single member in memory has neither.
+    const timeoutMs = options.directory === null && own === undefined ? null : TIMEOUT_DEFAULT_MS;
+    return new BackedStore(trackWrites(embedded, incarnation.track, timeoutMs));
   }
 
   onDiskSpace(machine: NodeId, hasSpace: boolean): void {

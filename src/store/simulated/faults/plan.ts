@@ -3,6 +3,7 @@
  * so adding a machine does not change those of the others.
  */
 import type { NodeId } from '../../../kernel/address.ts';
+import { assert } from '../../../kernel/assert.ts';
 import { Random } from '../../../kernel/random.ts';
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import type { CallFaults } from '../../../runtimes/programs/program.ts';
@@ -20,7 +21,7 @@ import {
   withoutKinds,
 } from '../../../runtimes/sim/swarm.ts';
 import { RELIABLE } from '../machine.ts';
-import type { MachineFault, PlannedFault, Weakness } from '../run-record.ts';
+import type { FaultAtPoint, MachineFault, PlannedFault, Weakness } from '../run-record.ts';
 import type { SimulateOptions } from '../types.ts';
 import { expandFaults } from './given.ts';
 import { drawClockSteps, drawGraceMs, drawStops, drawWeakness } from './process-faults.ts';
@@ -54,7 +55,7 @@ export type MachineType = 'file' | 'function' | 'client';
 type AimedFault = MachineFault<TriggeredFault> & { readonly id: string };
 
 /** Starts a fault whose targets are the names of machines. */
-type Inject = (fault: MachineFault & { readonly id: string }) => void;
+type Inject = (fault: (MachineFault & { readonly id: string }) | FaultAtPoint) => void;
 
 export class FaultPlan {
   /** The faults of this run so far, including those that have not started. */
@@ -93,7 +94,7 @@ export class FaultPlan {
   ) {
     this.#options = options;
     this.#members = members;
-    this.#kinds = options.faultKinds ?? (options.faults === undefined ? FAULT_KINDS : []);
+    this.#kinds = randomKindsOf(options);
     this.#selected = selected === undefined ? null : new Map(selected.map((fault) => [fault.id, fault]));
     this.#inject = inject;
     this.#given = expandFaults(options.faults ?? [], this.#untilMs);
@@ -114,11 +115,17 @@ export class FaultPlan {
     return this.beganAtMs + (this.#options.faultsUntilMs ?? FAULTS_UNTIL_MS);
   }
 
+  get phase(): 'setup' | 'active' | 'ended' {
+    if (this.#simulation === null) return 'setup';
+    return this.#remainingMs > 0 ? 'active' : 'ended';
+  }
+
   /** Lets the faults begin. Their times count from now. */
   begin(simulation: Simulation): void {
     this.#simulation = simulation;
     this.beganAtMs = simulation.nowMs;
-    this.healedAtMs = simulation.nowMs;
+    // A test must wait as long in the run that lists the fault points as in those that try them.
+    this.healedAtMs = this.#options.faultPoints ? this.#untilMs : simulation.nowMs;
     this.#schedule(simulation, 'given', this.#given);
     if (this.#kinds.length === 0) return;
     if (this.#members.length > 0) this.#schedule(simulation, MEMBERS, this.#drawn.faults);
@@ -153,6 +160,14 @@ export class FaultPlan {
       if (forMs > 0) this.#start(simulation, { ...fault, atMs, forMs });
     });
     return true;
+  }
+
+  /** Starts the fault of a fault point, as soon as what the machine has sent so far has left. */
+  strike(fault: FaultAtPoint): void {
+    const simulation = this.#simulation;
+    assert(simulation !== null, 'the setup must have no fault points');
+    this.healedAtMs = Math.max(this.healedAtMs, simulation.nowMs + 2 * AIMED_DELAY_MS + fault.forMs);
+    simulation.after(AIMED_DELAY_MS, () => this.#inject(fault));
   }
 
   /** Returns how long a machine's program takes to start now. */
@@ -287,6 +302,11 @@ export class FaultPlan {
     );
     return { ...withoutKinds(all, omitted), faults };
   }
+}
+
+function randomKindsOf({ faultPoints, faultKinds, faults }: SimulateOptions): readonly FaultKind[] {
+  if (faultPoints) return [];
+  return faultKinds ?? (faults === undefined ? FAULT_KINDS : []);
 }
 
 function configure(simulation: Simulation, links: LinkOverride, options: Partial<LinkOptions>): void {

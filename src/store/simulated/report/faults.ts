@@ -2,11 +2,11 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { describeFault } from '../../../lab/scenarios/describe-fault.ts';
 import type { MessageSelector } from '../../../runtimes/sim/aimed-faults.ts';
-import type { Condition, MachineFault, PlannedFault, RunRecord } from '../run-record.ts';
+import type { Condition, FaultAtPoint, MachineFault, PlannedFault, RunRecord } from '../run-record.ts';
 import type { Transfer } from './transfer.ts';
 
 export interface DescribedFault {
-  readonly fault: PlannedFault;
+  readonly fault: PlannedFault | FaultAtPoint;
   /** Index of the event at which the fault started, or -1 if it holds from the start of the run. */
   readonly startedIn: number;
   readonly text: string;
@@ -15,12 +15,12 @@ export interface DescribedFault {
 /** A fault that starts within this time of a send strikes before any reply can arrive. */
 const AT_ONCE_MS = 0.01;
 
-export function isCondition(fault: PlannedFault): fault is Extract<PlannedFault, Condition> {
+export function isCondition(fault: PlannedFault | FaultAtPoint): fault is Extract<PlannedFault, Condition> {
   return !('nodes' in fault || 'links' in fault);
 }
 
 /** Returns the machines that a fault targets, or whose links it targets. */
-export function machinesOf(fault: PlannedFault): readonly NodeId[] {
+export function machinesOf(fault: PlannedFault | FaultAtPoint): readonly NodeId[] {
   if (isCondition(fault)) return [];
   return [...new Set('nodes' in fault ? fault.nodes : fault.links.flat())];
 }
@@ -34,6 +34,10 @@ export function describeFaults(run: RunRecord, transfers: readonly Transfer[]): 
   for (const [startedIn, event] of events.entries()) {
     if (event.type !== 'fault' || isCondition(event.fault)) continue;
     const { fault, atMs } = event;
+    if ('point' in fault) {
+      described.push({ fault, startedIn, text: describeFaultAtPoint(fault, atMs) });
+      continue;
+    }
     const trigger = 'afterMessage' in fault ? describeTrigger(fault.afterMessage, startedIn, run, transfers) : '';
     described.push({ fault, startedIn, text: describeMachineFault({ ...fault, atMs }) + trigger });
   }
@@ -61,6 +65,11 @@ function describeTrigger(
   const delayMs = (events[startedIn]?.atMs ?? 0) - (events[sent.sentIn]?.atMs ?? 0);
   const when = delayMs < AT_ONCE_MS ? 'right after' : 'after';
   return `, ${when} ${from} sent ${sent.text} to ${type === 'write' ? 'the store' : sent.to}`;
+}
+
+function describeFaultAtPoint({ type, nodes, forMs, point }: FaultAtPoint, atMs: number): string {
+  if (type === 'crash') return `${describeFault({ type, nodes, atMs, forMs })} ${point}`;
+  return `at ${atMs.toFixed(1)} ms: ${nodes.join()} lost the reply to ${point}`;
 }
 
 function describeMachineFault(fault: MachineFault): string {

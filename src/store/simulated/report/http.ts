@@ -71,6 +71,13 @@ export function parseHttp(client: Buffer, server: Buffer): readonly [client: Par
   ];
 }
 
+/** Returns the method and target if the bytes begin with an HTTP request, and otherwise null. */
+export function titleOfRequest(bytes: Uint8Array): string | null {
+  const head = readHead(Buffer.from(bytes), 0);
+  const target = head && REQUEST_LINE.exec(head.line)?.[1];
+  return target ? shorten(target, TARGET_LENGTH_MAX) : null;
+}
+
 /** `upgrade` is the protocol that the connection carries after this response, or null if it stays HTTP. */
 function readResponse(
   bytes: Buffer,

@@ -93,6 +93,10 @@ function linesByMachine({ events, members }: RunRecord, transfers: readonly Tran
   const all: (Omit<Line, 'count' | 'isOverlapping'> & { readonly machine: NodeId })[] = [];
   const booted = new Set<NodeId>();
   for (const [position, event] of events.entries()) {
+    if (event.type === 'fault' && event.fault.type === 'lostReply') {
+      for (const machine of event.fault.nodes)
+        all.push({ machine, position, kind: 'life', text: `lost the reply to ${event.fault.point}`, isTrouble: true });
+    }
     if (event.type === 'fault' || (isStackFrame(event) && isStackFrame(events[position - 1]))) continue;
     const { machine } = event;
     const isTrouble =

@@ -7,6 +7,7 @@
 import { fewer, fewerFaults, type Minimisation } from '../../../runtimes/sim/minimise.ts';
 import type { PlannedFault, RunFailure, RunRecord } from '../run-record.ts';
 import { isCondition, machinesOf } from './faults.ts';
+import { withoutNumbers } from './without-numbers.ts';
 
 type Faults = readonly PlannedFault[];
 type Rerun = (faults: Faults) => Promise<RunRecord>;
@@ -70,7 +71,9 @@ class Search implements Shrunk {
 
   /** Even this needs a run: a fault that never starts still sets the time at which `healed` resolves. */
   async #dropUnstarted(): Promise<void> {
-    const started = new Set(this.run.events.flatMap((event) => (event.type === 'fault' ? [event.fault.id] : [])));
+    const started = new Set(
+      this.run.events.flatMap((event) => (event.type === 'fault' && 'id' in event.fault ? [event.fault.id] : [])),
+    );
     const faults = this.#faults.filter((fault) => isCondition(fault) || started.has(fault.id));
     if (faults.length < this.#faults.length) await this.#try(faults);
   }
@@ -114,8 +117,6 @@ function workOf({ events, failure, members }: RunRecord): number {
   return events.length + ((members.length + 1) * lengthMs) / IDLE_MS_PER_EVENT;
 }
 
-/** A UUID, a long hexadecimal id, or any word with a digit in it. */
-const NUMBER_OR_ID = /\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b|\b[a-f]{8,}\b|-?\b\w*\d[\w.]*/gi;
 /** The line and column of a stack frame outside Node itself. */
 const FRAME_POSITION = /^\s+at (?!.*\bnode:).*(:\d+:\d+)\)?$/m;
 
@@ -129,6 +130,5 @@ function signatureOf(failure: RunFailure | null): string | null {
   const { kind, summary, cause } = failure;
   const [firstLine = ''] = summary.split('\n', 1);
   const stack = kind !== 'unfinished' && cause instanceof Error ? String(cause.stack) : '';
-  const pattern = firstLine.replace(NUMBER_OR_ID, '#').replace(/#(?:,? ?#)+/g, '#');
-  return `${kind} ${pattern} ${FRAME_POSITION.exec(stack)?.[1] ?? ''}`;
+  return `${kind} ${withoutNumbers(firstLine)} ${FRAME_POSITION.exec(stack)?.[1] ?? ''}`;
 }

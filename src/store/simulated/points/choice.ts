@@ -1,0 +1,65 @@
+/** Lists the fault points of a run, in the order in which to try them. */
+import type { FaultKind } from '../../../runtimes/sim/swarm.ts';
+import { withoutNumbers } from '../report/without-numbers.ts';
+import type { Call, FaultPoint, PointFault } from './calls.ts';
+
+const FAULT_NAMES: Readonly<Record<PointFault, string>> = {
+  crashBefore: 'crash before',
+  crashAfter: 'crash after',
+  lostReply: 'lost reply to',
+};
+
+/** Returns the name by which the option `only` selects a point. */
+export function nameOf({ fault, call }: FaultPoint): string {
+  return `${FAULT_NAMES[fault]} call ${call.nth} of ${call.machine}`;
+}
+
+export function faultsOfKinds(kinds: readonly FaultKind[]): PointFault[] {
+  return [
+    ...(kinds.includes('crashes') ? (['crashBefore', 'crashAfter'] as const) : []),
+    ...(kinds.includes('partitions') || kinds.includes('drops') ? (['lostReply'] as const) : []),
+  ];
+}
+
+/**
+ * Returns all points, so that any first part of them is a fair sample: the lines of code take turns, and so do the
+ * different calls of one line. A poll that repeats a thousand times then cannot crowd out a call that is made once.
+ * @param siteOf  returns a call's line, or null if it is unknown
+ */
+export function listPoints(
+  calls: readonly Call[],
+  faults: readonly PointFault[],
+  siteOf: (call: Call) => string | null,
+): FaultPoint[] {
+  const points = calls.flatMap((call) => {
+    const site = siteOf(call);
+    const callText = `${call.text} to ${call.to}${site === null ? '' : ` (${site})`}`;
+    return faults.filter((fault) => canStrike(fault, call)).map((fault) => ({ fault, call, callText, site }));
+  });
+  const byLine = groups(points, ({ fault, site }) => `${fault} ${site}`);
+  const byContent = (ofLine: FaultPoint[]) => groups(ofLine, ({ call }) => withoutNumbers(`${call.to} ${call.text}`));
+  return roundRobin(byLine.map((ofLine) => roundRobin(evenlySpread(byContent(ofLine)).map(evenlySpread))));
+}
+
+function canStrike(fault: PointFault, { canCrash, hasReply, timeoutMs }: Call): boolean {
+  return fault === 'lostReply' ? hasReply && timeoutMs !== null : canCrash;
+}
+
+function groups<T>(items: readonly T[], keyOf: (item: T) => string): T[][] {
+  return [...Map.groupBy(items, keyOf).values()];
+}
+
+function roundRobin<T>(lists: readonly (readonly T[])[]): T[] {
+  const withRounds = lists.flatMap((list) => list.map((item, round) => ({ item, round })));
+  return withRounds.sort((a, b) => a.round - b.round).map(({ item }) => item);
+}
+
+/** Orders items as the first, the last, the middle, the quarters, and so on. */
+function evenlySpread<T>(items: readonly T[]): T[] {
+  const last = items.length - 1;
+  const indexes = new Set([0, last]);
+  for (let parts = 2; indexes.size < items.length; parts *= 2) {
+    for (let part = 1; part < parts; part += 2) indexes.add(Math.round((last * part) / parts));
+  }
+  return [...indexes].flatMap((index) => items.slice(index, index + 1));
+}

@@ -1,0 +1,253 @@
+import assert from 'node:assert/strict';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { temporaryProject } from '../programs.fixture.ts';
+import { simulate } from '../simulate.ts';
+
+const { file, trace } = temporaryProject();
+const POINTS = { faultPoints: true, members: 0, faultsUntilMs: 2_000, trace };
+
+/** Returns what a pass prints, or the message of a failure. */
+async function verdictOf(t, options, test) {
+  const log = t.mock.method(console, 'log', () => {});
+  try {
+    await simulate({ ...POINTS, ...options }, test);
+    return log.mock.calls.at(-1).arguments[0];
+  } catch (error) {
+    return error.message;
+  } finally {
+    log.mock.restore();
+  }
+}
+
+/** Serves HTTP on the test's machine, and returns the paths that it is asked for. */
+function serve() {
+  const paths = [];
+  createServer(({ url }, response) => response.end(String(paths.push(url)))).listen(80);
+  return paths;
+}
+
+/** The handler is in line 5, and the rest in line 6. */
+function shop(handler, rest = '') {
+  return file(`import { connect, open } from 'coterie'; import { createServer } from 'node:http';
+    const store = process.env.ENDPOINTS ? connect(process.env.ENDPOINTS) : await open('data');
+    const mail = (url) => fetch('http://observer' + url, { method: 'POST' }).catch(() => mail(url));
+    createServer(({ url }, response) => handle(url).catch(() => { response.statusCode = 503; }).then(() => response.end())).listen(80);
+    async function handle(url) { ${handler} }
+    ${rest}`);
+}
+
+function orderOnce(path) {
+  return async ({ start, endpoints, healed }) => {
+    const mails = serve();
+    await start('shop', path, { port: 80, env: { ENDPOINTS: endpoints } });
+    const order = () => fetch('http://shop/1', { method: 'PUT', signal: AbortSignal.timeout(500) }).catch(() => null);
+    while (!(await order())?.ok) await sleep(100);
+    await healed();
+    for (let left = 60; left > 0 && mails.length === 0; left -= 1) await sleep(1_000);
+    assert.ok(mails.length > 0, 'the mail is lost');
+  };
+}
+
+for (const [name, members] of [
+  ['open()', 0],
+  ['connect()', 1],
+]) {
+  describe(`fault points with ${name}`, () => {
+    it('find a lost mail, name the call and its line, and replay it', async (t) => {
+      const test = orderOnce(shop(`if (!(await store.get(url))) { await store.put(url, 'new'); await mail(url); }`));
+      const report = await verdictOf(t, { members }, test);
+      assert.match(
+        report,
+        /the mail is lost\nfaults:\n.*: shop crashed just after put "\/1" = new to the store \(.*\.mjs:5:\d+\)\n/,
+      );
+      assert.match(report, /to store: put "\/1" = new → ok\n.* crashed\n.*to store: get "\/1" → new\n/s);
+      const [, only] = /faultPoints: {only: "(.*?)"}/.exec(report);
+      assert.equal(only, 'crash after call 1 of shop');
+      assert.equal(await verdictOf(t, { members, faultPoints: { only } }, test), report);
+    });
+
+    it('pass a service that commits the job with the order', async (t) => {
+      const path = shop(
+        `await store.transact(async (tx) => { if (!(await tx.get(url))) { tx.put(url, 'new'); await mails.in(tx).add(url); } });`,
+        `const mails = store.queue('mails'); mails.work(({ value }) => mail(value));`,
+      );
+      const verdict = await verdictOf(t, { members }, orderOnce(path));
+      assert.match(verdict, /^simulate: survived a crash at all \d+ points, and a lost reply at all \d+ points$/);
+    });
+
+    it("name the program's line for a write of a recipe", async (t) => {
+      const path = shop(
+        `if (!(await store.get(url))) await store.queue('mails').add(url).then(() => store.put(url, 'new'));`,
+        `store.queue('mails').work(({ value }) => mail(value), { concurrency: 1 });`,
+      );
+      const test = async (cluster) => {
+        await orderOnce(path)(cluster);
+        assert.equal(cluster.simulation.statistics.crashes, 0);
+      };
+      const lines = new Set();
+      for (const nth of [1, 2, 3, 4]) {
+        const report = await verdictOf(t, { members, faultPoints: { only: `crash before call ${nth} of shop` } }, test);
+        lines.add(/crashed just before .*\.mjs:(\d+):\d+\)\n/.exec(report)?.[1] ?? report);
+      }
+      assert.deepEqual([...lines].sort(), ['5', '6']);
+    });
+
+    it('find a write that is repeated after an unknown outcome', async (t) => {
+      const path = shop(
+        `await store.increment('n').catch(() => store.increment('n')).then(console.log); await mail(url);`,
+      );
+      const report = await verdictOf(t, { members, faultKinds: ['drops'] }, async ({ start, endpoints, output }) => {
+        serve();
+        await start('shop', path, { port: 80, env: { ENDPOINTS: endpoints } });
+        await fetch('http://shop/');
+        assert.equal(output('shop')[0].text, '1');
+      });
+      assert.match(report, /faults:\n.*: shop lost the reply to increment "n" to the store \(.*:5:\d+\)\n/);
+    });
+
+    it('find a response that does not wait for its write', async (t) => {
+      const path = shop(`store.put(url, 'new').catch(() => {});`, `if (await store.get('/1')) await mail('/1');`);
+      const report = await verdictOf(t, { members }, async ({ start, endpoints, healed, simulation }) => {
+        const mails = serve();
+        await start('shop', path, { port: 80, env: { ENDPOINTS: endpoints } });
+        await fetch('http://shop/1');
+        await healed();
+        assert.equal(mails.length, simulation.statistics.crashes);
+      });
+      assert.match(report, /shop crashed just before put "\/1"/);
+    });
+  });
+}
+
+describe('the fault points of requests', () => {
+  it('come before the request leaves, and after it has been served', async (t) => {
+    const counts = [];
+    const verdict = await verdictOf(t, {}, async ({ run }) => {
+      const paths = serve();
+      const outcome = await run('app', () =>
+        fetch('http://observer/', { method: 'POST', body: 'text' }).then(
+          ({ status }) => status,
+          ({ cause }) => cause.code,
+        ),
+      );
+      counts.push(`${paths.length} ${outcome}`);
+    });
+    assert.deepEqual(counts, ['1 200', '1 200', '2 200', '1 ECONNRESET']);
+    assert.equal(verdict, 'simulate: survived a crash at all 2 points, and a lost reply at the only point');
+  });
+
+  it('name the line of each call, also on a connection that is used again', async (t) => {
+    const path = file(`import http from 'node:http';
+      const get = (path, then) => http.get('http://observer' + path, (response) => response.resume().on('end', () => setTimeout(then, 10)));
+      await (await fetch('http://observer/a')).text(); await new Promise((resolve) => setTimeout(resolve, 10));
+      await (await fetch('http://observer/b')).text();
+      get('/c', () =>
+        http.get('http://observer/d', (response) => response.resume()));`);
+    const named = [];
+    for (const nth of [1, 2, 3, 4]) {
+      const options = { faultPoints: { only: `crash after call ${nth} of app` } };
+      const report = await verdictOf(t, options, async ({ start }) => {
+        const paths = serve();
+        await (await start('app', path)).exited;
+        assert.equal(paths.length, 4);
+      });
+      named.push(/just after GET (\S+) to observer \(.*:(\d+):\d+\)/.exec(report)?.slice(1).join() ?? report);
+    }
+    assert.deepEqual(named, ['/a,3', '/b,4', '/c,2', '/d,6']);
+  });
+
+  it('include a datagram that gets no reply', async (t) => {
+    const report = await verdictOf(t, {}, async ({ run, healed }) => {
+      let count = 0;
+      const receiver = createSocket('udp4', () => (count += 1));
+      await once(receiver.bind(53), 'listening');
+      await run('app', async () => createSocket('udp4').send('hello', 53, 'observer'));
+      await healed();
+      assert.equal(count, 1);
+    });
+    assert.match(report, /app crashed just after udp hello to observer/);
+  });
+});
+
+describe('the option faultPoints', () => {
+  it("gives no fault to the setup, the test's own calls, and late calls", async (t) => {
+    const setup = ({ run }) => run('early', (store) => store.put('a', '1'));
+    const verdict = await verdictOf(t, { members: 1, setup }, async ({ store, run, healed }) => {
+      await store.put('b', '1');
+      await healed();
+      await run('late', (own) => own.put('c', '1'));
+    });
+    assert.match(verdict, /^simulate: found no fault points: .*; 1 call after faultsUntilMs got no fault$/);
+  });
+
+  it('only loses the replies of a client that the test calls', async (t) => {
+    const codes = [];
+    const verdict = await verdictOf(t, { members: 1, seeds: 2 }, async ({ connect, store }) => {
+      await connect('ann')
+        .put('a', '1')
+        .catch(({ code }) => codes.push(code));
+      assert.ok(await store.get('a'));
+    });
+    assert.equal(verdict, 'simulate: survived a lost reply at all 2 points');
+    assert.deepEqual(codes, ['unknownOutcome', 'unknownOutcome']);
+  });
+
+  it('spreads a limited number of runs over the lines, and says how many it has tried', async (t) => {
+    const options = { faultKinds: ['crashes'], faultPoints: { runsMax: 4 } };
+    const test =
+      (chargesMax) =>
+      async ({ run }) => {
+        const paths = serve();
+        await run('app', async () => {
+          for (let count = 0; count < 20; count += 1) {
+            await fetch(`http://observer/${'poll'.repeat(count)}`);
+            if (count === 13) await fetch('http://observer/charge');
+          }
+        });
+        assert.ok(paths.filter((path) => path === '/charge').length <= chargesMax);
+      };
+    assert.match(await verdictOf(t, options, test(1)), /app crashed just after GET \/charge/);
+    assert.match(await verdictOf(t, options, test(2)), /survived a crash at 4 of 42 points; raise faultPoints.runsMax/);
+  });
+
+  it('injects the given faults in every run, and makes healed() wait for a late fault', async (t) => {
+    const faults = [{ type: 'pause', nodes: ['app'], atMs: 100, forMs: 1_800 }];
+    const verdict = await verdictOf(t, { faults }, async ({ run, healed, simulation }) => {
+      serve();
+      void run('app', () => sleep(200).then(() => fetch('http://observer/').catch(() => {})));
+      await healed();
+      assert.deepEqual([simulation.statistics.pauses, simulation.isUp('app')], [1, true]);
+    });
+    assert.match(verdict, /survived a crash at all 2 points/);
+  });
+
+  it('says that a test fails without a fault point, or does not repeat', async (t) => {
+    assert.match(await verdictOf(t, {}, async () => assert.fail()), /fails before any fault point is tried/);
+    let runs = 0;
+    const report = await verdictOf(t, {}, async ({ run }) => {
+      serve();
+      runs += 1;
+      if (runs === 1) await run('app', () => fetch('http://observer/'));
+    });
+    assert.match(report, /does not repeat: .* did not come to GET \/ to observer/);
+  });
+
+  it('refuses what it cannot do', async () => {
+    for (const options of [
+      { faultPoints: 5 },
+      { faultPoints: { runsMax: 0 } },
+      { faultPoints: { only: 3 } },
+      { faultPoints: { only: 'crash after call 1 of nobody' } },
+      { faultKinds: ['pauses'] },
+    ]) {
+      await assert.rejects(
+        simulate({ ...POINTS, ...options }, async () => {}),
+        { code: 'invalidArgument' },
+      );
+    }
+  });
+});

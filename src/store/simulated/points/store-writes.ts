@@ -1,0 +1,39 @@
+/** Makes the writes of a store client fault points, whichever call, recipe or transaction has made them. */
+import type { Backend } from '../../client/backends/backend.ts';
+import { UnknownOutcomeError } from '../../client/kv/errors.ts';
+import { isIdempotent } from '../../machine/validate.ts';
+import { contentOfRequest } from '../report/store-content.ts';
+import type { TrackCall } from './calls.ts';
+
+/**
+ * A client repeats a write until its timeout, and the store applies it once. So a program notices a lost reply only as
+ * an `UnknownOutcomeError` after that time.
+ * @param timeoutMs  null if no reply can be lost
+ */
+export function trackWrites(backend: Backend, track: TrackCall | null, timeoutMs: number | null): Backend {
+  if (track === null) return backend;
+  let isCrashing = false;
+  const untilCrash = (): Promise<never> => new Promise(() => {});
+
+  const write: Backend['call'] = async (request, signal) => {
+    if (isCrashing) return untilCrash();
+    const tracked = track(() => ({ text: contentOfRequest(request).text, to: 'the store', timeoutMs }));
+    isCrashing = !tracked.isSent;
+    if (isCrashing) return untilCrash();
+    const response = await backend.call(request, signal);
+    const outcome = tracked.onReply();
+    if (outcome === 'deliver') return response;
+    if (outcome === 'crash') return untilCrash();
+    await new Promise<void>((resolve) => backend.clock.after(timeoutMs ?? 0, resolve));
+    throw new UnknownOutcomeError();
+  };
+  const call: Backend['call'] = (request, signal) =>
+    isIdempotent(request) ? backend.call(request, signal) : write(request, signal);
+
+  return new Proxy(backend, {
+    get(_, key) {
+      const value: unknown = key === 'call' ? call : Reflect.get(backend, key);
+      return typeof value === 'function' ? value.bind(backend) : value;
+    },
+  });
+}
