@@ -41,7 +41,7 @@ export async function indexesAreTypedFromTheSchema(store: Store, tx: Transaction
 
   // @ts-expect-error: no such field
   store.collection('tickets/', Ticket, { indexes: { a: { fields: ['owner.name'] } } });
-  // @ts-expect-error: an array cannot be indexed
+  // @ts-expect-error: an array needs arrayField
   store.collection('tickets/', Ticket, { indexes: { a: { fields: ['tags'] } } });
   // @ts-expect-error: no such index
   tickets.index('other');
@@ -63,4 +63,46 @@ export async function indexesAreTypedFromTheSchema(store: Store, tx: Transaction
   await owner.page({ where: { 'owner.id': 1, state: 'open' } });
   // @ts-expect-error: the bound is a date
   await owner.page({ where: { 'owner.id': 1, status: 'open' }, from: 1 });
+}
+
+export async function arraysAndMissingValuesAreTyped(store: Store): Promise<void> {
+  const tickets = store.collection('tickets/', Ticket, {
+    indexes: {
+      tag: { fields: ['status', 'tags', 'at'], arrayField: 'tags' },
+      parentTag: { fields: ['parent.tags'], arrayField: 'parent.tags', includeMissing: true },
+      code: { fields: ['code', 'at'], includeMissing: true },
+      sparse: { fields: ['status', 'code'], unique: true, includeMissing: false },
+    },
+  });
+  const [tag, code] = [tickets.index('tag'), tickets.index('code')];
+  await tag.page({ where: { status: 'open', tags: 'a' }, from: new Date() });
+  await tickets.index('parentTag').count({ where: { 'parent.tags': null } });
+  await code.page({ where: { code: null }, to: new Date() });
+  await code.page({ prefix: 'a' });
+  await store
+    .collection('any/', z.any(), { indexes: { a: { fields: ['a', 'b'], arrayField: 'a' } } })
+    .index('a')
+    .page({ where: { a: 1 } });
+
+  // @ts-expect-error: the query must give an element
+  await tag.page({ where: { status: 'open' } });
+  // @ts-expect-error: one element, not an array
+  await tag.page({ where: { status: 'open', tags: ['a'] } });
+  // @ts-expect-error: the elements are strings
+  await tag.page({ where: { status: 'open', tags: 1 } });
+  // @ts-expect-error: null needs includeMissing
+  await tag.page({ where: { status: 'open', tags: null } });
+  // @ts-expect-error: undefined may be a mistake
+  await code.page({ where: { code: undefined } });
+  // @ts-expect-error: the code is no array
+  store.collection('tickets/', Ticket, { indexes: { a: { fields: ['code'], arrayField: 'code' } } });
+  // @ts-expect-error: a second array
+  store.collection('tickets/', Ticket, { indexes: { a: { fields: ['tags', 'parent.tags'], arrayField: 'tags' } } });
+  // @ts-expect-error: an index on an array cannot be unique
+  store.collection('tickets/', Ticket, { indexes: { a: { fields: ['tags'], arrayField: 'tags', unique: true } } });
+  // @ts-expect-error: nor can one with missing values
+  store.collection('tickets/', Ticket, { indexes: { a: { fields: ['code'], includeMissing: true, unique: true } } });
+  const Order = z.object({ lines: z.array(z.object({ sku: z.string() })) });
+  // @ts-expect-error: the elements are objects
+  store.collection('orders/', Order, { indexes: { a: { fields: ['lines'], arrayField: 'lines' } } });
 }

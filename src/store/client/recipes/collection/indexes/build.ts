@@ -7,8 +7,9 @@
  *   4. Mark the index as ready, unless an entry had a problem.
  *
  * A batch compares only the entries whose rows it writes. A concurrent writer has written the row itself, so a busy entry
- * fails a batch only once. The saved progress means that all earlier entries are indexed and had no problem. That stays
- * true, so builders need no lock. A repair of a ready index saves no progress, since it must see every entry again.
+ * fails a batch only once. The saved progress means that all earlier entries are indexed and had no problem. Writers that
+ * maintain the index keep that true, so builders need no lock; `resume-point.ts` checks for other writers. A repair
+ * of a ready index saves no progress, since it must see every entry again.
  */
 
 import { toByteString } from '../../../../api/byte-string.ts';
@@ -25,8 +26,9 @@ import { commitIf } from '../../../kv/transact/commit-if.ts';
 import { type OpenTransaction, retryOnConflict } from '../../../kv/transact/transact.ts';
 import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
 import { lastKeyRead, type Reader, snapshotsOf } from '../snapshot.ts';
-import type { IndexDefinitions } from './definitions.ts';
+import type { IndexDefinitions, StoredDefinitions } from './definitions.ts';
 import { type IndexLayout, isSameKey } from './layout.ts';
+import { resumePoint } from './resume-point.ts';
 import type { IndexBuildOptions, IndexProblem } from './types.ts';
 
 const BATCH_KEYS_MAX = 120;
@@ -71,13 +73,16 @@ export class IndexBuild {
   }
 
   async run(): Promise<void> {
-    const { rowPrefix, progressKey } = this.#index;
+    const { rowPrefix } = this.#index;
     const { prefix } = this.#codec;
     await retryOnConflict(this.#store, (transaction) => this.#definitions.register(transaction), this.#options);
     const { isAdopted } = this.#definitions;
-    const progress = isAdopted ? null : await this.#store.get(progressKey, this.#options);
-    if (progress === null) await this.#inBatches(rowPrefix, rowPrefix, (...step) => this.#deleteStaleRows(...step));
-    await this.#inBatches(prefix, progress?.value ?? prefix, (...step) => this.#addMissingRows(...step));
+    const progress = isAdopted ? null : await resumePoint(this.#store, this.#codec, this.#index, this.#options);
+    if (progress === null) {
+      await this.#inBatches(rowPrefix, rowPrefix, (...step) => this.#deleteStaleRows(...step));
+      if (!isAdopted) await retryOnConflict(this.#store, (transaction) => this.#begin(transaction), this.#options);
+    }
+    await this.#inBatches(prefix, progress ?? prefix, (...step) => this.#addMissingRows(...step));
     if (!isAdopted) await retryOnConflict(this.#store, (transaction) => this.#finish(transaction), this.#options);
     if (this.#problemCount === 0) return;
     const problem = `cannot be built (problems: ${this.#problemCount})`;
@@ -85,10 +90,16 @@ export class IndexBuild {
     throw this.#index.error('indexBuildFailed', `${problem}: ${this.#firstProblems.join('; ')}. ${remedy}`);
   }
 
+  /** Creates the progress key before any entry is read, so that its revision shows which entries have changed since. */
+  async #begin(transaction: OpenTransaction): Promise<void> {
+    const state = this.#stateOf(await transaction.getMany(this.#definitions.keys));
+    if (state === 'building') transaction.put(this.#index.progressKey, this.#codec.prefix);
+  }
+
   async #finish(transaction: OpenTransaction): Promise<void> {
-    this.#stateOf(await transaction.get(this.#definitions.key));
+    this.#stateOf(await transaction.getMany(this.#definitions.keys));
     transaction.delete(this.#index.progressKey);
-    if (this.#problemCount === 0) await this.#definitions.setState(transaction, this.#index.definition.name, 'ready');
+    if (this.#problemCount === 0) await this.#definitions.markReady(transaction, this.#index);
   }
 
   async #inBatches(prefix: string, start: Bytes, plan: (reader: Reader, batch: Batch) => Promise<void>): Promise<void> {
@@ -114,7 +125,7 @@ export class IndexBuild {
           if (this.#problemCount <= PROBLEMS_SHOWN) this.#firstProblems.push(`'${key}': ${message}`);
         }
         from = batch.next;
-        limit = Math.min(2 * limit, BATCH_KEYS_MAX);
+        limit = Math.min(2 * batch.kvs.length, BATCH_KEYS_MAX);
       } else {
         if (limit === 1) await this.#store.clock.wait(RETRY_MS, this.#options.signal);
         limit = Math.ceil(limit / 2);
@@ -134,19 +145,29 @@ export class IndexBuild {
   }
 
   async #read(reader: Reader, keys: Selection, limit: number): Promise<Batch | null> {
-    const [stored = null] = await reader.getMany([this.#definitions.key]);
+    const stored = await reader.getMany(this.#definitions.keys);
     const isRepair = this.#stateOf(stored) === 'ready' || this.#definitions.isAdopted;
     const kvs: KeyValue[] = [];
     let bytes = 0;
+    let rowCount = 0;
     for await (const kv of reader.range(keys, { limit })) {
+      rowCount += this.#rowCountOf(kv);
+      if (rowCount > BATCH_KEYS_MAX && kvs.length > 0) break;
       kvs.push(kv);
       bytes += kv.key.length + kv.value.length;
       if (bytes >= BATCH_BYTES_MAX) break;
     }
     const last = kvs.at(-1);
     if (last === undefined) return null;
-    const compares = [isUnchanged(this.#definitions.key, stored)];
+    const compares = this.#definitions.keys.map((key, at) => isUnchanged(key, stored[at] ?? null));
     return { kvs, next: successor(last.key), isRepair, compares, writes: [], problems: [] };
+  }
+
+  /** Returns how many rows a batch may have to write for an entry or a row. */
+  #rowCountOf(kv: KeyValue): number {
+    const index = this.#index;
+    if (index.definition.arrayField === undefined || kv.keyText.startsWith(index.rowPrefix)) return 1;
+    return index.rowKeys(kv.key, jsonOrText(kv)).length;
   }
 
   async #deleteStaleRows(reader: Reader, { kvs, compares, writes }: Batch): Promise<void> {
@@ -195,8 +216,7 @@ export class IndexBuild {
       const key = toText(this.#index.rowValue(entry.key));
       for (const { type, field, message } of this.#index.fieldProblems(json, parsed === null ? json : parsed.value))
         problems.push({ type, key, message: `${field}: ${message}` });
-      const rowKey = this.#index.rowKey(entry.key, json);
-      if (rowKey !== null) needed.push({ entry, rowKey });
+      for (const rowKey of this.#index.rowKeys(entry.key, json)) needed.push({ entry, rowKey });
     }
     return needed;
   }
@@ -213,13 +233,10 @@ export class IndexBuild {
     }
   }
 
-  #stateOf(stored: KeyValue | null): 'building' | 'ready' {
+  #stateOf(stored: StoredDefinitions): 'building' | 'ready' {
     const state = this.#definitions.stateOf(this.#index, stored);
     if (state !== 'unregistered') return state;
-    throw this.#index.error(
-      'indexBuildFailed',
-      `lost its key "${this.#definitions.key}" during the build: build again`,
-    );
+    throw this.#index.error('indexBuildFailed', 'lost its stored definition during the build: build again');
   }
 }
 

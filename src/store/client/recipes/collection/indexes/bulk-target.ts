@@ -20,10 +20,7 @@ const TYPES = ['boolean', 'number', 'string'];
 export function indexTarget(store: KeyValueStore, definitions: IndexDefinitions, index: IndexLayout): BulkTarget {
   const { optionNames, rangeOf } = indexOrdering(definitions, index);
   const requireReady = (options: CallOptions): Promise<void> =>
-    snapshotsOf(store).run(options, async (reader) => {
-      const [stored = null] = await reader.getMany([definitions.key]);
-      await definitions.requireReady(reader, index, stored);
-    });
+    snapshotsOf(store).run(options, (reader) => definitions.requireReady(reader, index));
   return {
     optionNames,
     rangeOf,
@@ -48,8 +45,8 @@ export function indexTarget(store: KeyValueStore, definitions: IndexDefinitions,
       await requireReady(options);
     },
     isInRange(entry, keys) {
-      const rowKey = index.rowKey(entry.key, jsonOrText(entry));
-      return rowKey !== null && includes(spanOf(toKeyRange(keys)), toByteString(rowKey));
+      const span = spanOf(toKeyRange(keys));
+      return index.rowKeys(entry.key, jsonOrText(entry)).some((rowKey) => includes(span, toByteString(rowKey)));
     },
   };
 }

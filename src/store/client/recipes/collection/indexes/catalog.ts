@@ -14,6 +14,7 @@ import { type Selection, toKeyRange } from '../../../kv/selection.ts';
 import type { StandardSchema } from '../../standard-schema.ts';
 import { type Collection, StoredCollection } from '../collection.ts';
 import { type Reader, snapshotsOf } from '../snapshot.ts';
+import { canHaveIndexes } from './declarations.ts';
 import { AdoptedIndexes, definitionKeys, parseDefinitions } from './definitions.ts';
 import { IndexLayout, metadataPrefix } from './layout.ts';
 import type { IndexDefinition } from './types.ts';
@@ -87,8 +88,7 @@ export async function findCollections(
  * @param store  the store that has the collection: `store.namespace(namespace)` if `namespace` is not empty
  */
 export function openWithoutSchema(store: KeyValueStore, { prefix, indexes }: IndexedCollection): SchemalessCollection {
-  // Such a prefix cannot have indexes.
-  if (INDEXES_PREFIX.startsWith(prefix)) return new StoredCollection(store, prefix, ANY_JSON);
+  if (!canHaveIndexes(prefix)) return new StoredCollection(store, prefix, ANY_JSON);
   const collection = new StoredCollection(store, prefix, ANY_JSON, { indexes: new AdoptedIndexes(indexes) });
   return collection as Collection<unknown> as SchemalessCollection;
 }

@@ -2,19 +2,19 @@
  * The indexes that this program declares for a collection, and those that the store has. Writers follow the stored
  * definitions, so an instance with older code maintains a newer index. A dropped index keeps its definition for good, so
  * that such an instance does not create it again.
+ *
+ * Each version of the layout has its own key of definitions, and a name belongs to one index in all of them. Release 0.5
+ * sees only version 1, and so can add a second index under a name. Writers then maintain both, and a drop removes both.
  */
 
-import { INDEXES_PREFIX } from '../../../../api/index-keys.ts';
 import { describe } from '../../../kv/bytes.ts';
 import { IndexError, InvalidArgumentError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
-import { isFields } from '../merge-update.ts';
 import type { Reader } from '../snapshot.ts';
-import { IndexLayout, metadataPrefix, type StoredIndexV1 } from './layout.ts';
-
-const VERSION = 1;
+import { parseDeclarations } from './declarations.ts';
+import { definitionsKey, IndexLayout, type StoredIndex, VERSIONS, versionOf } from './layout.ts';
 
 /** As the option `indexes`, declares the indexes that the store has, for a program that does not know the schema. */
 export class AdoptedIndexes {
@@ -26,18 +26,20 @@ export class AdoptedIndexes {
   }
 }
 
+/** What was read from `definitionKeys`. */
+export type StoredDefinitions = readonly (KeyValue | null)[];
+
 export class IndexDefinitions {
-  readonly key: string;
+  readonly keys: readonly string[];
   readonly declared: ReadonlyMap<string, IndexLayout>;
   /** Without the schema, a program cannot tell whether an index is complete. So it adds none, and makes none ready. */
   readonly isAdopted: boolean;
   readonly #codec: EntryCodec<unknown, unknown>;
 
   constructor(codec: EntryCodec<unknown, unknown>, option: unknown) {
-    this.key = `${metadataPrefix(codec.prefix)}definitions`;
+    this.keys = definitionKeys(codec.prefix);
     this.isAdopted = option instanceof AdoptedIndexes;
-    if (option instanceof AdoptedIndexes) this.declared = option.byName;
-    else this.declared = option === undefined ? new Map() : declarations(codec.prefix, option);
+    this.declared = option instanceof AdoptedIndexes ? option.byName : parseDeclarations(codec.prefix, option);
     this.#codec = codec;
   }
 
@@ -50,50 +52,60 @@ export class IndexDefinitions {
     );
   }
 
+  isDeclared(index: IndexLayout): boolean {
+    return this.isAdopted || this.declared.get(index.definition.name)?.rowPrefix === index.rowPrefix;
+  }
+
   /**
    * Returns the indexes that a write must maintain. The transaction stores the declared ones that are new, except for a
    * delete, which must work on a full store.
    */
   async register(transaction: OpenTransaction, isDelete = false): Promise<IndexLayout[]> {
-    const stored = parseDefinitions([await transaction.get(this.key)]);
+    const before = parseDefinitions(await transaction.getMany(this.keys));
+    const stored = [...before];
     const added = [...this.declared.values()].filter((index) => findStored(stored, index) === undefined);
     if (added.length > 0 && !isDelete && !this.isAdopted) {
-      transaction.initializes = this.key;
+      transaction.initializes = definitionsKey(this.#codec.prefix, 1);
       // Only an empty collection must be unchanged at the commit. A busy first entry must not cause conflicts.
       const isEmpty =
         (await this.#isEmpty({ range: (keys) => transaction.peek(keys) })) && (await this.#isEmpty(transaction));
       const state = isEmpty ? 'ready' : 'building';
       for (const { definition } of added) stored.push({ ...definition, state });
-      this.#save(transaction, stored);
+      this.#save(transaction, before, stored);
     }
     return stored.filter(({ state }) => state !== 'dropped').map((each) => new IndexLayout(this.#codec.prefix, each));
   }
 
-  /** Resolves with the index as it was before, or with null if it is neither stored nor declared. */
-  async setState(transaction: OpenTransaction, name: string, state: 'ready' | 'dropped'): Promise<IndexLayout | null> {
-    const stored = parseDefinitions([await transaction.get(this.key)]);
-    const found = stored.find((each) => each.name === name) ?? this.declared.get(name)?.definition;
-    if (found === undefined) return null;
-    if (!stored.includes(found)) stored.push(found);
-    if (found.state !== state) this.#save(transaction, stored.with(stored.indexOf(found), { ...found, state }));
-    return new IndexLayout(this.#codec.prefix, found);
+  async markReady(transaction: OpenTransaction, index: IndexLayout): Promise<void> {
+    const before = parseDefinitions(await transaction.getMany(this.keys));
+    const found = findStored(before, index);
+    const after = before.map((each): StoredIndex => (each === found ? { ...each, state: 'ready' } : each));
+    this.#save(transaction, before, after);
   }
 
-  /** @param kv  what was read from `key` */
-  stateOf(index: IndexLayout, kv: KeyValue | null): 'unregistered' | 'building' | 'ready' {
-    const state = findStored(parseDefinitions([kv]), index)?.state ?? 'unregistered';
+  /** Resolves with the indexes of this name as they were before: none if the name is neither stored nor declared. */
+  async markDropped(transaction: OpenTransaction, name: string): Promise<IndexLayout[]> {
+    const before = parseDefinitions(await transaction.getMany(this.keys));
+    const declared = this.declared.get(name)?.definition;
+    const all = declared === undefined || before.some((each) => each.name === name) ? before : [...before, declared];
+    const after = all.map((each): StoredIndex => (each.name === name ? { ...each, state: 'dropped' } : each));
+    this.#save(transaction, before, after);
+    return all.filter((each) => each.name === name).map((each) => new IndexLayout(this.#codec.prefix, each));
+  }
+
+  stateOf(index: IndexLayout, kvs: StoredDefinitions): 'unregistered' | 'building' | 'ready' {
+    const state = findStored(parseDefinitions(kvs), index)?.state ?? 'unregistered';
     if (state !== 'dropped') return state;
     throw index.error('indexDropped', 'was dropped: remove its declaration, or declare it under a new name');
   }
 
-  /** @param kv  what `reader` has read from `key` */
-  async requireReady(reader: Reader, index: IndexLayout, kv: KeyValue | null): Promise<void> {
-    const state = this.stateOf(index, kv);
+  /** @param read  what `reader` has read from `keys`, if it has */
+  async requireReady(reader: Reader, index: IndexLayout, read?: StoredDefinitions): Promise<void> {
+    const state = this.stateOf(index, read ?? (await reader.getMany(this.keys)));
     if (state === 'ready' || (state === 'unregistered' && (await this.#isEmpty(reader)))) return;
-    const call = `collection.index('${index.definition.name}').build()`;
     throw index.error(
       'indexNotReady',
-      `does not cover the existing entries yet: call ${call}, or wait until it has finished`,
+      `does not cover the existing entries yet: call ${index.buildCall}, or wait until it has finished`,
     );
   }
 
@@ -104,58 +116,37 @@ export class IndexDefinitions {
     return true;
   }
 
-  #save(transaction: OpenTransaction, indexes: readonly StoredIndexV1[]): void {
-    transaction.put(this.key, JSON.stringify({ version: VERSION, indexes }));
+  /** Writes the keys whose definitions have changed. */
+  #save(transaction: OpenTransaction, before: readonly StoredIndex[], after: readonly StoredIndex[]): void {
+    for (const version of VERSIONS) {
+      const textOf = (all: readonly StoredIndex[]): string =>
+        JSON.stringify({ version, indexes: all.filter((each) => versionOf(each) === version) });
+      if (textOf(after) !== textOf(before)) transaction.put(definitionsKey(this.#codec.prefix, version), textOf(after));
+    }
   }
 }
 
 export function definitionKeys(collection: string): string[] {
-  return [`${metadataPrefix(collection)}definitions`];
+  return VERSIONS.map((version) => definitionsKey(collection, version));
 }
 
-/** @param kvs  what was read from `definitionKeys` */
-export function parseDefinitions(kvs: readonly (KeyValue | null)[]): StoredIndexV1[] {
-  return kvs.flatMap((kv) => {
+export function parseDefinitions(kvs: StoredDefinitions): StoredIndex[] {
+  return VERSIONS.flatMap((expected, at) => {
+    const kv = kvs[at] ?? null;
     if (kv === null) return [];
     const { version, indexes } = Object(jsonOrText(kv));
-    if (version === VERSION && Array.isArray(indexes)) return indexes;
-    const problem = `"${kv.keyText}" has no index definitions of version ${VERSION}`;
+    if (version === expected && Array.isArray(indexes)) return indexes;
+    const problem = `"${kv.keyText}" has no index definitions of version ${expected}`;
     throw new IndexError('indexMismatch', '', `${problem}: upgrade Coterie, or restore the key if it was overwritten`);
   });
 }
 
-function findStored(stored: readonly StoredIndexV1[], declared: IndexLayout): StoredIndexV1 | undefined {
-  const shape = ({ fields, unique }: StoredIndexV1): string => JSON.stringify({ fields, unique });
-  const found = stored.find(({ name }) => name === declared.definition.name);
-  if (found === undefined || shape(found) === shape(declared.definition)) return found;
-  const problem = `is stored as ${shape(found)}, but declared as ${shape(declared.definition)}`;
+function findStored(stored: readonly StoredIndex[], declared: IndexLayout): StoredIndex | undefined {
+  const shape = ({ fields, unique, arrayField, includeMissing }: StoredIndex): string =>
+    JSON.stringify({ fields, unique, arrayField, includeMissing: includeMissing || undefined });
+  const named = stored.filter(({ name }) => name === declared.definition.name);
+  const found = named.find((each) => shape(each) === shape(declared.definition));
+  if (found !== undefined || named[0] === undefined) return found;
+  const problem = `is stored as ${shape(named[0])}, but declared as ${shape(declared.definition)}`;
   throw declared.error('indexMismatch', `${problem}: give the new definition a new name`);
-}
-
-function declarations(prefix: string, option: unknown): Map<string, IndexLayout> {
-  const example = "{ fields: ['email'], unique: true }";
-  if (!isFields(option))
-    throw new InvalidArgumentError(`indexes must be an object such as { email: ${example} }: got ${describe(option)}`);
-  if (INDEXES_PREFIX.startsWith(prefix) || prefix.startsWith(INDEXES_PREFIX))
-    throw new InvalidArgumentError(
-      `a collection with indexes must not overlap '${INDEXES_PREFIX}': got the prefix '${prefix}'`,
-    );
-  const declared = new Map<string, IndexLayout>();
-  for (const [name, given] of Object.entries(option)) {
-    const invalid = (problem: string) =>
-      new InvalidArgumentError(`the index '${name}' must be declared like ${example}: ${problem}`);
-    if (!isFields(given)) throw invalid(`got ${describe(given)}`);
-    const { fields, unique = false, ...others } = given;
-    const [unknown] = Object.keys(others);
-    if (unknown !== undefined) throw invalid(`there is no option "${unknown}"`);
-    if (typeof unique !== 'boolean') throw invalid(`unique is ${describe(unique)}`);
-    if (!isFieldList(fields)) throw invalid('fields must be an array of one or more distinct field names');
-    declared.set(name, new IndexLayout(prefix, { name, fields: [...fields], unique, state: 'building' }));
-  }
-  return declared;
-}
-
-function isFieldList(fields: unknown): fields is string[] {
-  if (!Array.isArray(fields) || fields.length === 0 || new Set(fields).size < fields.length) return false;
-  return fields.every((field) => typeof field === 'string' && !field.split('.').includes(''));
 }

@@ -6,6 +6,7 @@ import type { CallOptions } from '../../../kv/options/call-options.ts';
 import { retryOnConflict } from '../../../kv/transact/transact.ts';
 import { lastKeyRead } from '../snapshot.ts';
 import type { IndexDefinitions } from './definitions.ts';
+import type { IndexLayout } from './layout.ts';
 
 /** Other writes wait for a delete. */
 const ROWS_PER_DELETE = 1_000;
@@ -18,12 +19,16 @@ export async function dropIndex(
   { signal }: CallOptions,
 ): Promise<boolean> {
   if (typeof name !== 'string') throw new InvalidArgumentError(`an index name must be a string: got ${describe(name)}`);
-  const index = await retryOnConflict(store, (tx) => definitions.setState(tx, name, 'dropped'), { signal });
-  if (index === null) return false;
+  const indexes = await retryOnConflict(store, (tx) => definitions.markDropped(tx, name), { signal });
+  for (const index of indexes) await deleteKeys(store, index, { signal });
+  return indexes.some(({ definition }) => definition.state !== 'dropped');
+}
+
+async function deleteKeys(store: KeyValueStore, index: IndexLayout, { signal }: CallOptions): Promise<void> {
   await store.delete(index.progressKey, { signal });
   for (let from: Bytes = index.rowPrefix; ; ) {
     const last = await lastKeyRead(store, { prefix: index.rowPrefix, from }, { limit: ROWS_PER_DELETE, signal });
-    if (last === null) return index.definition.state !== 'dropped';
+    if (last === null) return;
     await store.delete({ from, to: successor(last) }, { signal });
     from = successor(last);
   }

@@ -2,6 +2,7 @@
  * Version 1 of the encoding of indexed values. The UTF-8 bytes sort as the values do, and no encoded value starts with
  * another, so concatenated values sort as tuples. Each is a letter for the type, a body, and a zero byte:
  *
+ *   a  nothing: the field is absent or null
  *   b  0 or 1
  *   n  the IEEE 754 bits in hexadecimal, with the sign bit set if the number is positive, and else all bits inverted
  *   s  the string, with the bytes 0 and 1 written as 1 1 and 1 2
@@ -20,7 +21,8 @@ export function isIndexable(value: unknown): value is IndexValue {
   return typeof value === 'boolean' || (typeof value === 'number' && !Number.isNaN(value));
 }
 
-export function encodeValue(value: IndexValue): string {
+export function encodeValue(value: IndexValue | null): string {
+  if (value === null) return 'a\0';
   if (typeof value === 'string') return `${encodePrefix(value)}\0`;
   if (typeof value === 'boolean') return `b${Number(value)}\0`;
   float.setFloat64(0, value);

@@ -37,6 +37,46 @@ export function indexTests(current: () => Store): void {
     assert.equal(await team.count({ prefix: 't' }), 5);
   });
 
+  it('an index on an array has a row for each distinct element, through writes, builds and a drop', async () => {
+    const Article = z.object({ tags: z.array(z.string()), at: z.number() });
+    const plain = current().collection('tagged/', Article);
+    const articles = current().collection('tagged/', Article, {
+      indexes: { tag: { fields: ['tags', 'at'], arrayField: 'tags' } },
+    });
+    const [tag, where] = [articles.index('tag'), { tags: 'x' }];
+    const rowCount = () => current().count({ prefix: '_coterie/index/tagged%2F/v2/' });
+    const many = (mark: string) => Array.from({ length: 100 }, (_, at) => `${mark}${at}`);
+    for (const key of ['m', 'n']) await plain.put(key, { tags: many(key), at: 0 });
+    await articles.put('a', { tags: ['x', 'y', 'x'], at: 2 }, { ttlMs: 60_000 });
+    await articles.put('b', { tags: ['x'], at: 1 });
+    await articles.put('c', { tags: [], at: 3 });
+    await tag.build();
+    const first = await tag.page({ where, limit: 1 });
+    const last = await tag.page({ where, cursor: first.cursor });
+    assert.deepEqual([keysOf(first), keysOf(last), await rowCount()], ['b', 'a', 203]);
+    await articles.update('a', (article) => ({ ...article, tags: ['y', 'z'] }));
+    await plain.put('m', { tags: ['x'], at: 0 });
+    assert.deepEqual([keysOf(await tag.page({ where })), await tag.count({ where: { tags: 'm1' } })], ['b', 0]);
+    await tag.build();
+    await articles.delete('n');
+    assert.deepEqual([keysOf(await tag.page({ where })), await rowCount()], ['m,b', 4]);
+    assert.deepEqual([await articles.dropIndex('tag'), await rowCount()], [true, 0]);
+  });
+
+  it('an index with includeMissing has missing and null values as null, before all others', async () => {
+    const users = current().collection('missing/', User, {
+      indexes: { email: { fields: ['team', 'email'], includeMissing: true } },
+    });
+    for (const [key, email] of Object.entries({ a: '', b: null, c: undefined, d: undefined }))
+      await users.put(key, { team: 't', email });
+    await users.delete('d');
+    const [email, where] = [users.index('email'), { team: 't' }];
+    const first = await email.page({ where, limit: 1 });
+    assert.equal(keysOf(await email.page({ where, cursor: first.cursor })), 'c,a');
+    assert.equal(keysOf(await email.page({ where: { ...where, email: null } })), 'b,c');
+    assert.equal(await current().count({ prefix: '_coterie/index/missing%2F/v2/' }), 3);
+  });
+
   it('lookups in a transaction see its writes, and a caught duplicate changes nothing', async () => {
     const users = usersAt('joined');
     await users.put('a', { email: 'x', team: 't', age: 1 });

@@ -4,6 +4,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { after, beforeEach, test } from 'node:test';
 import fc from 'fast-check';
 import { z } from 'zod';
+import { withoutIndexedValues } from '../../../../api/index-keys.ts';
 import { BackedStore } from '../../../backed-store.ts';
 import { EmbeddedBackend } from '../../../backends/embedded.ts';
 import { outliving } from '../../embedded.fixture.ts';
@@ -176,7 +177,7 @@ test('an interrupted build resumes, but never past a problem', async () => {
   onRequest = (request) => assert.ok(!writes(request) || ++commits < 5, 'crash');
   await assert.rejects(users.index('email').build(), /crash/);
   const requests = await requestsOf(() => assert.rejects(users.index('email').build(), /'1130': duplicate/));
-  assert.ok(!requests.some(({ key, order }) => order === 'none' && String(Buffer.from(key)) === 'u/'));
+  assert.ok(!requests.some(({ key, keysOnly }) => keysOnly === false && String(Buffer.from(key)) === 'u/'));
 });
 
 test('a build ends although every request meets a changed entry and a new one', async () => {
@@ -249,4 +250,69 @@ test('an index that is dropped before the first write stays dropped', async () =
   assert.equal(await users.dropIndex('email'), true);
   for (const key of ['a', 'b']) await otherUsers.put(key, { email: 'x' });
   await assert.rejects(users.index('email').get('x'), { code: 'indexDropped' });
+});
+
+test('a resumed build covers what was written behind it without the index', async () => {
+  for (const definition of [{ fields: ['email'] }, { fields: ['email'], includeMissing: true }]) {
+    onRequest = () => {};
+    await other.delete({ prefix: '' });
+    await fill(300);
+    const email = store.collection('u/', User, { indexes: { email: definition } }).index('email');
+    let commits = 0;
+    onRequest = (request) => assert.ok(!writes(request) || ++commits !== 5, 'crash');
+    await assert.rejects(email.build(), /crash/);
+    await plain.put(1_001, { email: 'changed' });
+    await email.build();
+    assert.deepEqual([await email.count(), await email.count({ verify: false })], [300, 300]);
+  }
+});
+
+const Post = z.object({ tags: z.unknown().optional(), at: z.number().optional() });
+const tag = { fields: ['tags', 'at'], arrayField: 'tags' };
+const postsWith = (indexes) => store.collection('p/', Post, { indexes });
+
+test('indexes on arrays and missing values keep their format, apart from the keys that 0.5 reads', async () => {
+  await postsWith({ tag: { ...tag, includeMissing: true } }).put('k', { tags: ['a', null, true] });
+  const stored = await Array.fromAsync(store.range({ prefix: '_' }), (kv) => [kv.keyText, kv.valueText]);
+  const definition = { name: 'tag', fields: tag.fields, unique: false, arrayField: 'tags', includeMissing: true };
+  assert.deepEqual(stored, [
+    [
+      '_coterie/index/p%2F/definitions-v2',
+      JSON.stringify({ version: 2, indexes: [{ ...definition, state: 'ready' }] }),
+    ],
+    ['_coterie/index/p%2F/v2/tag/b1\0a\0k', 'k'],
+    ['_coterie/index/p%2F/v2/tag/sa\0a\0k', 'k'],
+  ]);
+  assert.equal(withoutIndexedValues(stored[2][0]), '_coterie/index/p%2F/v2/tag/…');
+});
+
+test('an array that does not fit, a query without an element, and a unique index of a new kind are refused', async () => {
+  const posts = postsWith({ tag });
+  for (const tags of [Array.from({ length: 101 }, (_, at) => at), [{}], [['a']]])
+    await assert.rejects(posts.put('a', { tags, at: 1 }), { code: 'invalidValue', message: /at most 100/ });
+  for (const query of [{}, { from: 'a' }, { where: { tags: ['a'] } }, { where: { tags: null } }])
+    await assert.rejects(posts.index('tag').count(query), { code: 'invalidArgument' });
+  for (const options of [{ unique: true }, { arrayField: true }, { arrayField: 'other' }, { includeMissing: 1 }])
+    assert.throws(() => postsWith({ tag: { ...tag, ...options } }), { code: 'invalidArgument' });
+  assert.throws(() => postsWith({ at: { fields: ['at'], unique: true, includeMissing: true } }), /cannot be unique/);
+});
+
+test('a name belongs to one kind of index, and a second one that 0.5 adds is maintained and dropped too', async () => {
+  const at = { fields: ['at'] };
+  await postsWith({ tag, at }).put('a', { tags: ['x'], at: 1 });
+  for (const changed of [{ tag: at }, { at: { ...at, includeMissing: true } }])
+    await assert.rejects(postsWith(changed).put('b', {}), { code: 'indexMismatch' });
+  const added = { name: 'tag', ...at, unique: false, state: 'ready' };
+  await store.put('_coterie/index/p%2F/definitions', JSON.stringify({ version: 1, indexes: [added] }));
+  await postsWith({}).put('b', { tags: ['x'], at: 2 });
+  assert.equal(
+    await postsWith({ tag })
+      .index('tag')
+      .count({ where: { tags: 'x' } }),
+    2,
+  );
+  assert.equal(await postsWith({ tag: at }).index('tag').count(), 1);
+  await postsWith({}).dropIndex('tag');
+  for (const version of ['v1', 'v2'])
+    assert.equal(await store.count({ prefix: `_coterie/index/p%2F/${version}/tag/` }), 0);
 });

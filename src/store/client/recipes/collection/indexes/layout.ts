@@ -6,9 +6,14 @@
  *   v1/NAME/VALUES          a row of a unique index
  *   v1/NAME/VALUES KEY      a row of another index
  *
+ * Release 0.5 would maintain an index with `arrayField` or `includeMissing` wrongly. Such an index has version 2, whose
+ * keys that release neither reads nor deletes: `definitions-v2`, `progress-v2/NAME` and `v2/NAME/VALUES KEY`. An entry
+ * has one row for each distinct element of its array.
+ *
  * A row's value is the key of its entry, without the prefix, and its lease is the entry's. A row is stale if that
  * entry is missing or has other values. Only writes that bypass the indexes leave stale rows.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { concatBytes } from '../../../../../kernel/data/concat-bytes.ts';
 import { compareBytes } from '../../../../api/byte-string.ts';
 import { INDEXES_PREFIX } from '../../../../api/index-keys.ts';
@@ -20,10 +25,19 @@ import { isFields } from '../merge-update.ts';
 import type { Reader } from '../snapshot.ts';
 import { asStored, encodeValue, INDEXABLE, isIndexable } from './encoding.ts';
 
-export interface StoredIndexV1 {
+export const VERSIONS = [1, 2] as const;
+type Version = (typeof VERSIONS)[number];
+
+/** A write deletes and puts this many rows at most, so one transaction holds several such indexes. */
+const ARRAY_ELEMENTS_MAX = 100;
+
+/** The stored format. */
+export interface StoredIndex {
   readonly name: string;
   readonly fields: readonly string[];
   readonly unique: boolean;
+  readonly arrayField?: string;
+  readonly includeMissing?: boolean;
   /** Writers maintain an index until it is dropped. Lookups need it to be ready. */
   readonly state: 'building' | 'ready' | 'dropped';
 }
@@ -34,7 +48,7 @@ export type ResolvedRow = { readonly row: KeyValue; readonly entryKey: Uint8Arra
   | { readonly isStale: true; readonly entry: KeyValue | null }
 );
 
-interface FieldProblem {
+export interface FieldProblem {
   readonly type: 'changedBySchema' | 'notIndexable';
   readonly field: string;
   readonly message: string;
@@ -44,29 +58,70 @@ export function metadataPrefix(collection: string): string {
   return `${INDEXES_PREFIX}${encodeURIComponent(collection)}/`;
 }
 
+export function versionOf({ arrayField, includeMissing }: StoredIndex): Version {
+  return arrayField !== undefined || includeMissing ? 2 : 1;
+}
+
+export function definitionsKey(collection: string, version: Version): string {
+  return `${metadataPrefix(collection)}definitions${suffixOf(version)}`;
+}
+
+function suffixOf(version: Version): string {
+  return version === 1 ? '' : `-v${version}`;
+}
+
 export class IndexLayout {
-  readonly definition: StoredIndexV1;
+  readonly definition: StoredIndex;
   readonly rowPrefix: string;
   readonly progressKey: string;
   /** Names the index in errors. */
   readonly title: string;
   readonly #collection: Uint8Array;
 
-  constructor(collection: string, definition: StoredIndexV1) {
+  constructor(collection: string, definition: StoredIndex) {
     const name = encodeURIComponent(definition.name);
+    const version = versionOf(definition);
     this.definition = definition;
-    this.rowPrefix = `${metadataPrefix(collection)}v1/${name}/`;
-    this.progressKey = `${metadataPrefix(collection)}progress/${name}`;
+    this.rowPrefix = `${metadataPrefix(collection)}v${version}/${name}/`;
+    this.progressKey = `${metadataPrefix(collection)}progress${suffixOf(version)}/${name}`;
     this.title = `the index '${definition.name}' of '${collection}'`;
     this.#collection = toBytes(collection, 'a prefix');
   }
 
-  /** Returns null if the entry is left out of the index. */
-  rowKey(entryKey: Uint8Array, json: unknown): Uint8Array | null {
-    const values = this.definition.fields.map((field) => fieldOf(json, field));
-    if (!values.every(isIndexable)) return null;
-    const start = toBytes(this.rowPrefix + values.map(encodeValue).join(''), 'an indexed value');
-    return this.definition.unique ? start : concatBytes([start, this.rowValue(entryKey)]);
+  /** The call that builds the index, for errors and warnings. */
+  get buildCall(): string {
+    return `collection.index('${this.definition.name}').build()`;
+  }
+
+  /**
+   * Returns the keys of an entry's rows: none if it is left out, and at most one without an array field.
+   * @param json  undefined if there is no entry
+   */
+  rowKeys(entryKey: Uint8Array, json: unknown): Uint8Array[] {
+    if (json === undefined) return [];
+    let starts = [this.rowPrefix];
+    for (const field of this.definition.fields) {
+      const values = this.encodedValues(json, field) ?? [];
+      starts = starts.flatMap((start) => values.map((value) => start + value));
+    }
+    const keys = starts.map((start) => toBytes(start, 'an indexed value'));
+    return this.definition.unique ? keys : keys.map((key) => concatBytes([key, this.rowValue(entryKey)]));
+  }
+
+  /** Returns the distinct values under which one field is indexed, in order, or null if it cannot be indexed. */
+  encodedValues(entry: unknown, field: string): string[] | null {
+    const { arrayField, includeMissing } = this.definition;
+    const value = fieldOf(entry, field);
+    const elements = field === arrayField && Array.isArray(value) ? value : [value];
+    const encoded = new Set<string>();
+    for (const element of elements) {
+      const stored = asStored(element);
+      if (stored === undefined || stored === null) continue;
+      if (!isIndexable(stored)) return null;
+      encoded.add(encodeValue(stored));
+      if (encoded.size > ARRAY_ELEMENTS_MAX) return null;
+    }
+    return encoded.size === 0 && includeMissing ? [encodeValue(null)] : [...encoded].sort();
   }
 
   rowValue(entryKey: Uint8Array): Uint8Array {
@@ -82,7 +137,8 @@ export class IndexLayout {
     const entries = await reader.getMany(named.map(({ entryKey }) => entryKey));
     return named.map(({ row, entryKey }, at) => {
       const entry = entries[at] ?? null;
-      const isCurrent = entry !== null && isSameKey(this.rowKey(entryKey, jsonOrText(entry)), row.key);
+      const isCurrent =
+        entry !== null && this.rowKeys(entryKey, jsonOrText(entry)).some((key) => isSameKey(key, row.key));
       return isCurrent ? { row, entryKey, entry, isStale: false } : { row, entryKey, entry, isStale: true };
     });
   }
@@ -90,11 +146,10 @@ export class IndexLayout {
   /** Returns the fields by which a reader, who sees the schema's `output`, could not find the stored `json`. */
   fieldProblems(json: unknown, output: unknown): FieldProblem[] {
     return this.definition.fields.flatMap((field): FieldProblem[] => {
-      const stored = fieldOf(json, field);
-      if (stored !== undefined && !isIndexable(stored))
-        return [{ type: 'notIndexable', field, message: `${this.title} needs ${INDEXABLE}` }];
-      if (stored === asStored(fieldOf(output, field))) return [];
-      const problem = `the schema ${stored === undefined ? 'fills in' : 'changes'} this field, but ${this.title} uses what is stored`;
+      const stored = this.encodedValues(json, field);
+      if (stored === null) return [{ type: 'notIndexable', field, message: this.#requirement(json, field) }];
+      if (isDeepStrictEqual(stored, this.encodedValues(output, field))) return [];
+      const problem = `the schema ${fieldOf(json, field) === undefined ? 'fills in' : 'changes'} this field, but ${this.title} uses what is stored`;
       const remedy = 'normalize the value first, as in put(key, schema.parse(value))';
       return [{ type: 'changedBySchema', field, message: `${problem}: ${remedy}` }];
     });
@@ -102,6 +157,13 @@ export class IndexLayout {
 
   error(code: IndexErrorCode, what: string, otherKey?: string): IndexError {
     return new IndexError(code, this.definition.name, `${this.title} ${what}`, otherKey);
+  }
+
+  #requirement(json: unknown, field: string): string {
+    if (field === this.definition.arrayField)
+      return `${this.title} needs an array of at most ${ARRAY_ELEMENTS_MAX} distinct elements, each ${INDEXABLE}`;
+    const advice = `. To index the elements of an array, declare an index with arrayField: '${field}'`;
+    return `${this.title} needs ${INDEXABLE}${Array.isArray(fieldOf(json, field)) ? advice : ''}`;
   }
 }
 

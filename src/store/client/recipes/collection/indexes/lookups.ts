@@ -26,7 +26,7 @@ export function indexReader<Output, Definition>(
   const index = definitions.named(name);
   const queries = new Queries(scope, codec, indexOrdering(definitions, index));
   const get = async (reader: Reader, value: unknown): Promise<Entry<Output> | null> => {
-    const [stored = null, row] = await reader.getMany([definitions.key, uniqueRowKey(index, value)]);
+    const [row, ...stored] = await reader.getMany([uniqueRowKey(index, value), ...definitions.keys]);
     await definitions.requireReady(reader, index, stored);
     const [match] = await matchesOf(reader, index, row ? [row] : []);
     return match === undefined ? null : codec.read(match.kv);
@@ -47,8 +47,7 @@ export function indexOrdering(definitions: IndexDefinitions, index: IndexLayout)
     optionNames: { where: true, ...BOUNDS },
     rangeOf: (query) => rangeOf(index, query),
     async *scan(reader, keys, { order, pageSize }) {
-      const [stored = null] = await reader.getMany([definitions.key]);
-      await definitions.requireReady(reader, index, stored);
+      await definitions.requireReady(reader, index);
       const rows: KeyValue[] = [];
       let batchSize = pageSize;
       for await (const row of reader.range(keys, { order, pageSize: Math.max(pageSize, BATCH_MAX / 2) })) {
@@ -61,8 +60,7 @@ export function indexOrdering(definitions: IndexDefinitions, index: IndexLayout)
     },
     async count(reader, keys, verify) {
       if (!verify) {
-        const [stored = null] = await reader.getMany([definitions.key]);
-        await definitions.requireReady(reader, index, stored);
+        await definitions.requireReady(reader, index);
         return reader.count(keys);
       }
       let count = 0;
@@ -106,7 +104,7 @@ function rangeOf(index: IndexLayout, query: UncheckedQuery): QueryRange {
 }
 
 export function encodeWhere(index: IndexLayout, where: unknown): string[] {
-  const { fields } = index.definition;
+  const { fields, arrayField, includeMissing } = index.definition;
   const invalid = (got: string) =>
     new InvalidArgumentError(
       `a lookup in ${index.title} must give the first fields of { ${fields.join(', ')} }: got ${got}`,
@@ -115,14 +113,28 @@ export function encodeWhere(index: IndexLayout, where: unknown): string[] {
   const names = Object.keys(where);
   const leading = fields.slice(0, names.length);
   if (!names.every((name) => leading.includes(name))) throw invalid(`{ ${names.join(', ')} }`);
-  return leading.map((field) => encodeValue(lookupValue(index, field, where[field])));
+  if (arrayField !== undefined && !leading.includes(arrayField))
+    throw new InvalidArgumentError(
+      `a lookup in ${index.title} must give one element of the array "${arrayField}" in "where", so that it finds no entry twice`,
+    );
+  return leading.map((field) =>
+    encodeValue(includeMissing && where[field] === null ? null : lookupValue(index, field, where[field])),
+  );
 }
 
 function lookupValue(index: IndexLayout, name: string, given: unknown): IndexValue {
   const value = asStored(given);
   if (typeof value === 'string' || isIndexable(value)) return value;
-  const advice = isFields(value) ? 'For a range, pass "from" and "to" beside "where"' : 'No other value is indexed';
   throw new InvalidArgumentError(
-    `in a lookup in ${index.title}, "${name}" must be a string, a number or a boolean: got ${describe(given)}. ${advice}`,
+    `in a lookup in ${index.title}, "${name}" must be a string, a number or a boolean: got ${describe(given)}. ${adviceFor(index, value)}`,
   );
+}
+
+function adviceFor({ definition }: IndexLayout, value: unknown): string {
+  if (isFields(value)) return 'For a range, pass "from" and "to" beside "where"';
+  if (Array.isArray(value)) return 'Look up one value at a time';
+  if (value !== undefined && value !== null) return 'No other value is indexed';
+  return definition.includeMissing
+    ? 'To find the entries without this field, pass null'
+    : 'Only an index with includeMissing: true has the entries without this field';
 }

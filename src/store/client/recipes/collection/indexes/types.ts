@@ -7,8 +7,13 @@ import type { Bounds } from '../query-range.ts';
 
 type Indexable = string | number | boolean | Date;
 
-/** The paths of the indexable fields, such as `address.city`. The depth is limited, because a type may be recursive. */
-export type FieldPath<T, Depth extends unknown[] = []> = unknown extends T
+/** The paths of the indexable fields, such as `address.city`. */
+export type FieldPath<T> = PathTo<T, Indexable>;
+
+type ArrayPath<T> = PathTo<T, readonly unknown[]>;
+
+/** The paths of the fields that can hold a `Kind`. The depth is limited, because a type may be recursive. */
+type PathTo<T, Kind, Depth extends unknown[] = []> = unknown extends T
   ? string
   : Depth['length'] extends 5
     ? never
@@ -16,11 +21,18 @@ export type FieldPath<T, Depth extends unknown[] = []> = unknown extends T
       ? never
       : {
           [Name in keyof T & string]:
-            | ([IndexableOf<T[Name]>] extends [never] ? never : Name)
-            | `${Name}.${FieldPath<T[Name], [...Depth, Name]>}`;
+            | ([IndexableOf<unknown extends T[Name] ? unknown : Extract<T[Name], Kind>>] extends [never] ? never : Name)
+            | `${Name}.${PathTo<T[Name], Kind, [...Depth, Name]>}`;
         }[keyof T & string];
 
-type IndexableOf<T> = unknown extends T ? Indexable : Extract<T, Indexable>;
+/** For an array, this is the type of its indexable elements. */
+type IndexableOf<T> = unknown extends T
+  ? Indexable
+  : T extends readonly (infer Element)[]
+    ? unknown extends Element
+      ? Indexable
+      : Extract<Element, Indexable>
+    : Extract<T, Indexable>;
 
 type FieldValue<T, Path> = unknown extends T
   ? Indexable
@@ -30,16 +42,39 @@ type FieldValue<T, Path> = unknown extends T
       : IndexableOf<T[Path & keyof T]>
     : never;
 
-type FieldValues<T, Paths extends string> = { readonly [Path in Paths]: FieldValue<T, Path> };
+type FieldValues<T, Paths extends string, Missing = never> = {
+  readonly [Path in Paths]: FieldValue<T, Path> | Missing;
+};
 
-export interface IndexDefinition<T = unknown> {
+/** Declares an index. One with `arrayField` or `includeMissing` cannot be unique. */
+export type IndexDefinition<T = unknown> =
+  | {
+      /**
+       * The fields to order by, with dots for nested fields. Each holds a string, a number or a boolean. An entry is
+       * left out if one of them is missing or null, unless the index has `includeMissing`.
+       */
+      readonly fields: readonly [FieldPath<T>, ...FieldPath<T>[]];
+      /** Refuses a write with `uniqueViolation` if another entry has the same values in all fields. Default: false. */
+      readonly unique?: boolean;
+      readonly arrayField?: never;
+      readonly includeMissing?: false;
+    }
+  | NonUniqueIndex<FieldPath<T>, never>
+  | { [Path in ArrayPath<T>]: NonUniqueIndex<FieldPath<T> | Path, Path> & { readonly arrayField: Path } }[ArrayPath<T>];
+
+interface NonUniqueIndex<Field, ArrayField> {
+  readonly fields: readonly [Field, ...Field[]];
+  readonly unique?: false;
   /**
-   * The fields to order by, with dots for nested fields. Each holds a string, a number or a boolean. An entry is left
-   * out if one of them is missing or null.
+   * The one of `fields` that holds an array, of at most 100 distinct elements. An entry is indexed under each element,
+   * and a query must give one element in `where`.
    */
-  readonly fields: readonly [FieldPath<T>, ...FieldPath<T>[]];
-  /** Refuses a write with `uniqueViolation` if another entry has the same values in all fields. Default: false. */
-  readonly unique?: boolean;
+  readonly arrayField?: ArrayField;
+  /**
+   * Indexes a missing or null field, and an empty array, as null, which sorts first: `where: { deletedAt: null }`.
+   * Default: false.
+   */
+  readonly includeMissing?: boolean;
 }
 
 export interface CollectionOptions<Indexes> {
@@ -55,16 +90,26 @@ type FieldsOf<Definition> = Definition extends { readonly fields: infer Fields e
   : never;
 
 /** `where` gives the values of the index's first fields, and the bounds apply to the next field. */
-export type IndexQuery<T, Definition> = QueryOn<T, FieldsOf<Definition>>;
+export type IndexQuery<T, Definition> = QueryOn<T, Definition, FieldsOf<Definition>>;
 
-type QueryOn<T, Fields extends readonly string[], Given extends string = never> =
-  | (Bounds<Fields extends readonly [] ? never : FieldValue<T, Fields[0]>> &
-      ([Given] extends [never]
-        ? { readonly where?: Readonly<Record<string, never>> }
-        : { readonly where: FieldValues<T, Given> & { readonly [Path in Fields[number]]?: never } }))
+type QueryOn<T, Definition, Fields extends readonly string[], Given extends string = never> =
+  | (ArrayFieldOf<Definition> extends [Given]
+      ? Bounds<Fields extends readonly [] ? never : FieldValue<T, Fields[0]>> &
+          ([Given] extends [never]
+            ? { readonly where?: Readonly<Record<string, never>> }
+            : {
+                readonly where: FieldValues<T, Given, MissingOf<Definition>> & {
+                  readonly [Path in Fields[number]]?: never;
+                };
+              })
+      : never)
   | (Fields extends readonly [infer Next extends string, ...infer Rest extends readonly string[]]
-      ? QueryOn<T, Rest, Given | Next>
+      ? QueryOn<T, Definition, Rest, Given | Next>
       : never);
+
+type ArrayFieldOf<Definition> = [Definition] extends [{ readonly arrayField: infer Path }] ? [Path] : [never];
+
+type MissingOf<Definition> = Definition extends { readonly includeMissing: true } ? null : never;
 
 /** The values of all fields of a unique index. */
 export type IndexLookup<T, Definition> = Definition extends { readonly unique: true }
@@ -108,7 +153,8 @@ export interface IndexProblem {
   /**
    * - `duplicate`: the entry `otherKey` has the same unique value
    * - `changedBySchema`: the schema changes or fills in an indexed field
-   * - `notIndexable`: an indexed field is an object, an array, or a string that is too long or malformed
+   * - `notIndexable`: an indexed field is an object, an array other than `arrayField`, or a string or an array that is too
+   *   long, or a malformed string
    */
   readonly type: 'duplicate' | 'changedBySchema' | 'notIndexable';
   readonly key: string;

@@ -48,26 +48,26 @@ export class IndexedWriter implements EntryWriter {
     const entryKey = toKey(this.#prefix + key);
     const rowKeys = indexes
       .filter(({ definition }) => definition.unique)
-      .map((index) => index.rowKey(entryKey, json))
-      .filter((rowKey) => rowKey !== null);
-    const [entry = null] = await transaction.getMany([entryKey, this.#definitions.key, ...rowKeys]);
+      .flatMap((index) => index.rowKeys(entryKey, json));
+    const [entry = null] = await transaction.getMany([entryKey, ...this.#definitions.keys, ...rowKeys]);
     return entry;
   }
 
   async write(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<void> {
     const entryKey = toKey(this.#prefix + key);
     const entry = await this.read(transaction, key, put);
-    const before = entry && jsonOrText(entry);
+    const before = entry === null ? undefined : jsonOrText(entry);
     const indexes = await this.#definitions.register(transaction, put === null);
     this.#expected = indexes;
     const changes = [];
     for (const index of indexes) {
       if (put !== null) this.#checkFields(index, key, before, put);
-      const [oldRow, newRow] = [index.rowKey(entryKey, before), index.rowKey(entryKey, put?.json)];
+      const [oldRows, newRows] = [index.rowKeys(entryKey, before), index.rowKeys(entryKey, put?.json)];
+      const [newRow = null] = newRows;
       const otherKey = newRow && (await otherHolder(transaction, index, newRow, entryKey));
       if (otherKey === null) {
-        changes.push({ index, oldRow, newRow });
-      } else if (index.definition.state === 'ready' || !isSameKey(oldRow, newRow)) {
+        changes.push({ index, oldRows, newRows });
+      } else if (index.definition.state === 'ready' || !isSameKey(oldRows[0] ?? null, newRow)) {
         // A duplicate that is older than the index stays writable, and the build reports it.
         const problem = `'${key}' would have the same ${index.definition.fields.join(' and ')} as '${otherKey}'`;
         throw index.error('uniqueViolation', `is unique, but ${problem}`, otherKey);
@@ -77,21 +77,24 @@ export class IndexedWriter implements EntryWriter {
     // All checks come first, because the transaction's body may catch an error and still commit.
     if (put === null) transaction.delete(entryKey);
     else transaction.put(entryKey, put.text, put.expiry);
-    for (const { index, oldRow, newRow } of changes) {
-      // The old unique row may belong to a duplicate.
-      if (oldRow !== null && index.definition.unique) transaction.deleteIfValue(oldRow, index.rowValue(entryKey));
-      else if (oldRow !== null) transaction.delete(oldRow);
-      if (newRow !== null) transaction.put(newRow, index.rowValue(entryKey), put?.expiry);
+    for (const { index, oldRows, newRows } of changes) {
+      const value = index.rowValue(entryKey);
+      for (const row of oldRows) {
+        // The old unique row may belong to a duplicate.
+        if (index.definition.unique) transaction.deleteIfValue(row, value);
+        else transaction.delete(row);
+      }
+      for (const row of newRows) transaction.put(row, value, put?.expiry);
     }
   }
 
   #checkFields(index: IndexLayout, key: string, before: unknown, { json, output }: EntryPut): void {
-    const { name, state } = index.definition;
-    const isDeclared = this.#definitions.declared.has(name);
+    const { state } = index.definition;
+    const isDeclared = this.#definitions.isDeclared(index);
     for (const { type, field, message } of index.fieldProblems(json, output)) {
       // An older schema may not know the field, or its value. And the build reports values that are older than the index.
       const isUnknown = !isDeclared && type === 'changedBySchema' && fieldOf(output, field) === undefined;
-      const isKept = before !== null && isDeepStrictEqual(fieldOf(before, field), fieldOf(json, field));
+      const isKept = before !== undefined && isDeepStrictEqual(fieldOf(before, field), fieldOf(json, field));
       if (isUnknown || (isKept && (!isDeclared || state === 'building'))) continue;
       throw new InvalidValueError(this.#prefix + key, [{ path: field.split('.'), message }]);
     }

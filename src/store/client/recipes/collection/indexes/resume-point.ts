@@ -1,0 +1,67 @@
+/**
+ * Decides where an interrupted build resumes. A write that has bypassed or skipped the index since may have changed an
+ * entry that the build had passed. So the entries that were written after the build began are checked again.
+ */
+import { compareBytes } from '../../../../api/byte-string.ts';
+import { successor } from '../../../../api/span.ts';
+import { toBytes } from '../../../kv/bytes.ts';
+import type { KeyValue } from '../../../kv/key-value.ts';
+import type { KeyValueStore } from '../../../kv/key-value-store.ts';
+import type { CallOptions } from '../../../kv/options/call-options.ts';
+import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
+import { COUNTED_PAGE_SIZE, type Reader, snapshotsOf } from '../snapshot.ts';
+import { type IndexLayout, isSameKey, versionOf } from './layout.ts';
+
+/** Entries per request. Their size is unknown until they are read. */
+const ENTRIES_PER_READ = 120;
+
+/** Resolves with the key of the next entry, or with null if the build must start from the beginning. */
+export async function resumePoint(
+  store: KeyValueStore,
+  codec: EntryCodec<unknown, unknown>,
+  index: IndexLayout,
+  options: CallOptions,
+): Promise<Uint8Array | null> {
+  // Release 0.5 bypasses version 2, and only reading every row finds what its deletes have left.
+  const progress = versionOf(index.definition) === 1 ? await store.get(index.progressKey, options) : null;
+  if (progress === null) return null;
+  /** Resolves with the start of the next page, or with null if an entry lacks its row. */
+  const checkPage = async (reader: Reader, from: Uint8Array): Promise<Uint8Array | null> => {
+    const keys: KeyValue[] = [];
+    const shape = { keysOnly: true, limit: COUNTED_PAGE_SIZE, pageSize: COUNTED_PAGE_SIZE };
+    for await (const kv of reader.range({ from, to: progress.value }, shape)) keys.push(kv);
+    const changed = keys.filter(({ modRevision }) => modRevision > progress.createRevision).map(({ key }) => key);
+    while (changed.length > 0) {
+      const entries = await reader.getMany(changed.splice(0, ENTRIES_PER_READ));
+      if (!(await areIndexed(reader, codec, index, entries))) return null;
+    }
+    const last = keys[COUNTED_PAGE_SIZE - 1];
+    return last === undefined ? progress.value : successor(last.key);
+  };
+  let from: Uint8Array | null = toBytes(codec.prefix, 'a prefix');
+  while (from !== null && compareBytes(from, progress.value) < 0) {
+    const start: Uint8Array = from;
+    from = await snapshotsOf(store).run(options, (reader) => checkPage(reader, start));
+  }
+  return from;
+}
+
+async function areIndexed(
+  reader: Reader,
+  codec: EntryCodec<unknown, unknown>,
+  index: IndexLayout,
+  entries: readonly (KeyValue | null)[],
+): Promise<boolean> {
+  const needed: { entry: KeyValue; rowKey: Uint8Array }[] = [];
+  for (const entry of entries) {
+    if (entry === null || (await codec.isLock(entry))) continue;
+    const json = jsonOrText(entry);
+    const parsed = await codec.readListed(entry, () => {});
+    if (index.fieldProblems(json, parsed === null ? json : parsed.value).length > 0) return false;
+    for (const rowKey of index.rowKeys(entry.key, json)) needed.push({ entry, rowKey });
+  }
+  const rows = await reader.getMany(needed.map(({ rowKey }) => rowKey));
+  return needed.every(
+    ({ entry }, at) => rows[at]?.lease === entry.lease && isSameKey(rows[at].value, index.rowValue(entry.key)),
+  );
+}
