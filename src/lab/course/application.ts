@@ -1,4 +1,5 @@
 import { type Address, address, type NodeId } from '../../kernel/address.ts';
+import { clone } from '../../kernel/data/clone.ts';
 import { type Message, Process } from '../../kernel/process.ts';
 import type { Simulation } from '../../runtimes/sim/simulation.ts';
 import { type ClientEvent, checkHistory, checkReply } from './history.ts';
@@ -13,7 +14,8 @@ export interface Reply {
 /** The application's process. It only hands replies to the test. */
 export class App extends Process<Message, never, never, Reply> {
   override onMessage(from: Address, message: Message): void {
-    this.output({ node: from, body: message as Body });
+    // Runs share their messages, and a test may modify a reply.
+    this.output({ node: from, body: clone(message) as Body });
   }
 }
 

@@ -3,10 +3,14 @@
 import type { NodeId } from '../../kernel/address.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
 import { externalNode, type Program, ProgramError } from '../external/index.ts';
+import { ReplyCache } from '../external/reply-cache.ts';
 import { type LabTest, TestFailure } from './lab.ts';
 
+/** Runs repeat most of each other's steps. */
+const replyCache = new ReplyCache();
+
 export function solutionNodes({ nodes }: LabTest, program: Program): Map<NodeId, NodeDefinition> {
-  return new Map(Object.entries(nodes).map(([node, config]) => [node, externalNode(program, config)]));
+  return new Map(Object.entries(nodes).map(([node, config]) => [node, externalNode(program, config, { replyCache })]));
 }
 
 /** Converts an error that a step of the solution threw. Any other error is the lab's or ours, and is thrown again. */

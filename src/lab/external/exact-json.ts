@@ -184,11 +184,29 @@ function invalid(problem: string): ProgramError {
  * @throws TypeError for a value that JSON cannot represent, such as a `Map` or NaN
  */
 export function writeJson(value: unknown, path: string): string {
+  return isOrdinary(value) ? JSON.stringify(value) : writeParts(value, path);
+}
+
+/** Whether `JSON.stringify` writes a value exactly. It is several times as fast as `writeParts`. */
+function isOrdinary(value: unknown): boolean {
+  if (typeof value !== 'object')
+    return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
+  if (value === null) return true;
+  if (Array.isArray(value)) {
+    for (const item of value) if (!isOrdinary(item)) return false;
+    return true;
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  for (const key in value) if (!isOrdinary((value as Record<string, unknown>)[key])) return false;
+  return true;
+}
+
+function writeParts(value: unknown, path: string): string {
   if (typeof value === 'bigint') return String(value);
   if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) {
     return JSON.stringify(value);
   }
-  if (Array.isArray(value)) return `[${Array.from(value, (item, index) => writeJson(item, `${path}[${index}]`))}]`;
+  if (Array.isArray(value)) return `[${Array.from(value, (item, index) => writeParts(item, `${path}[${index}]`))}]`;
   if (typeof value !== 'object' || kindOf(value) !== 'object') {
     const found = typeof value === 'object' ? `a ${classNameOf(value)}` : String(value);
     throw new TypeError(
@@ -196,5 +214,5 @@ export function writeJson(value: unknown, path: string): string {
     );
   }
   const fields = Object.entries(value).filter(([, part]) => part !== undefined);
-  return `{${fields.map(([key, part]) => `${JSON.stringify(key)}:${writeJson(part, path + fieldStep(key))}`)}}`;
+  return `{${fields.map(([key, part]) => `${JSON.stringify(key)}:${writeParts(part, path + fieldStep(key))}`)}}`;
 }

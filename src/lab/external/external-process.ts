@@ -5,6 +5,7 @@ import { type Message, type NodeDefinition, Process } from '../../kernel/process
 import { writeJson } from './exact-json.ts';
 import { excerpt, type Program, ProgramError } from './program.ts';
 import { bodyText, parseReply, type Reply, recordText } from './reply.ts';
+import type { ReplyCache } from './reply-cache.ts';
 
 /** Options of an external node. */
 export interface ExternalOptions {
@@ -12,6 +13,11 @@ export interface ExternalOptions {
   readonly clock?: boolean | undefined;
   /** The nodes to which this node may send. A message to any other is an error. Default: no check. */
   readonly peers?: readonly string[] | undefined;
+  /**
+   * Parses the replies, without a check of `peers`. No process in the run may modify a message. Default: none.
+   * @internal
+   */
+  readonly replyCache?: ReplyCache;
 }
 
 /** The constant part of an external node. */
@@ -20,7 +26,7 @@ interface Binding {
   /** The node's configuration, as JSON text. */
   readonly config: string;
   readonly hasClock: boolean;
-  readonly peers: readonly string[] | null;
+  readonly parse: (line: string, self: string) => Reply;
 }
 
 /** Each node has its own subclass, which leads to its binding, because a process's fields must be plain data. */
@@ -66,11 +72,11 @@ export abstract class ExternalProcess extends Process<Message, string, unknown, 
   private handle(event: string, fields: string, describe: () => string): void {
     const binding = bindings.get(this.constructor);
     assert(binding !== undefined, 'only externalNode() creates an ExternalProcess');
-    const { program, config, hasClock, peers } = binding;
+    const { program, config, hasClock, parse } = binding;
     const now = hasClock ? `,"now":${this.now()}` : '';
     const line = `{"event":"${event}","node":${JSON.stringify(this.self)},"config":${config},${fields}${now}}`;
     try {
-      this.apply(parseReply(program.call(line), this.self, peers));
+      this.apply(parse(program.call(line), this.self));
     } catch (error) {
       if (!(error instanceof ProgramError)) throw error;
       throw new ProgramError(error.code, `node ${this.self}, ${describe()}: ${error.message}`);
@@ -102,7 +108,7 @@ export function externalNode(program: Program, config: Json, options: ExternalOp
     program,
     config: writeJson(config, 'config'),
     hasClock: options.clock ?? false,
-    peers: options.peers ?? null,
+    parse: (line, self) => options.replyCache?.parse(line, self) ?? parseReply(line, self, options.peers ?? null),
   };
   class Bound extends ExternalProcess {}
   bindings.set(Bound, binding);
