@@ -21,6 +21,8 @@ const SOLUTIONS = fileURLToPath(new URL('solutions/', import.meta.url));
 const STEP_TIMEOUT_MS = 120_000;
 /** Outside the hunt, this lab stands for all in what they share: the languages' libraries, and shrinking. */
 const FIRST_LAB = 'rpc';
+/** Enough for one run of each fault. */
+const SAMPLED_FAULT_POINTS = 20;
 
 // For the solutions' processes, also when a file is run without `npm test`.
 process.env['NODE_COMPILE_CACHE'] = COMPILE_CACHE;
@@ -115,7 +117,7 @@ export function testReference(lab, name, ...flags) {
   });
 }
 
-/** `npm run hunt` grades the solution whole, and the long suite runs one seed of each simulation. */
+/** `npm run hunt` grades the solution whole, and the long suite runs one seed of each simulation and a few fault points. */
 export function testSampledReference(labName, name) {
   if (IS_WIDE) return testReference(labName, name);
   const language = languageOf(name);
@@ -125,8 +127,11 @@ export function testSampledReference(labName, name) {
     const [lab, cwd] = [await loadLab(labName), await solution(t, labName, name)];
     using executable = buildSolution(cwd, language);
     using program = startProgram(executable.command, { cwd, stepTimeoutMs: STEP_TIMEOUT_MS });
-    for (const labTest of lab.tests.filter((each) => !each.name.startsWith('search')))
-      assert.equal(runSeeds(lab, { ...labTest, seeds: 1 }, program).failed?.failure.message, undefined, labTest.name);
+    for (const labTest of lab.tests.filter((each) => !each.name.startsWith('search'))) {
+      const faultPoints = labTest.faultPoints && { ...labTest.faultPoints, runsMax: SAMPLED_FAULT_POINTS };
+      const { failed } = runSeeds(lab, { ...labTest, seeds: 1, faultPoints }, program);
+      assert.equal(failed?.failure.message, undefined, labTest.name);
+    }
   });
 }
 

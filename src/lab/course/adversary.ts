@@ -7,7 +7,7 @@ import { isObject } from '../../kernel/is-object.ts';
 import type { Cluster, ObservedMessage } from './cluster.ts';
 
 /** Long enough for a node to handle what is redelivered and to sync its disk, and shorter than any network latency. */
-const INSTANT_MS = 0.01;
+export const INSTANT_MS = 0.01;
 /** A disk that shrinks to this share of its size has been compacted. */
 const COMPACTED_SHARE = 0.9;
 /** Fields below this depth are taken to be data, which does not tell one kind of message from another. */
@@ -25,7 +25,7 @@ export function sampleMessages(messages: readonly ObservedMessage[], recent = 1)
     if (!distinct.has(key)) distinct.set(key, message);
   }
   const newestFirst = [...distinct.values()];
-  const kinds = Map.groupBy(newestFirst, ({ from, to, json }) => `${from} ${to} ${kindOf(JSON.parse(json), 0)}`);
+  const kinds = Map.groupBy(newestFirst, ({ from, to, json }) => `${from} ${to} ${formOf(JSON.parse(json))}`);
   const isSelected = (_: ObservedMessage, age: number, all: readonly ObservedMessage[]): boolean =>
     age < recent || Number.isInteger(Math.log2(age)) || age === all.length - 1;
   const selected = new Set([...kinds.values()].flatMap((kind) => kind.filter(isSelected)));
@@ -33,12 +33,12 @@ export function sampleMessages(messages: readonly ObservedMessage[], recent = 1)
 }
 
 /** Describes a body by its type, its fields, its booleans, and which of its lists are empty. */
-function kindOf(value: unknown, depth: number): string {
+export function formOf(value: unknown, depth = 0): string {
   if (Array.isArray(value)) return value.length === 0 ? '[]' : '[…]';
   if (!isObject(value)) return typeof value === 'boolean' ? String(value) : typeof value;
   if (depth === KIND_DEPTH) return '{…}';
   const fields = Object.entries(value).map(
-    ([name, field]) => `${name}:${name === 'type' ? JSON.stringify(field) : kindOf(field, depth + 1)}`,
+    ([name, field]) => `${name}:${name === 'type' ? JSON.stringify(field) : formOf(field, depth + 1)}`,
   );
   return `{${fields}}`;
 }
@@ -85,4 +85,9 @@ export function runUntilCompacted(cluster: Cluster, node: NodeId, clients: reado
     return bytes < COMPACTED_SHARE * highest || !clients.some((client) => cluster.isBusy(client));
   }, withinMs);
   cluster.runFor(INSTANT_MS);
+}
+
+/** Runs until the clients have answered all their requests, for at most `withinMs`. No reply is required. */
+export function runWhileBusy(cluster: Cluster, clients: readonly NodeId[], withinMs: number): void {
+  cluster.runUntil(() => !clients.some((client) => cluster.isBusy(client)), withinMs);
 }

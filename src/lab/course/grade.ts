@@ -3,11 +3,13 @@ import { type Program, ProgramError, withRecordedStates } from '../external/inde
 import { App } from './application.ts';
 import { describeCounterexample } from './counterexample.ts';
 import { locateFailure, queriesIn, withExplanation } from './explanation.ts';
+import { faultPointRuns } from './fault-points/runs.ts';
 import { APP, type Lab, type LabTest } from './lab.ts';
 import { keepHighest, type Measurement } from './measurement.ts';
 import { withoutRepeatedEnd } from './repeated-steps.ts';
 import { type FailedRun, isFailed, runTest, traceOf } from './run.ts';
 import { shrink } from './shrink.ts';
+import type { RunPlan } from './simulated-cluster.ts';
 import { solutionNodes } from './solution.ts';
 
 /** The result of one test. It depends only on the lab, the solution and the grading seed, unless the solution hangs. */
@@ -45,12 +47,12 @@ export interface GradeOptions {
 export function gradeTest(lab: Lab, test: LabTest, program: Program, options: GradeOptions = {}): TestResult {
   const { failed, ...totals } = runSeeds(lab, test, program, options);
   if (failed === null) return { ...totals, failure: null };
-  options.onProgress?.(`${test.name}: run ${failed.plan.seed} fails; shrinking`);
+  options.onProgress?.(`${test.name}: run ${totals.seeds} fails; shrinking`);
   const smallest = shrink(failed, (plan) => runTest(lab, test, program, plan));
-  return { ...totals, failure: counterexampleOf(lab, test, program, failed, smallest) };
+  return { ...totals, failure: { ...counterexampleOf(lab, test, program, failed, smallest), run: totals.seeds } };
 }
 
-/** Runs a test with each of its seeds, and stops at the first that fails. */
+/** Runs a test with each of its seeds and then at its fault points, and stops at the first run that fails. */
 export function runSeeds(
   lab: Lab,
   test: LabTest,
@@ -59,10 +61,10 @@ export function runSeeds(
 ): Omit<TestResult, 'failure'> & { readonly failed: FailedRun | null } {
   const totals = { test, seeds: 0, steps: 0, states: 0, measurements: new Map<string, Measurement>() };
   const { seeds = 1 } = test;
-  for (let seed = 1; seed <= seeds; seed += 1) {
-    onProgress?.(`${test.name}: run ${seed} of ${seeds}`);
-    const run = runTest(lab, test, program, { seed, gradingSeed, omitted: new Set(), mishaps: null });
+  for (const planned of runsOf(test, gradingSeed)) {
     totals.seeds += 1;
+    onProgress?.(`${test.name}: run ${totals.seeds}${totals.seeds <= seeds ? ` of ${seeds}` : ', at fault points'}`);
+    const run = runTest(lab, test, program, { ...planned, gradingSeed, omitted: new Set(), mishaps: null });
     totals.steps += run.cluster.simulation.statistics.steps;
     totals.states += run.cluster.states;
     for (const [what, measurement] of run.cluster.measurements) keepHighest(totals.measurements, what, measurement);
@@ -71,13 +73,18 @@ export function runSeeds(
   return { ...totals, failed: null };
 }
 
+function* runsOf(test: LabTest, gradingSeed: number | undefined): Generator<Pick<RunPlan, 'seed' | 'script'>> {
+  for (let seed = 1; seed <= (test.seeds ?? 1); seed += 1) yield { seed };
+  yield* faultPointRuns(test, gradingSeed);
+}
+
 function counterexampleOf(
   lab: Lab,
   test: LabTest,
   program: Program,
   original: FailedRun,
   smallest: FailedRun,
-): Counterexample {
+): Omit<Counterexample, 'run'> {
   const { property, message, cause } = smallest.failure;
   const whole = traceOf(smallest);
   const isStuck = property === 'progress';
@@ -96,7 +103,6 @@ function counterexampleOf(
   return {
     property,
     message,
-    run: original.plan.seed,
     originalSteps: traceOf(original).steps.length,
     excerpt,
     trace: withExplanation(withRecordedStates(trace, nodes), explanation),

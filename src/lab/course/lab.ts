@@ -2,6 +2,7 @@ import type { NodeId } from '../../kernel/address.ts';
 import type { Json } from '../../kernel/data/json.ts';
 import type { SequentialModel } from '../histories/sequential-model.ts';
 import type { Cluster } from './cluster.ts';
+import type { FaultPoints } from './fault-points/definition.ts';
 
 /** The body of a message: a JSON object with a `type`. */
 export interface Body {
@@ -73,6 +74,11 @@ export interface LabTest {
   readonly nodes: Readonly<Record<NodeId, NodeConfig>>;
   /** Drives one run. It must be synchronous, and take all randomness from `cluster.random`. */
   readonly run: (cluster: Cluster) => void;
+  /**
+   * Further runs, each with a fault just after a message has arrived. Default: none.
+   * @internal
+   */
+  readonly faultPoints?: FaultPoints;
 }
 
 /** The address from which requests come, and to which replies go: the application that uses the solution. */

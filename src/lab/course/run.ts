@@ -1,6 +1,7 @@
 import type { Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import type { Program } from '../external/index.ts';
 import type { Cluster } from './cluster.ts';
+import { describeFaultPoint, withFaultPointNote } from './fault-points/description.ts';
 import { type Lab, LabError, type LabTest, TestFailure } from './lab.ts';
 import { renamedCluster } from './renamed-cluster.ts';
 import { Renaming } from './renaming.ts';
@@ -26,7 +27,8 @@ export function runTest(lab: Lab, test: LabTest, program: Program, plan: RunPlan
   let failure: TestFailure | null = null;
   try {
     cluster.runFor(0); // boots the nodes
-    const returned: unknown = test.run(asSeenByTest(lab, test, cluster, plan));
+    const seen = asSeenByTest(lab, test, cluster, plan);
+    const returned: unknown = plan.script === undefined ? test.run(seen) : plan.script(cluster, seen);
     if (returned instanceof Promise) {
       returned.catch(() => {}); // whatever the rest of the function does, the error below is the one to report
       throw new LabError("it must be synchronous, because time is virtual: remove 'async'");
@@ -37,7 +39,16 @@ export function runTest(lab: Lab, test: LabTest, program: Program, plan: RunPlan
   }
   // A wrong reply comes before whatever else the test has noticed since, and is often its cause.
   const violation = cluster.application.firstViolation();
-  return { plan, cluster, failure: violation?.failure ?? failure, endMs: violation?.atMs ?? cluster.nowMs };
+  const endMs = violation?.atMs ?? cluster.nowMs;
+  return { plan, cluster, failure: namingFaultPoint(violation?.failure ?? failure, cluster, endMs), endMs };
+}
+
+function namingFaultPoint(failure: TestFailure | null, cluster: SimulatedCluster, endMs: number): TestFailure | null {
+  const { faultPoint, simulation } = cluster;
+  if (failure === null || faultPoint === null || endMs < faultPoint.atMs) return failure;
+  const steps = simulation.trace.steps.filter(({ at }) => at <= endMs);
+  const message = `${failure.message}\n${describeFaultPoint(faultPoint, steps)}`;
+  return new TestFailure(failure.property, message, { cause: failure.cause });
 }
 
 function asSeenByTest({ variation }: Lab, { nodes }: LabTest, cluster: Cluster, { gradingSeed }: RunPlan): Cluster {
@@ -61,7 +72,8 @@ interface LabTraceOptions {
 
 /** Returns the steps of a run up to its failure. */
 export function traceOf({ plan: { gradingSeed }, cluster, failure, endMs }: FailedRun): Trace {
-  const { header, steps } = cluster.simulation.trace;
+  const { header, steps: recorded } = cluster.simulation.trace;
+  const steps = cluster.faultPoint === null ? recorded : withFaultPointNote(cluster.faultPoint, recorded);
   const note: TraceStep = { at: endMs, type: 'note', text: SEARCH_NOTE, cut: [] };
   const searched = cluster.searchedSteps === null ? [] : [note, ...cluster.searchedSteps];
   const summary = failure.message.split('\n', 2).join(' ');

@@ -14,6 +14,7 @@ import { App, Application, type Reply } from './application.ts';
 import { checkDuration, checkedRequest, checkNetwork, checkSearch } from './check-arguments.ts';
 import type { Cluster, Deadline, NetworkConditions, ObservedMessage, SearchOptions } from './cluster.ts';
 import { DiskUsage } from './disk-usage.ts';
+import type { ReachedPoint } from './fault-points/description.ts';
 import { showJson } from './history.ts';
 import { APP, type Body, type Lab, LabError, type LabTest, TestFailure } from './lab.ts';
 import { describeMeasurement, keepHighest, type Measurement, seconds } from './measurement.ts';
@@ -32,6 +33,8 @@ export interface RunPlan {
   readonly omitted: ReadonlySet<string>;
   /** The exact messages to lose, duplicate or corrupt. Null to draw them at random. */
   readonly mishaps: readonly Mishap[] | null;
+  /** Drives the run in place of the test's `run`. It also gets the cluster with the names that the test's code uses. */
+  readonly script?: (cluster: SimulatedCluster, asSeenByTest: Cluster) => void;
 }
 
 const RELIABLE: Required<NetworkConditions> = {
@@ -54,6 +57,8 @@ export class SimulatedCluster implements Cluster {
   states = 0;
   /** The steps of a search's counterexample, which continue the simulation's trace. Null if no search has failed. */
   searchedSteps: readonly TraceStep[] | null = null;
+  /** The fault point that the run has reached, or null. */
+  faultPoint: ReachedPoint | null = null;
   readonly #lab: Lab;
   readonly #test: LabTest;
   readonly #program: Program;

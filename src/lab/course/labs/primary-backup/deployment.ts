@@ -15,6 +15,8 @@ export const KEYS: readonly string[] = ['x', 'y'];
 
 /** The handout's deadline for a reply, and for a new backup to have the whole state. */
 export const SETTLING_MS = 4_000;
+/** Enough for a message and its answer on a network without faults. */
+export const ROUND_TRIP_MS = 10;
 /** Enough for a boot counter, and too little for the store. */
 const DISK_BYTES_MAX = 100;
 const VIEW_POLL_MS = 100;
@@ -122,6 +124,24 @@ export class Deployment {
   awaitNewPrimary(old: NodeId): void {
     for (let waitedMs = 0; waitedMs < SETTLING_MS && this.view().primary === old; waitedMs += VIEW_POLL_MS)
       this.#cluster.runFor(VIEW_POLL_MS);
+  }
+
+  /**
+   * Runs until the view service has told a node of a view that meets a condition, for at most `withinMs`. Returns whether
+   * it has. It queries the view only after a message with new content, so that queries do not fill a counterexample.
+   */
+  awaitAnnouncedView(condition: (view: View) => boolean, withinMs: number): boolean {
+    const texts = new Set<string>();
+    let read = this.#cluster.messages.length;
+    for (let waitedMs = 0; waitedMs < withinMs; waitedMs += VIEW_POLL_MS) {
+      this.#cluster.runFor(VIEW_POLL_MS);
+      const known = texts.size;
+      for (const message of this.#cluster.messages.slice(read))
+        if (message.from === VIEW_SERVICE) texts.add(message.json);
+      read = this.#cluster.messages.length;
+      if (texts.size > known && condition(this.view())) return true;
+    }
+    return false;
   }
 
   /** Fails unless the servers, which have stayed healthy, have the given roles. */

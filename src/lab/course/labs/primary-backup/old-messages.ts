@@ -3,13 +3,20 @@ import { reboot, replay, sampleMessages, sentBy } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import { caseOf } from '../cases.ts';
-import { type Deployment, type Roles, type Scenario, SETTLING_MS, TWO_SERVERS, VIEW_SERVICE } from './deployment.ts';
+import {
+  type Deployment,
+  ROUND_TRIP_MS,
+  type Roles,
+  type Scenario,
+  SETTLING_MS,
+  TWO_SERVERS,
+  VIEW_SERVICE,
+} from './deployment.ts';
+import { THREE_SERVER_POINTS, TWO_SERVER_POINTS } from './fault-scenarios.ts';
 import { DETECTION_MS } from './scripted-runs.ts';
 
 /** A run has few writes and views, and a wrong solution may be fooled by only one of them. */
 const RECENT_MESSAGES = 16;
-/** Enough for a message and its answer on a network without faults. */
-const ROUND_TRIP_MS = 10;
 
 /** Lets the two servers work in one view, and then the primary alone. The backup is left cut off from the view service. */
 export function loseBackup(cluster: Cluster, deployment: Deployment): Roles {
@@ -101,17 +108,21 @@ const VIEW_CHANGES = 3;
 export const OLD_MESSAGE_RUNS: readonly Scenario[] = [
   {
     name: 'earlier-views',
-    description: 'Two servers regain their roles, and get the transfers, acknowledgements and views of the first time.',
+    description:
+      'Two servers regain their roles, and get the transfers, acknowledgements and views of the first time. Has fault points.',
     points: 3,
     seeds: CASES.length,
     servers: TWO_SERVERS,
+    faultPoints: TWO_SERVER_POINTS,
     run: (cluster, deployment) => caseOf(cluster, CASES).chosen(cluster, deployment),
   },
   {
     name: 'changing-views',
-    description: 'The primary or the backup fails, three times. Each time, old messages arrive again at all nodes.',
+    description:
+      'The primary or the backup fails, three times. Each time, old messages arrive again at all nodes. Has fault points.',
     points: 3,
     seeds: 2,
+    faultPoints: THREE_SERVER_POINTS,
     run(cluster, deployment) {
       const { random } = cluster;
       let roles = deployment.start(['c1', 'c2']);

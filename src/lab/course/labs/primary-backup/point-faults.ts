@@ -1,0 +1,187 @@
+/**
+ * The faults at the fault points of lab 2. A mistake shows only when the backup takes over, so every run ends with a
+ * failover, in which clients use both the old and the new primary.
+ */
+import type { NodeId } from '../../../../kernel/address.ts';
+import { linksBetween } from '../../../../runtimes/sim/faults.ts';
+import { deliver, runWhileBusy, sampleMessages } from '../../adversary.ts';
+import type { Cluster, ObservedMessage } from '../../cluster.ts';
+import type { FaultPoint, PointFault } from '../../fault-points/definition.ts';
+import { kv } from '../../key-value.ts';
+import { CLIENTS, ROUND_TRIP_MS, SETTLING_MS, VIEW_SERVICE } from './deployment.ts';
+import type { Outage } from './outage.ts';
+import { DETECTION_MS } from './scripted-runs.ts';
+
+/** The clients that stay with the old primary. */
+export const READER = 'c1';
+export const WRITER = 'c3';
+/** The client that moves on to the new primary. */
+const FOLLOWER = 'c2';
+
+/** Enough for a heartbeat or a retry, and too short for a failure detector, with the usual timers. */
+const RETRY_MS = 220;
+/** The longest time that the handout recommends for a heartbeat and two retries. */
+const ANSWER_MS = 1_200;
+/** A run has few views, and a wrong solution may be fooled by only one of them. */
+const RECENT_MESSAGES = 4;
+
+interface Target {
+  readonly primary: NodeId;
+  /** Without a backup in the view, another server. */
+  readonly backup: NodeId;
+  readonly sender: NodeId;
+  readonly receiver: NodeId;
+}
+
+interface Fault {
+  readonly description: string;
+  readonly weight: number;
+  readonly inject: (outage: Outage, target: Target) => void;
+  /** The messages that arrive again at once. Those of the current view may repair what older ones break. */
+  readonly replays: 'beforeEvent' | 'beforePoint';
+  /** When the primary is replaced: by the fault itself, while the fault lasts, or after the system has recovered. */
+  readonly failover: 'caused' | 'during' | 'afterwards';
+}
+
+const ISOLATION = {
+  description: 'the primary is isolated, while clients still reach it',
+  inject: (outage: Outage, { primary }: Target) => outage.isolate(primary),
+  failover: 'caused',
+} as const;
+
+const FAULTS: readonly Fault[] = [
+  { ...ISOLATION, weight: 4, replays: 'beforePoint' },
+  { ...ISOLATION, weight: 3, replays: 'beforeEvent' },
+  {
+    description: 'the primary loses the view service',
+    weight: 1,
+    inject: (outage, { primary }) => outage.cutOff(primary),
+    replays: 'beforeEvent',
+    failover: 'caused',
+  },
+  {
+    description: 'the primary restarts',
+    weight: 1,
+    inject: (outage, { primary }) => outage.reboot(primary),
+    replays: 'beforePoint',
+    failover: 'caused',
+  },
+  {
+    description: 'the link back to the sender is cut, and later the primary is isolated',
+    weight: 1,
+    inject: (outage, { sender, receiver }) => outage.cut([[receiver, sender]]),
+    replays: 'beforePoint',
+    failover: 'during',
+  },
+  {
+    description: 'the link from the primary to the backup is cut, and later the primary is isolated',
+    weight: 1,
+    inject: (outage, { primary, backup }) => outage.cut([[primary, backup]]),
+    replays: 'beforeEvent',
+    failover: 'during',
+  },
+  {
+    description: 'the backup restarts, and the primary is isolated',
+    weight: 1,
+    inject(outage, { primary, backup }) {
+      outage.reboot(backup);
+      outage.isolate(primary);
+    },
+    replays: 'beforePoint',
+    failover: 'caused',
+  },
+  {
+    description: 'the backup restarts, and after the recovery the primary is isolated',
+    weight: 1,
+    inject: (outage, { backup }) => outage.reboot(backup),
+    replays: 'beforePoint',
+    failover: 'afterwards',
+  },
+  {
+    description:
+      'the primary and the backup are cut apart for a moment, and after the recovery the primary is isolated',
+    weight: 1,
+    inject: (outage, { primary, backup }) => outage.cut(linksBetween([primary], [backup])),
+    replays: 'beforePoint',
+    failover: 'afterwards',
+  },
+];
+
+export const POINT_FAULTS: readonly PointFault<Outage>[] = FAULTS.map((fault) => ({
+  description: fault.description,
+  weight: fault.weight,
+  run: (cluster, point, outage) => runFault(cluster, point, outage, fault),
+}));
+
+function runFault(cluster: Cluster, point: FaultPoint, outage: Outage, { inject, replays, failover }: Fault): void {
+  const target = targetOf(outage, point.message);
+  inject(outage, target);
+  replayAll(cluster, point[replays]);
+  if (failover === 'caused') {
+    useBothPrimaries(cluster, outage, target.primary, point.beforePoint);
+  } else {
+    cluster.submit(WRITER, [kv.append('x', 'during;')]);
+    cluster.runFor(ROUND_TRIP_MS);
+    replayAll(cluster, point[replays]);
+    cluster.runFor(RETRY_MS);
+    if (failover === 'afterwards') recover(cluster, outage, 'settled');
+    const { primary } = targetOf(outage, point.message);
+    outage.isolate(primary);
+    useBothPrimaries(cluster, outage, primary, point.beforePoint);
+  }
+  cluster.submit(FOLLOWER, [kv.get('x')]);
+  recover(cluster, outage, 'answered');
+  outage.deployment.checkDisks();
+}
+
+function targetOf({ deployment, servers }: Outage, { from, to }: ObservedMessage): Target {
+  const view = deployment.view();
+  const primary = view.primary ?? (to === VIEW_SERVICE ? from : to);
+  const backup = view.backup ?? servers.find((server) => server !== primary) ?? primary;
+  return { primary, backup, sender: from, receiver: to };
+}
+
+function replayAll(cluster: Cluster, messages: readonly ObservedMessage[]): void {
+  deliver(cluster, sampleMessages(messages, RECENT_MESSAGES));
+}
+
+/** If the view service replaces the primary, one client writes at the new one. The others then use the old one. */
+function useBothPrimaries(cluster: Cluster, outage: Outage, old: NodeId, earlier: readonly ObservedMessage[]): void {
+  const faultAtMs = cluster.nowMs;
+  // A client with a request may not know this primary yet.
+  cluster.runFor(RETRY_MS);
+  cluster.partition([READER, WRITER], [VIEW_SERVICE]);
+  if (!outage.deployment.awaitAnnouncedView(({ primary }) => primary !== old, DETECTION_MS - RETRY_MS)) return;
+  cluster.partition([FOLLOWER], [old]);
+  cluster.submit(FOLLOWER, [kv.append('x', 'new;')]);
+  runWhileBusy(cluster, [FOLLOWER], ANSWER_MS);
+
+  // The read comes first, because it might wait behind the write.
+  const answers = earlier.filter(({ from, to }) => to === old && !CLIENTS.includes(from));
+  for (const [client, request] of [
+    [READER, kv.get('x')],
+    [WRITER, kv.append('x', 'old;')],
+  ] as const) {
+    cluster.submit(client, [request]);
+    cluster.runFor(ROUND_TRIP_MS);
+    replayAll(cluster, answers);
+  }
+  // What the old primary has sent in vain arrives late.
+  replayAll(
+    cluster,
+    cluster.messages.filter(({ atMs, from }) => from === old && atMs >= faultAtMs - ROUND_TRIP_MS),
+  );
+  cluster.runFor(ROUND_TRIP_MS);
+}
+
+/** Ends the faults. Requires progress only if the handout does. */
+function recover(cluster: Cluster, outage: Outage, until: 'answered' | 'settled'): void {
+  outage.end();
+  if (!outage.requiresRecovery) {
+    runWhileBusy(cluster, CLIENTS, ANSWER_MS);
+    if (until === 'settled') cluster.runFor(RETRY_MS);
+    return;
+  }
+  cluster.finish(SETTLING_MS);
+  if (until === 'settled') outage.settle();
+}
