@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { op, type Store } from '../../../exports/coterie.ts';
+import { prefixOf } from '../kv/scope.ts';
 import { failJob, linkTo, type Reply, toReply } from './console.fixture.ts';
 import { queueTests } from './queues.suite.ts';
 import { respond } from './respond.ts';
@@ -30,8 +31,15 @@ export function consoleTests(getStore: () => Store): void {
     const found = await visit('keys?prefix=shown/&contains=51');
     assert.deepEqual(found.text.match(/shown\/\S+/g), ['shown/a/151']);
     assert.match((await visit(linkTo(second, 'shown/b'))).text, /History.* 1 three .* deleted .* 2 two .* 1 one /);
-    assert.match((await visit('./')).text, /leader|only the keys of this namespace/);
     await store.delete({ prefix: 'shown/' });
+  });
+
+  it("the console starts with the cluster, and in a namespace with that namespace's overview alone", async () => {
+    const [cluster, overview] = [/ Members .* leader /, /only the keys of this namespace/];
+    const isNamespace = prefixOf(getStore()).length > 0;
+    const { text } = await visit('./');
+    assert.match(text, isNamespace ? overview : cluster);
+    assert.doesNotMatch(text, isNamespace ? /leader|Members/ : overview);
   });
 
   it('the console shows and retries a failed job, and shows crons, locks and leases', async () => {
