@@ -12,6 +12,7 @@ import { promisify } from 'node:util';
 import { chromium, type Page } from 'playwright-core';
 import { createConsole } from '../../src/exports/console.ts';
 import { open } from '../../src/exports/coterie.ts';
+import { rowsOf, usersOf } from '../../src/store/client/console/collections.suite.ts';
 import { failJob, send } from '../../src/store/client/console/console.fixture.ts';
 import { FAILED_LIMITS } from '../../src/store/client/console/failed-jobs.ts';
 import { CronKeys } from '../../src/store/client/recipes/cron/cron-keys.ts';
@@ -92,6 +93,36 @@ for (const way of ['the option of open()', 'a mounted handler']) {
     assert.deepEqual(problems, []);
   });
 }
+
+test('an operator looks up an entry, corrects it after a refusal, and deletes it', { skip }, async (t) => {
+  await using store = await open(':memory:');
+  const users = usersOf(store.namespace('t1/'), 'users/');
+  await users.put('ada', { email: 'ada@exmaple.com', [MARKUP]: MARKUP });
+  await users.put('eve', { email: 'eve@example.com' });
+  const page = await newPage(t);
+  const choose = (name: string) => page.getByRole('link', { name, exact: true }).click();
+  await page.goto(`${await listen(t, createConsole(store.namespace('t1/'), { path: '/a', allowWrites: true }))}a/`);
+  await choose('Collections');
+  await choose('email');
+  await page.getByLabel('email').fill('ada@exmaple.com');
+  await page.getByRole('button', { name: 'Look up' }).click();
+  await page.getByRole('heading', { name: 'Entries with email' }).waitFor();
+  assert.equal(await page.locator('img, main script').count(), 0);
+  assert.ok(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'));
+  await choose('ada');
+  await choose('Edit the value');
+  await page.getByLabel('Value').fill('{"email":"eve@example.com"}');
+  await page.getByRole('button', { name: 'Save' }).click();
+  await page.getByText('is unique').waitFor();
+  await page.getByLabel('Value').fill((await page.getByLabel('Value').inputValue()).replace('eve', 'ada'));
+  await page.getByRole('button', { name: 'Save' }).click();
+  await page.getByText('The value was saved.').waitFor();
+  assert.equal((await users.index('email').get('ada@example.com'))?.key, 'ada');
+  await choose('Delete the key…');
+  await page.getByRole('button', { name: 'Delete the key' }).click();
+  await page.getByText('The key was deleted.').waitFor();
+  assert.deepEqual(await rowsOf(store.namespace('t1/'), 'users/'), ['eve']);
+});
 
 test('an operator finds the errors of a queue, retries one group and discards the rest', { skip }, async (t) => {
   let base = '';

@@ -13,6 +13,9 @@ export const CONSOLE_PAGES = [
   'key',
   'value',
   'edit',
+  'delete',
+  'collections',
+  'collection',
   'queues',
   'queue',
   'job',
@@ -40,6 +43,7 @@ export function splitConsolePath(path: string): { readonly segment: string | nul
 const SECTIONS = {
   Cluster: './',
   Keys: 'keys',
+  Collections: 'collections',
   Queues: 'queues',
   Crons: 'crons',
   Locks: 'locks',

@@ -22,16 +22,13 @@ export class PrefixedBackend implements Backend {
   readonly isEmbedded: boolean;
   readonly #backend: Backend;
   readonly #prefix: Uint8Array;
-  /** The first key after all those with the prefix. */
-  readonly #end: Uint8Array;
 
   constructor(backend: Backend, prefix: Uint8Array) {
     this.clock = backend.clock;
     this.isEmbedded = backend.isEmbedded ?? false;
     this.#backend = backend;
     this.#prefix = prefix;
-    this.#end = prefixEnd(prefix);
-    assert(!isUnbounded(this.#end), 'a prefix must have an end');
+    assert(!isUnbounded(prefixEnd(prefix)), 'a prefix must have an end');
   }
 
   call<Request extends ClientRequest>(
@@ -48,7 +45,7 @@ export class PrefixedBackend implements Backend {
   }
 
   async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
-    for await (const response of this.#backend.watch(this.#range(request), signal)) {
+    for await (const response of this.#backend.watch(prefixedRange(this.#prefix, request), signal)) {
       const events = response.events.map((event) => ({
         ...event,
         kv: event.kv && this.#keyValue(event.kv),
@@ -71,9 +68,9 @@ export class PrefixedBackend implements Backend {
       case 'put':
       case 'delete':
       case 'txn':
-        return this.#operation(request);
+        return prefixedOperation(this.#prefix, request);
       case 'increment':
-        return { ...request, key: this.#withPrefix(request.key) };
+        return { ...request, key: prefixedKey(this.#prefix, request.key) };
       case 'compact':
       case 'leaseGrant':
       case 'leaseRevoke':
@@ -82,37 +79,6 @@ export class PrefixedBackend implements Backend {
       case 'leases':
         return request;
     }
-  }
-
-  #operation(operation: Operation): Operation {
-    switch (operation.type) {
-      case 'range':
-        return this.#range(this.#withWorkerFilter(operation));
-      case 'delete':
-        return this.#range(operation);
-      case 'put':
-        return { ...operation, key: this.#withPrefix(operation.key) };
-      case 'txn':
-        return {
-          ...operation,
-          compares: operation.compares.map((compare) => this.#range(compare)),
-          success: operation.success.map((nested) => this.#operation(nested)),
-          failure: operation.failure.map((nested) => this.#operation(nested)),
-        };
-    }
-  }
-
-  #range<Range extends KeyRange>(range: Range): Range {
-    const key = this.#withPrefix(range.key);
-    if (range.end.length === 0) return { ...range, key };
-    return { ...range, key, end: isUnbounded(range.end) ? this.#end : this.#withPrefix(range.end) };
-  }
-
-  /** The store finds a job's id by its place in the key, so it must be told how much of the key is the prefix. */
-  #withWorkerFilter(request: RangeRequest): RangeRequest {
-    if (request.workerCount === undefined) return request;
-    const { workerCount, ...others } = request;
-    return { ...others, namespaceWorkerCount: workerCount, namespaceLength: this.#prefix.length };
   }
 
   #response(response: StoreResponse): StoreResponse {
@@ -160,16 +126,48 @@ export class PrefixedBackend implements Backend {
     return { ...kv, key: this.#withoutPrefix(kv.key) };
   }
 
-  #withPrefix(key: Uint8Array): Uint8Array {
-    const whole = new Uint8Array(this.#prefix.length + key.length);
-    whole.set(this.#prefix);
-    whole.set(key, this.#prefix.length);
-    return whole;
-  }
-
   #withoutPrefix(key: Uint8Array): Uint8Array {
     return key.slice(this.#prefix.length); // `subarray` would first move a short array off the heap
   }
+}
+
+/** Converts an operation on the keys of a namespace to one on the whole store. */
+export function prefixedOperation(prefix: Uint8Array, operation: Operation): Operation {
+  switch (operation.type) {
+    case 'range':
+      return prefixedRange(prefix, withWorkerFilter(prefix, operation));
+    case 'delete':
+      return prefixedRange(prefix, operation);
+    case 'put':
+      return { ...operation, key: prefixedKey(prefix, operation.key) };
+    case 'txn':
+      return {
+        ...operation,
+        compares: operation.compares.map((compare) => prefixedRange(prefix, compare)),
+        success: operation.success.map((nested) => prefixedOperation(prefix, nested)),
+        failure: operation.failure.map((nested) => prefixedOperation(prefix, nested)),
+      };
+  }
+}
+
+export function prefixedRange<Range extends KeyRange>(prefix: Uint8Array, range: Range): Range {
+  const key = prefixedKey(prefix, range.key);
+  if (range.end.length === 0) return { ...range, key };
+  return { ...range, key, end: isUnbounded(range.end) ? prefixEnd(prefix) : prefixedKey(prefix, range.end) };
+}
+
+/** The store finds a job's id by its place in the key, so it must be told how much of the key is the prefix. */
+function withWorkerFilter(prefix: Uint8Array, request: RangeRequest): RangeRequest {
+  if (request.workerCount === undefined) return request;
+  const { workerCount, ...others } = request;
+  return { ...others, namespaceWorkerCount: workerCount, namespaceLength: prefix.length };
+}
+
+function prefixedKey(prefix: Uint8Array, key: Uint8Array): Uint8Array {
+  const whole = new Uint8Array(prefix.length + key.length);
+  whole.set(prefix);
+  whole.set(key, prefix.length);
+  return whole;
 }
 
 function hasEmptyKey(request: ClientRequest): boolean {

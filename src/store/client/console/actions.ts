@@ -37,6 +37,17 @@ const ACTIONS: Readonly<Record<ActionName, Action>> = {
 };
 
 const UNCHANGED = 'unchanged';
+const UNCHECKED =
+  'The console could not check all indexes. If this key is in an indexed collection, run coterie collection repair.';
+
+const NOTICES: ReadonlyMap<string, string> = new Map([
+  ['saved', 'The value was saved.'],
+  ['saved-unchecked', `The value was saved. ${UNCHECKED}`],
+  ['deleted', 'The key was deleted.'],
+  ['deleted-unchecked', `The key was deleted. ${UNCHECKED}`],
+  ['revoked', 'The lease was revoked, and its keys were deleted.'],
+  [UNCHANGED, 'Nothing was changed: it no longer exists, or is in another state.'],
+]);
 
 function isActionName(name: string): name is ActionName {
   return Object.hasOwn(ACTIONS, name);
@@ -57,7 +68,7 @@ export async function runAction(store: Namespace, query: URLSearchParams): Promi
   const action = requiredParameter(query, 'do');
   if (!isActionName(action))
     throw new InvalidArgumentError(
-      `"do" must be an action on a queue, or one of save, revoke, ${Object.keys(ACTIONS).join(', ')}: got "${action.slice(0, 40)}"`,
+      `"do" must be an action on a queue, or one of save, delete, revoke, ${Object.keys(ACTIONS).join(', ')}: got "${action.slice(0, 40)}"`,
     );
   const { page, run } = ACTIONS[action];
   const name = requiredParameter(query, 'name');
@@ -69,8 +80,5 @@ export async function runAction(store: Namespace, query: URLSearchParams): Promi
 /** A URL selects one of the fixed notices, so a link cannot put its own words on a page. */
 export function noticeFor(query: URLSearchParams): string | null {
   const notice = query.get('notice') ?? '';
-  if (notice === 'saved') return 'The value was saved.';
-  if (notice === 'revoked') return 'The lease was revoked, and its keys were deleted.';
-  if (notice === UNCHANGED) return 'Nothing was changed: it no longer exists, or is in another state.';
-  return isActionName(notice) ? ACTIONS[notice].notice : null;
+  return isActionName(notice) ? ACTIONS[notice].notice : (NOTICES.get(notice) ?? null);
 }

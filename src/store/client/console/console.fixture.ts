@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type RequestListener, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -5,6 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
 import type { Namespace } from '../../../exports/coterie.ts';
+import { respond } from './respond.ts';
 
 export interface Reply {
   readonly status: number;
@@ -21,6 +23,19 @@ export function toReply(status: number, headers: Reply['headers'], body: string 
   const main = /<main>(.*)<\/main>/s.exec(markup)?.[1] ?? markup;
   const text = main.replace(/<\/?span[^>]*>/g, '').replace(/(\s|<[^>]*>)+/g, ' ');
   return { status, headers, bytes, markup, text };
+}
+
+/** Returns a function that requests a page without HTTP, with writes enabled. `text` is the value of a posted form. */
+export function visitor(
+  getStore: () => Namespace,
+): (target: string | undefined, method?: string, text?: string) => Promise<Reply> {
+  return async (target, method = 'GET', text = '') => {
+    const { pathname, searchParams } = new URL(target ?? assert.fail('no such link'), 'http://console/');
+    const viewer = { store: getStore(), user: null, readable: null, allowWrites: true };
+    const form = async () => ({ type: 'text/plain', body: toForm(text) });
+    const { status, headers, body } = await respond(viewer as never, method, pathname.slice(1), searchParams, form);
+    return toReply(status, headers, body);
+  };
 }
 
 /** Unlike `fetch`, this can set `Host` and the `Sec-Fetch` headers. */

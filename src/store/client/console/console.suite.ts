@@ -2,18 +2,12 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { op, type Store } from '../../../exports/coterie.ts';
 import { prefixOf } from '../kv/scope.ts';
-import { failJob, linkTo, type Reply, toReply } from './console.fixture.ts';
+import { failJob, linkTo, visitor } from './console.fixture.ts';
 import { queueTests } from './queues.suite.ts';
-import { respond } from './respond.ts';
 
 /** The console's pages on every kind of store. Part of `recipesSuite`. */
 export function consoleTests(getStore: () => Store): void {
-  const visit = async (target: string | undefined, method = 'GET'): Promise<Reply> => {
-    const { pathname, searchParams } = new URL(target ?? assert.fail('no such link'), 'http://console/');
-    const viewer = { store: getStore(), user: null, readable: null, allowWrites: true };
-    const { status, headers, body } = await respond(viewer as never, method, pathname.slice(1), searchParams);
-    return toReply(status, headers, body);
-  };
+  const visit = visitor(getStore);
 
   queueTests(getStore, visit);
 

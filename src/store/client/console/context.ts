@@ -22,6 +22,11 @@ export interface Viewer {
   /** The keys that the viewer may write, like `readable`. It only decides which actions are offered. Default: null. */
   readonly writable?: readonly Span[] | null;
   readonly allowWrites: boolean;
+  /**
+   * The whole store with all permissions, which only a member has. It is used only to find out which collections contain
+   * a key, so that a viewer who may not read their definitions cannot bypass their indexes. Default: `store.root`.
+   */
+  readonly trustedStore?: ConsoleStore;
 }
 
 /** Whether the console is mounted on a namespace, or the viewer has entered one. */

@@ -89,6 +89,14 @@ summary { color: var(--quiet); font-size: 13px; }
 .diff > ::before { position: absolute; left: 7px; }
 .diff del::before { content: "−"; }
 .diff ins::before { content: "+"; }
+progress { width: 120px; vertical-align: -2px; accent-color: var(--blue); }
+.lookup label { display: flex; flex: 1 1 200px; gap: 8px; align-items: baseline; min-width: 0; }
+.lookup label input { flex-basis: 0; }
+.entries { overflow-x: auto; }
+.entries td:has(.data) { min-width: 70px; }
+.entries .short .data { white-space: pre; }
+.entries td:first-child { min-width: 110px; }
+.entries th { white-space: normal; overflow-wrap: anywhere; }
 ${QUEUE_STYLE}
 #lost:not([hidden]) ~ main { opacity: .45; }
 @media (max-width: 700px) {

@@ -20,7 +20,7 @@ export interface ConsoleOptions {
    * remove it from the request's URL. Default: `/`.
    */
   readonly path?: string | undefined;
-  /** Allows changing jobs, queues and crons, editing keys and revoking leases. Default: false. */
+  /** Allows changing jobs, queues and crons, editing and deleting keys, and revoking leases. Default: false. */
   readonly allowWrites?: boolean | undefined;
   /**
    * The host names under which browsers reach the console, besides `localhost` and loopback addresses, or `['*']` for

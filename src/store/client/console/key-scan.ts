@@ -11,6 +11,8 @@ import { yieldIfDue } from './time-slice.ts';
 /** A scan ends after this many bytes of keys, because a key can be as large as a value. */
 const SCAN_BYTES_MAX = 4 << 20;
 const KEYS_PER_TIME_CHECK = 64;
+const VALUE_BYTES_MAX = 4 << 20;
+const VALUES_PER_BATCH = 5;
 
 export function prefixSpan(prefix: string): Span {
   return spanOf(toKeyRange({ prefix: fromByteString(prefix) }));
@@ -29,6 +31,12 @@ export function readableParts({ readable }: Viewer, prefix: string, start = ''):
     if (from >= to) return [];
     return [{ from: fromByteString(from), ...(to !== MAX_KEY && { to: fromByteString(to) }) }];
   });
+}
+
+export async function countKeys(viewer: Viewer, prefix: string): Promise<number> {
+  let count = 0;
+  for (const part of readableParts(viewer, prefix)) count += await viewer.store.count(part);
+  return count;
 }
 
 export interface Scan {
@@ -67,6 +75,31 @@ export async function scanKeys(viewer: Viewer, options: ScanOptions): Promise<Sc
     }
   }
   return { found, last: null, examined };
+}
+
+/** Reads the first of `keys`, like `readSome`. */
+export function readValues(viewer: Viewer, keys: readonly Uint8Array[]): Promise<(KeyValue | null)[]> {
+  const read = (batch: readonly Uint8Array[]) => Promise.all(batch.map((key) => viewer.store.get(key)));
+  return readSome(viewer, keys, read, (kv) => kv);
+}
+
+/** Reads a value for each item, a few at a time, until it has read `VALUE_BYTES_MAX`. So the result can be shorter. */
+export async function readSome<Item, Result>(
+  { store }: Viewer,
+  items: readonly Item[],
+  read: (batch: readonly Item[]) => Promise<Result[]>,
+  keyValueOf: (result: Result) => KeyValue | null,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let bytes = 0; results.length < items.length && bytes < VALUE_BYTES_MAX; ) {
+    await yieldIfDue(store);
+    for (const result of await read(items.slice(results.length, results.length + VALUES_PER_BATCH))) {
+      const kv = keyValueOf(result);
+      results.push(result);
+      bytes += kv === null ? 0 : kv.key.length + kv.value.length;
+    }
+  }
+  return results;
 }
 
 export interface Subprefixes {

@@ -3,18 +3,11 @@ import { hostname } from 'node:os';
 import { it } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
 import type { Store } from '../../../exports/coterie.ts';
-import { actionOf, linkTo, type Reply, toForm, toReply } from './console.fixture.ts';
-import { respond } from './respond.ts';
+import { actionOf, linkTo, visitor } from './console.fixture.ts';
 
 /** Editing keys, revoking leases and naming holders, on every kind of store. Part of `recipesSuite`. */
 export function consoleKeyTests(getStore: () => Store): void {
-  const visit = async (target: string | undefined, method = 'GET', text = ''): Promise<Reply> => {
-    const { pathname, searchParams } = new URL(target ?? assert.fail('no such link'), 'http://console/');
-    const viewer = { store: getStore(), user: null, readable: null, allowWrites: true };
-    const form = async () => ({ type: 'text/plain', body: toForm(text) });
-    const { status, headers, body } = await respond(viewer as never, method, pathname.slice(1), searchParams, form);
-    return toReply(status, headers, body);
-  };
+  const visit = visitor(getStore);
 
   it('the console saves a value only if its key is unchanged, and keeps its lease', async () => {
     const store = getStore();

@@ -2,7 +2,7 @@
 import type { Permission } from '../../api/auth_pb.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import type { ConsoleMode } from '../../api/console.ts';
-import { parsePrincipal } from '../../machine/auth/principal.ts';
+import { parsePrincipal, TRUSTED } from '../../machine/auth/principal.ts';
 import { ROOT } from '../../machine/auth/users.ts';
 import type { Member, MemberConsole } from '../../server/index.ts';
 import { BackedStore } from '../backed-store.ts';
@@ -23,6 +23,7 @@ export function memberConsole(mode?: ConsoleMode): MemberConsole | undefined {
       user,
       ...permittedKeys(user === null ? null : permissionsOf(member, user)),
       allowWrites: mode === 'write',
+      trustedStore: new BackedStore(backendFor(member, TRUSTED)),
     };
   };
   return {

@@ -1,8 +1,10 @@
-/** Pages through the queues or crons that a viewer may read. */
+/** Pages through the queues, crons or indexed collections that a viewer may read. */
 
 import { type Html, html } from '../../../kernel/html/template.ts';
+import { INDEXES_PREFIX } from '../../api/index-keys.ts';
 import { nameIn } from '../../api/queue-keys.ts';
 import { note } from '../../pages/elements.ts';
+import { prefixOfMetadata } from '../recipes/collection/indexes/catalog.ts';
 import { mayRead, orRefusal, type PageContext } from './context.ts';
 import { pager, url } from './html.ts';
 import { URL_KEY_BYTES_MAX } from './key-links.ts';
@@ -10,6 +12,13 @@ import { findSubprefixes, prefixSpan, readableParts } from './key-scan.ts';
 import { yieldIfDue } from './time-slice.ts';
 
 const NAMES_PER_PAGE = 50;
+
+/** The keys of each name start with `root`, the URL-encoded name and a slash. */
+const LAYOUTS = {
+  queue: { root: 'queue/', nameOf: (key: string) => nameIn('queue', key), plural: 'queues' },
+  cron: { root: 'cron/', nameOf: (key: string) => nameIn('cron', key), plural: 'crons' },
+  collection: { root: INDEXES_PREFIX, nameOf: prefixOfMetadata, plural: 'indexed collections' },
+};
 
 export interface NamedPage<Status> {
   readonly statuses: readonly Status[];
@@ -29,16 +38,17 @@ export function nameSearch(action: string, { query }: PageContext): Html {
  */
 export async function readNamedPage<Status>(
   context: PageContext,
-  kind: 'queue' | 'cron',
+  kind: 'queue' | 'cron' | 'collection',
   readStatus: (name: string) => Promise<Status | null>,
 ): Promise<NamedPage<Status> | null> {
   const [prefix, after] = [context.query.get('prefix') ?? '', context.query.get('after') ?? ''];
-  const keys = `${kind}/${encodeURIComponent(prefix)}`;
+  const { root, nameOf, plural } = LAYOUTS[kind];
+  const keys = root + encodeURIComponent(prefix);
   if (readableParts(context, keys).length === 0) return null;
   const { prefixes, next } = await findSubprefixes(context, keys, NAMES_PER_PAGE, fromCursor(after));
   const statuses: Status[] = [];
   let isRestricted = !mayRead(context, prefixSpan(keys));
-  for (const name of prefixes.flatMap((each) => nameIn(kind, each) ?? [])) {
+  for (const name of prefixes.flatMap((each) => nameOf(each) ?? [])) {
     await yieldIfDue(context.store);
     const status = await orRefusal('permissionDenied', readStatus(name));
     if (status === 'permissionDenied') isRestricted = true;
@@ -51,8 +61,8 @@ export async function readNamedPage<Status>(
   );
   return {
     statuses,
-    ifEmpty: `No ${path}${prefix === '' ? '' : ' with this prefix'}${isRestricted ? ' that your roles may read' : ''}${after === '' && next === null ? '' : ' on this page'}.`,
-    pager: html`${isRestricted && note(`Only the ${path} that your roles may read are shown.`)}${links}`,
+    ifEmpty: `No ${plural}${prefix === '' ? '' : ' with this prefix'}${isRestricted ? ' that your roles may read' : ''}${after === '' && next === null ? '' : ' on this page'}.`,
+    pager: html`${isRestricted && note(`Only the ${plural} that your roles may read are shown.`)}${links}`,
   };
 }
 

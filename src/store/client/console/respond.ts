@@ -10,7 +10,10 @@ import { type ConsoleResponse, type Frame, renderView, SECURITY_HEADERS, type Vi
 import { link } from './html.ts';
 import { OUTSIDE_URL, parsePath, viewerInside } from './namespace-paths.ts';
 import { clusterPage } from './pages/cluster.ts';
+import { collectionPage } from './pages/collection.ts';
+import { collectionsHeader, collectionsPage } from './pages/collections.ts';
 import { cronsHeader, cronsPage } from './pages/crons.ts';
+import { deleteKey, deletePage } from './pages/delete.ts';
 import { editPage, saveKey } from './pages/edit.ts';
 import { jobHeader, jobPage } from './pages/job.ts';
 import { downloadValue, keyPage } from './pages/key.ts';
@@ -43,6 +46,19 @@ const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
   key: { section: 'Keys', render: keyPage, denied: 'reading this key' },
   value: { section: 'Keys', render: downloadValue, denied: 'reading this key' },
   edit: { section: 'Keys', render: editPage, denied: 'reading this key' },
+  delete: { section: 'Keys', render: deletePage, denied: 'reading this key' },
+  collections: {
+    section: 'Collections',
+    render: collectionsPage,
+    header: collectionsHeader,
+    denied: 'listing the indexed collections. Enter a prefix that you may read',
+  },
+  collection: {
+    section: 'Collections',
+    render: collectionPage,
+    header: collectionsHeader,
+    denied: 'reading these entries',
+  },
   queues: { section: 'Queues', render: queuesPage, header: queuesHeader, denied: 'listing these queues' },
   queue: { section: 'Queues', render: queuePage, denied: 'reading this queue' },
   job: { section: 'Queues', render: jobPage, header: jobHeader, denied: 'reading this queue' },
@@ -110,6 +126,7 @@ async function act(context: PageContext, readForm: () => Promise<Form>): Promise
   const choose = (): [ConsoleSection, () => Promise<string | View>] => {
     if (isQueueAction(action)) return ['Queues', () => runQueueAction(context, action)];
     if (action === 'save') return ['Keys', async () => saveKey(context, await readForm())];
+    if (action === 'delete') return ['Keys', () => deleteKey(context)];
     if (action === 'revoke') return ['Leases', () => revokeLease(context)];
     return ['Crons', () => runAction(context.store, context.query)];
   };

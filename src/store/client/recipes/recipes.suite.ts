@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { InvalidValueError, op, type Run, type StandardSchema, type Store } from '../../../exports/coterie.ts';
+import { consoleCollectionTests } from '../console/collections.suite.ts';
 import { consoleTests } from '../console/console.suite.ts';
 import { consoleKeyTests } from '../console/keys-and-locks.suite.ts';
 import { collectionTests } from './collection/collection.suite.ts';
@@ -32,6 +33,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
     listingTests(() => [store, other]);
     consoleTests(() => store);
     consoleKeyTests(() => store);
+    consoleCollectionTests(() => store);
     collectionTests(() => store);
     indexTests(() => store);
     topicTests(() => store);

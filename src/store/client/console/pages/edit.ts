@@ -1,20 +1,17 @@
 /** Edits a key's value, if the key has not changed since it was shown. The page is not live, so the text stays. */
 import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
-import { errorMessage } from '../../../../kernel/realms.ts';
 import { CONSOLE_ACTION } from '../../../api/console.ts';
 import { note } from '../../../pages/elements.ts';
-import { InvalidArgumentError, RefusedError } from '../../kv/errors.ts';
-import { compare, op } from '../../kv/operations.ts';
-import { keysRead } from '../../kv/results.ts';
-import { mayWrite, numberParameter, type PageContext, requiredParameter } from '../context.ts';
+import { type PageContext, requiredParameter } from '../context.ts';
 import { renderDiff } from '../diff.ts';
 import { fromEditable, parseStyle, type TextStyle, toEditable } from '../editable.ts';
 import { type Form, valueIn } from '../form.ts';
 import type { View } from '../frame.ts';
 import { link, url } from '../html.ts';
 import { keyParameters, requireKey } from '../key-links.ts';
-import { keySpan } from '../key-scan.ts';
+import { writeKey } from '../key-write.ts';
 import { inline, unescapeBytes } from '../text.ts';
+import { describeFailure, describeIndexes, readTarget, shownRevision } from '../write-forms.ts';
 
 interface Draft {
   readonly text: string;
@@ -30,39 +27,40 @@ const HINTS: Readonly<Record<TextStyle, string>> = {
     ' It is not plain text, so it is written with escapes such as \\xff, \\r and \\u202e, and with \\\\ for a backslash.',
 };
 
+const NO_SCHEMA =
+  "The console has no schema. It checks only that the value is JSON and fits the indexes, so your application's schema may still reject it.";
+
 export async function editPage(context: PageContext): Promise<View> {
   const key = await requireKey(context);
-  const refuse = (status: number, why: string): View => view(key, status, html`<p class="empty">${why}</p>`);
-  if (!context.allowWrites) return refuse(403, 'This console is read-only.');
-  if (!mayWrite(context, keySpan(key))) return refuse(403, 'Your roles do not allow changing this key.');
-  const kv = await context.store.get(key);
-  if (kv === null) return refuse(404, 'This key does not exist.');
+  const target = await readTarget(context, key);
+  if ('refusal' in target) return view(key, target.status, html`<p class="empty">${target.refusal}</p>`);
+  const { kv, indexes } = target;
   const editable = toEditable(kv.value);
-  if (editable === null) return refuse(400, 'This value is too large to edit here.');
-  const lease = kv.lease !== 0n && note('The key keeps its lease, and expires with it.');
-  return view(key, 200, [lease, form(context, { ...editable, revision: kv.modRevision }, 'Save')]);
+  if (editable === null) return view(key, 400, html`<p class="empty">This value is too large to edit here.</p>`);
+  return view(key, 200, [
+    describeIndexes(context, indexes, kv),
+    indexes.collections.length > 0 && note(NO_SCHEMA),
+    kv.lease !== 0n && note('The key keeps its lease, and expires with it.'),
+    form(context, { ...editable, revision: kv.modRevision }, 'Save'),
+  ]);
 }
 
 /** Resolves with the URL of the key's page, or with a page that still has the user's text. */
 export async function saveKey(context: PageContext, posted: Form): Promise<string | View> {
-  const { store, query } = context;
+  const { query } = context;
   const style = parseStyle(requiredParameter(query, 'style'));
-  const draft = { text: valueIn(posted), style, revision: numberParameter(query, 'revision') };
-  if (draft.revision === 0) throw new InvalidArgumentError('the address must have the parameter "revision"');
+  const draft = { text: valueIn(posted), style, revision: shownRevision(context) };
   const named = unescapeBytes(requiredParameter(query, 'key'));
   const again = (status: number, why: Content, rest: Content): View =>
     view(named, status, html`<p class="warning" role="alert">${why}</p>${rest}`);
   try {
     const key = await requireKey(context);
     const value = fromEditable(draft.text, style);
-    const { succeeded, results } = await store.commit({
-      compares: [compare.modRevision(key).equals(draft.revision)],
-      success: [{ ...op.put(key, value), ignoreLease: true }],
-      failure: [op.get(key)],
-    });
-    if (succeeded) return url('key', { ...keyParameters('key', key), notice: 'saved' });
-    const [current] = keysRead(results[0]);
-    if (current === undefined)
+    const outcome = await writeKey(context, key, value, draft.revision);
+    if (outcome.type === 'written')
+      return url('key', { ...keyParameters('key', key), notice: outcome.isChecked ? 'saved' : 'saved-unchecked' });
+    const { current } = outcome;
+    if (current === null)
       return again(
         409,
         'Not saved: the key was deleted after it was shown. Your text is below.',
@@ -73,15 +71,9 @@ export async function saveKey(context: PageContext, posted: Form): Promise<strin
       form(context, { ...draft, revision: current.modRevision }, 'Replace the current value'),
     ]);
   } catch (error) {
-    const isDenied = error instanceof RefusedError && error.code === 'permissionDenied';
-    const isRefused = error instanceof RefusedError || error instanceof InvalidArgumentError;
-    const why = isDenied ? 'your roles do not allow changing this key' : errorMessage(error).slice(0, 2_000);
+    const { status, isRefused, why } = describeFailure(error);
     const outcome = isRefused ? 'Not saved' : 'The value may not have been saved';
-    return again(
-      isDenied ? 403 : isRefused ? 400 : 503,
-      `${outcome}: ${why}. Your text is below.`,
-      form(context, draft, 'Save'),
-    );
+    return again(status, `${outcome}: ${why}. Your text is below.`, form(context, draft, 'Save'));
   }
 }
 

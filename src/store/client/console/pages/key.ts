@@ -12,6 +12,7 @@ import { renderDiff } from '../diff.ts';
 import { toEditable } from '../editable.ts';
 import { type ConsoleResponse, SECURITY_HEADERS, type View } from '../frame.ts';
 import { link, pager, table, url } from '../html.ts';
+import { isIndexKey } from '../key-indexes.ts';
 import { keyParameters, leaseLink, requireKey } from '../key-links.ts';
 import { keySpan } from '../key-scan.ts';
 import { inline, valueBlock } from '../text.ts';
@@ -51,8 +52,12 @@ export async function keyPage(context: PageContext): Promise<View> {
           formatBytes(version.value.length),
         ],
   );
-  const editLink = ({ value }: KeyValue): Content =>
-    toEditable(value) === null ? 'The value is too large to edit here.' : link(url('edit', own), 'Edit the value');
+  const writeLinks = ({ value }: KeyValue): Content => [
+    ' · ',
+    toEditable(value) === null ? 'The value is too large to edit here.' : link(url('edit', own), 'Edit the value'),
+    ' · ',
+    link(url('delete', own), 'Delete the key…'),
+  ];
   const hidden = Object.entries(own).map(
     ([name, value]) => value !== undefined && html`<input type="hidden" name="${name}" value="${String(value)}">`,
   );
@@ -60,7 +65,7 @@ export async function keyPage(context: PageContext): Promise<View> {
 <form role="search" action="key">${hidden}<input name="revision" inputmode="numeric" aria-label="Revision" placeholder="Revision (default: the latest)" value="${asked === 0 ? '' : String(asked)}"> <button>Show</button></form>`;
   const main = html`${asked > 0 && html`<p class="notice">As of revision ${asked}. ${link(url('key', own), 'Show the latest')}</p>`}
 ${kv === null ? html`<p class="empty">This key does not exist${asked > 0 && ' at that revision'}.</p>` : describeValue(kv)}
-${kv !== null && note([link(url('value', { ...own, revision: asked || undefined }), 'Download the value'), asked === 0 && mayWrite(context, keySpan(key)) && [' · ', editLink(kv)]])}
+${kv !== null && note([link(url('value', { ...own, revision: asked || undefined }), 'Download the value'), asked === 0 && mayWrite(context, keySpan(key)) && !isIndexKey(context, key) && writeLinks(kv)])}
 <h2>History</h2>
 ${table(['Revision', 'Version', 'Value', 'Size'], rows, 'No earlier version was found.')}
 ${isCompacted && note('Older history has been compacted.')}

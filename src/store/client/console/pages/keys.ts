@@ -4,24 +4,19 @@ import { type Content, type Html, html } from '../../../../kernel/html/template.
 import { formatBytes } from '../../../../kernel/size.ts';
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import { note } from '../../../pages/elements.ts';
-import type { KeyValue } from '../../kv/key-value.ts';
 import type { PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
 import { link, pager, table, url } from '../html.ts';
 import { keyLink, keyParameters, resolveStart, URL_KEY_BYTES_MAX } from '../key-links.ts';
-import { findSubprefixes, readableParts, scanKeys } from '../key-scan.ts';
+import { countKeys, findSubprefixes, readableParts, readValues, scanKeys } from '../key-scan.ts';
 import { canEnter, enterUrl } from '../namespace-paths.ts';
 import { escapeBytes, inline, unescapeBytes } from '../text.ts';
-import { yieldIfDue } from '../time-slice.ts';
 
 const KEYS_PER_PAGE = 50;
 /** Keys that one request of a search examines. */
 const SEARCHED_MAX = 10_000;
 const SUBPREFIXES_MAX = 24;
 const PREVIEW_BYTES = 100;
-/** Values are read a few at a time, until a page has read this many bytes. */
-const VALUE_BYTES_MAX = 4 << 20;
-const VALUES_PER_BATCH = 5;
 
 export function keysHeader({ query }: PageContext): Html {
   return html`<h1>Keys</h1>
@@ -30,14 +25,13 @@ export function keysHeader({ query }: PageContext): Html {
 }
 
 export async function keysPage(context: PageContext): Promise<View> {
-  const { query, store, readable } = context;
+  const { query, readable } = context;
   const search = { prefix: query.get('prefix') ?? '', contains: query.get('contains') ?? '' };
   const prefixBytes = unescapeBytes(search.prefix);
   const prefix = toByteString(prefixBytes);
   const contains = Buffer.from(unescapeBytes(search.contains));
   const frame = { title: 'Keys', header: keysHeader(context) };
-  const parts = readableParts(context, prefix);
-  if (parts.length === 0) {
+  if (readableParts(context, prefix).length === 0) {
     const main = html`<p class="empty">Your roles do not allow reading ${prefix === '' ? 'any keys' : html`keys with this prefix. ${link('keys', 'Show your keys')}`}.</p>`;
     return { ...frame, main, status: 403 };
   }
@@ -50,9 +44,11 @@ export async function keysPage(context: PageContext): Promise<View> {
     examinedMax: isSearch ? SEARCHED_MAX : KEYS_PER_PAGE,
     matches: ({ key }) => Buffer.from(key.buffer, key.byteOffset, key.length).includes(contains),
   });
-  let count = 0;
-  for (const part of parts) count += await store.count(part);
-  const values = await readValues(context, found);
+  const count = await countKeys(context, prefix);
+  const values = await readValues(
+    context,
+    found.map(({ key }) => key),
+  );
   const rows = found.map(({ key, modRevision }, at): Content[] => {
     const value = values[at]?.value;
     const preview = value === undefined ? html`<span class="quiet">not loaded</span>` : inline(value, PREVIEW_BYTES);
@@ -72,24 +68,12 @@ ${note([
   html`${count} ${count === 1 ? 'key' : 'keys'}${prefix !== '' && ' with this prefix'}.`,
   isSearch && html` This page searched ${examined} of them.`,
   readable !== null && ' Only the keys that your roles may read are shown.',
-  canEnter(context, prefixBytes) && html` ${link(enterUrl(context, prefixBytes), 'Open as a namespace')}`,
+  prefix !== '' && html` ${link(url('collection', { prefix: search.prefix }), 'Show as a table')}`,
+  canEnter(context, prefixBytes) && html` · ${link(enterUrl(context, prefixBytes), 'Open as a namespace')}`,
 ])}
 ${table(['Key', 'Value', 'Size', 'Revision'], rows, ifEmpty)}
 ${pager(start === '' ? null : url('keys', search), next, isSearch ? 'Continue the search' : 'Next page')}`;
   return { ...frame, main };
-}
-
-async function readValues({ store }: PageContext, keys: readonly KeyValue[]): Promise<(KeyValue | null)[]> {
-  const values: (KeyValue | null)[] = [];
-  for (let bytes = 0; values.length < keys.length && bytes < VALUE_BYTES_MAX; ) {
-    await yieldIfDue(store);
-    const batch = keys.slice(values.length, values.length + VALUES_PER_BATCH);
-    for (const kv of await Promise.all(batch.map(({ key }) => store.get(key)))) {
-      values.push(kv);
-      bytes += kv === null ? 0 : kv.key.length + kv.value.length;
-    }
-  }
-  return values;
 }
 
 /** Links to the prefix one level up, and to those one level down. */

@@ -30,6 +30,11 @@ export interface IndexedCollection {
   readonly error: IndexError | null;
 }
 
+interface FindOptions extends CallOptions {
+  /** Called for each namespace in which the user may not read all definitions, so that the result may be incomplete. */
+  readonly onDenied?: (namespace: string) => void;
+}
+
 export type SchemalessCollection = Collection<unknown, unknown, Record<string, IndexDefinition>>;
 
 export const ANY_JSON: StandardSchema<unknown, unknown> = {
@@ -64,7 +69,7 @@ export async function readCollection(
 export async function findCollections(
   store: KeyValueStore,
   keys: Bytes | Selection,
-  options: CallOptions = {},
+  options: FindOptions = {},
 ): Promise<IndexedCollection[]> {
   const span = spanOf(toKeyRange(keys));
   const shared = sharedPrefix(span);
@@ -98,7 +103,7 @@ async function collectionsAround(
   store: KeyValueStore,
   namespace: string,
   text: string,
-  options: CallOptions,
+  { onDenied, ...options }: FindOptions,
 ): Promise<IndexedCollection[]> {
   const permitted = <R>(query: (reader: Reader) => Promise<R>): Promise<R | null> =>
     snapshotsOf(store)
@@ -109,6 +114,7 @@ async function collectionsAround(
       });
   const first = await permitted((reader) => firstKeys(reader, { prefix: namespace + INDEXES_PREFIX }, 1));
   if (first?.length === 0) return [];
+  if (first === null) onDenied?.(namespace);
   const probed = prefixesOf(text).slice(0, PROBED_LENGTH_MAX + 1);
   const read = (prefixes: readonly string[]) => permitted((reader) => collectionsAt(reader, namespace, prefixes));
   // A user who may not read all definitions may still read those of some collections.
@@ -156,7 +162,7 @@ async function firstKeys(reader: Reader, keys: Selection, limit: number): Promis
 }
 
 /** Returns null for a key that no collection has written. */
-function prefixOfMetadata(key: string): string | null {
+export function prefixOfMetadata(key: string): string | null {
   const [encoded = ''] = key.slice(INDEXES_PREFIX.length).split('/');
   try {
     const prefix = decodeURIComponent(encoded);
