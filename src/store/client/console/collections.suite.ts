@@ -100,6 +100,34 @@ export function consoleCollectionTests(getStore: () => Store): void {
     assert.deepEqual(await Promise.all(all.map(([view, prefix]) => rowsOf(view, prefix))), [['other'], [], []]);
   });
 
+  it('the console maintains and looks up arrays and missing values', async () => {
+    const store = getStore();
+    const indexes = {
+      tag: { fields: ['tags'], arrayField: 'tags' },
+      due: { fields: ['due'], includeMissing: true },
+    } as const;
+    const tasks = store.collection<unknown, { tags: string[]; due?: number }, typeof indexes>(
+      'console-kinds/',
+      ANY_JSON as never,
+      { indexes },
+    );
+    await tasks.put('t1', { tags: ['a', 'b'], due: 1 });
+    await tasks.put('t2', { tags: ['b'], due: 2 });
+    const withTags = (count: number) => JSON.stringify({ tags: Array.from({ length: count }, (_, at) => `x${at}`) });
+    assert.match((await edit('console-kinds/t1', withTags(101))).text, /Not saved: .* at most 100 distinct elements/);
+    assert.equal((await edit('console-kinds/t1', withTags(100))).status, 303);
+    assert.equal((await edit('console-kinds/t1', '{"tags":["b","c"]}')).status, 303);
+    assert.equal(await store.count({ prefix: '_coterie/index/console-kinds%2F/v2/' }), 5);
+    const found = async (query: string) =>
+      (await visit(`collection?prefix=console-kinds/&${query}`)).text.match(/\bt\d\b/g) ?? [];
+    assert.deepEqual(await found('index=tag&value0=a'), []);
+    assert.deepEqual(await found('index=tag&value0=b'), ['t1', 't2']);
+    assert.deepEqual(await found('index=tag'), ['t1', 't2', 't1']);
+    assert.deepEqual(await found('index=due&value0=null'), ['t1']);
+    const { text } = await visit('collections?prefix=console-kinds');
+    assert.match(text, /tag tags elements of tags ready due due includes missing values ready/);
+  });
+
   it('the console lists collections, pages through their entries, and looks them up by an index', async () => {
     const store = getStore();
     const users = usersOf(store, 'console-shown/');

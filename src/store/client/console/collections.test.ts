@@ -198,16 +198,16 @@ test('the progress of a build is shown, and a lookup waits for its end', async (
   for (const start of [100, 200])
     await store.commit({ success: Array.from({ length: 100 }, (_, at) => op.put(`tasks/${start + at}`, '{"due":1}')) });
   const tasks = store.collection('tasks/', ANY_JSON as never, { indexes: { due: { fields: ['due'] as never } } });
-  await tasks.put('299', { due: 'x'.repeat(10) });
+  await tasks.put('299', { due: 2 });
   assert.match((await visit('collections')).text, /tasks\/ due due building no progress yet/);
-  await store.put('tasks/298', '{"due":[]}');
-  let during = '';
+  for (const key of ['tasks/100', 'tasks/298']) await store.put(key, '{"due":[]}');
+  const during: string[] = [];
   await tasks.index('due').build({
     async onProblem({ key }) {
-      during = (await visit('collection?prefix=tasks/&index=due')).text;
+      during.push((await visit('collection?prefix=tasks/&index=due')).text);
       await tasks.delete(key);
     },
   });
-  assert.match(during, /building 60% 120 of 200 entries A lookup needs a ready index, and due is building/);
+  assert.match(during.join(), /building 0% 0 of 200 entries A lookup needs a ready index.* building 60% 120 of 199 /);
   assert.match((await visit('collections')).text, /tasks\/ due due ready/);
 });

@@ -28,26 +28,27 @@ export function typedValues({ query }: PageContext, { definition }: IndexLayout)
 }
 
 export function lookupForm(context: PageContext, index: IndexLayout): Html {
-  const { name, fields } = index.definition;
+  const { name, fields, arrayField } = index.definition;
   const prefix = context.query.get('prefix') ?? '';
   const inputs = Object.entries(typedValues(context, index)).map(
     ([parameter, typed], at) =>
-      html`<label>${inline(fields[at] ?? '')} <input name="${parameter}" placeholder="Any" value="${typed}"></label> `,
+      html`<label>${inline(fields[at] ?? '')} <input name="${parameter}" placeholder="${fields[at] === arrayField ? 'One element' : 'Any'}" value="${typed}"></label> `,
   );
   return html`<form class="lookup" role="search" action="collection"><input type="hidden" name="prefix" value="${prefix}"><input type="hidden" name="index" value="${name}">${inputs}<button>Look up</button></form>
 ${note(html`By the index ${inline(name)}. Numbers, true, false and null are read as JSON: for such a string, type "42" with the quotes. ${link(url('collection', { prefix }), 'Show all entries')}`)}`;
 }
 
 /** Returns the values of the first fields of the index. */
-export function lookupValues(context: PageContext, index: IndexLayout): IndexValue[] {
-  const { fields } = index.definition;
+export function lookupValues(context: PageContext, index: IndexLayout): (IndexValue | null)[] {
+  const { fields, includeMissing } = index.definition;
   const typed = Object.values(typedValues(context, index));
   return typed.slice(0, typed.findLastIndex((text) => text !== '') + 1).map((text, at) => {
     if (text === '')
       throw new InvalidArgumentError(`a lookup needs the first fields of the index: enter a value for ${fields[at]}`);
     const value = parseValue(text);
-    if (value === null) throw new InvalidArgumentError(`${index.title} leaves out entries whose ${fields[at]} is null`);
-    if (!isIndexable(value)) throw new InvalidArgumentError(`${fields[at]} must be ${INDEXABLE}`);
+    if (value === null && !includeMissing)
+      throw new InvalidArgumentError(`${index.title} leaves out entries whose ${fields[at]} is null`);
+    if (value !== null && !isIndexable(value)) throw new InvalidArgumentError(`${fields[at]} must be ${INDEXABLE}`);
     return value;
   });
 }

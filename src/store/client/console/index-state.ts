@@ -13,10 +13,15 @@ export function collectionUrl(prefix: string, index?: string): string {
 
 /** Returns the cells for the headings Index, Fields and State. The name of a ready index links to its lookup. */
 export async function indexCells(viewer: Viewer, prefix: string, index: IndexLayout): Promise<Content[]> {
-  const { name, fields, unique, state } = index.definition;
+  const { name, fields, unique, arrayField, includeMissing, state } = index.definition;
+  const traits = [
+    unique && 'unique',
+    arrayField !== undefined && `elements of ${arrayField}`,
+    includeMissing === true && 'includes missing values',
+  ].filter((trait) => trait !== false);
   return [
     state === 'ready' ? link(collectionUrl(prefix, name), inline(name)) : inline(name),
-    [inline(fields.join(', ')), unique && html` <span class="quiet">unique</span>`],
+    [inline(fields.join(', ')), traits.length > 0 && html` <span class="quiet">${traits.join(', ')}</span>`],
     await describeState(viewer, prefix, index),
   ];
 }
@@ -39,8 +44,8 @@ async function describeProgress(viewer: Viewer, prefix: string, { progressKey }:
   const saved = await store.get(progressKey);
   if (saved === null) return html`<span class="quiet">no progress yet: its build has not started, or has failed</span>`;
   const keyPrefix = toByteString(Buffer.from(prefix));
-  if (!mayRead(viewer, prefixSpan(keyPrefix)) || !toByteString(saved.value).startsWith(keyPrefix)) return null;
-  const done = await store.count({ from: prefix, to: saved.value });
+  if (!mayRead(viewer, prefixSpan(keyPrefix))) return null;
+  const done = toByteString(saved.value) > keyPrefix ? await store.count({ prefix, to: saved.value }) : 0;
   const total = Math.max(done, await store.count({ prefix }));
   const percent = total === 0 ? 100 : Math.floor((100 * done) / total);
   return html`<progress max="100" value="${percent}" aria-label="Progress of the build"></progress> ${percent}% <span class="quiet">${done} of ${total} entries</span>`;

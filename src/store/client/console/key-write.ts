@@ -65,7 +65,7 @@ export async function writeKey(
     const isCommitted = await orRefusal('permissionDenied', tryCommit(context, indexes, change));
     if (isCommitted === 'permissionDenied') throw new RefusedError(isCommitted, neededPermissions(indexes, change));
     if (!isCommitted) continue;
-    const isPlain = !mayHaveRows(current.value) && (value === null || !mayHaveRows(value));
+    const isPlain = !mayHaveFields(current.value) && (value === null || !mayHaveFields(value));
     return { type: 'written', isChecked: isPlain || (await isStillComplete(context, key, indexes)) };
   }
   throw new InvalidArgumentError('the indexes of this key kept changing: try again');
@@ -85,8 +85,8 @@ export function refusalOf(context: PageContext, key: Uint8Array, { collections }
   return null;
 }
 
-/** Only a JSON object has fields. */
-export function mayHaveRows(value: Uint8Array): boolean {
+/** Only a JSON object has fields, so a change between other values cannot hide an entry from a lookup. */
+export function mayHaveFields(value: Uint8Array): boolean {
   return /^\s*\{/.test(Buffer.from(value).toString());
 }
 

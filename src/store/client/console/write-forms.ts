@@ -7,7 +7,7 @@ import type { KeyValue } from '../kv/key-value.ts';
 import { mayWrite, numberParameter, type PageContext } from './context.ts';
 import { findKeyIndexes, type KeyIndexes } from './key-indexes.ts';
 import { keySpan } from './key-scan.ts';
-import { mayHaveRows, refusalOf } from './key-write.ts';
+import { mayHaveFields, refusalOf } from './key-write.ts';
 import { inline } from './text.ts';
 
 type Target =
@@ -47,7 +47,7 @@ export function describeIndexes(
 If it is, this change bypasses those indexes, and you must run <code>coterie collection repair</code> afterwards.</p>`;
   return [
     names.length > 0 && note(html`The indexes of ${names} change in the same transaction.`),
-    !isComplete && mayHaveRows(value) && unchecked,
+    !isComplete && mayHaveFields(value) && unchecked,
   ];
 }
 

@@ -93,15 +93,18 @@ ${pageLinks(context, page, {})}`;
 }
 
 async function entriesByIndex(context: PageContext, prefix: Uint8Array, index: IndexLayout): Promise<Content> {
-  const { name, fields } = index.definition;
+  const { name, fields, arrayField } = index.definition;
   const page = await lookUp(context, index, await resolveStart(context));
-  const conditions = lookupValues(context, index).map((value, at) => [
-    at === 0 ? ' with ' : ' and ',
-    inline(`${fields[at]} = ${JSON.stringify(value)}`),
-  ]);
+  const values = lookupValues(context, index);
+  const conditions = values.map((value, at) => {
+    const relation = fields[at] === arrayField && value !== null ? 'containing' : '=';
+    return [at === 0 ? ' with ' : ' and ', inline(`${fields[at]} ${relation} ${JSON.stringify(value)}`)];
+  });
+  const mayRepeat = arrayField !== undefined && fields.indexOf(arrayField) >= values.length;
   const { staleRows } = page;
   const isWhole = page.last === null && !context.query.has('after');
   return html`<h2>Entries${conditions.length > 0 ? conditions : ' in the order of the index'}</h2>
+${mayRepeat && note(html`An entry appears once for each element of ${inline(arrayField)}.`)}
 ${entryTable(prefix, page.entries, fields, isWhole ? 'No entry matches.' : 'No entry on this page matches.')}
 ${staleRows > 0 && note(html`Skipped ${staleRows} index ${staleRows === 1 ? 'row whose entry has' : 'rows whose entries have'} changed. If this stays, a write has bypassed the index: run <code>coterie collection repair</code>.`)}
 ${pageLinks(context, page, { index: name, ...typedValues(context, index) })}`;
