@@ -128,6 +128,17 @@ test('sixty indexed writes that are started together take a few requests', async
   assert.equal(await countOf(plain, (joined, at) => joined.put(at, user(at, 'b'))), 1);
 });
 
+test('a batch of updateMany reads its unique rows together', async () => {
+  const users = store.collection('u/', User, { indexes });
+  await store.transact((tx) => times(120, (at) => users.in(tx).put(at, { email: `${at}`, age: at })));
+  let requests = 0;
+  onRequest = () => {
+    requests += 1;
+  };
+  assert.equal(await users.updateMany({ all: true }, (user) => ({ ...user, email: `${user.email}@a` })), 120);
+  assert.ok(requests < 30, `${requests} requests`);
+});
+
 test('of two puts with one unique value that are started together, the later is refused', async () => {
   const users = store.collection('u/', User, { indexes });
   const outcomes = await store.transact((tx) =>

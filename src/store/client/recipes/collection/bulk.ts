@@ -18,7 +18,7 @@ import type { OpenTransaction } from '../../kv/transact/transact.ts';
 import { commitInBatches } from './batches.ts';
 import type { BulkOptions, BulkUpdateOptions, BulkWriter } from './bulk-types.ts';
 import { type Entry, type EntryCodec, jsonOrText } from './entry-codec.ts';
-import type { EntryWriter } from './entry-writer.ts';
+import type { EntryPut, EntryWriter } from './entry-writer.ts';
 import { isSameKey } from './indexes/layout.ts';
 import { isFields } from './merge-update.ts';
 import { parseQuery, type QueryCall, type QueryTarget } from './parse-query.ts';
@@ -35,8 +35,8 @@ export interface BulkTarget extends QueryTarget {
   isInRange(entry: KeyValue, keys: Selection): boolean;
 }
 
-/** What a batch has done to one entry. */
-type Outcome = 'changed' | 'unchanged' | InvalidValueError;
+/** What a batch does to one entry. A write without a put deletes it. */
+type Outcome = { readonly put: EntryPut | null } | 'unchanged' | InvalidValueError;
 
 interface BulkCall {
   readonly query: UncheckedQuery;
@@ -44,7 +44,7 @@ interface BulkCall {
   readonly options: BulkUpdateOptions;
   /** Whether the call must remember its entries, so that it changes none twice. */
   readonly skipsRepeats: boolean;
-  apply(transaction: OpenTransaction, key: string, kv: KeyValue): Promise<Outcome>;
+  decide(key: string, kv: KeyValue): Promise<Outcome>;
 }
 
 const BULK_OPTIONS: OptionNames<BulkOptions> = { all: true, onProgress: true, signal: true };
@@ -66,11 +66,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
   }
 
   async deleteMany(query: UncheckedQuery & BulkOptions = {}): Promise<number> {
-    const apply: BulkCall['apply'] = async (transaction, key) => {
-      await this.#writer.write(transaction, key, null);
-      return 'changed';
-    };
-    const call = { ...this.#parse(DELETE_MANY, query), skipsRepeats: false, apply };
+    const call = { ...this.#parse(DELETE_MANY, query), skipsRepeats: false, decide: async () => ({ put: null }) };
     return await asWrite(this.#store, 'deleteMany() or updateMany()', () => this.#run(call));
   }
 
@@ -84,7 +80,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
       );
     const parsed = this.#parse(UPDATE_MANY, query);
     const { onInvalid, repair } = parsed.options;
-    const apply: BulkCall['apply'] = async (transaction, key, kv) => {
+    const decide: BulkCall['decide'] = async (key, kv) => {
       let isStoredValueValid = false;
       const changeValue = (value: Output | null): Input | Promise<Input> => {
         isStoredValueValid = true;
@@ -93,14 +89,13 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
       try {
         const encoded = await this.#codec.updated(key, kv, changeValue, repair);
         if (encoded.text === kv.valueText) return 'unchanged';
-        await this.#writer.write(transaction, key, { ...encoded, expiry: { lease: kv.lease } });
-        return 'changed';
+        return { put: { ...encoded, expiry: { lease: kv.lease } } };
       } catch (error) {
         if (error instanceof InvalidValueError && !isStoredValueValid && onInvalid !== undefined) return error;
         throw error;
       }
     };
-    const call = { ...parsed, skipsRepeats: this.#target.mayRepeat, apply };
+    const call = { ...parsed, skipsRepeats: this.#target.mayRepeat, decide };
     return await asWrite(this.#store, 'deleteMany() or updateMany()', () => this.#run(call));
   }
 
@@ -125,8 +120,9 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
       for (const kv of await transaction.getMany(withoutRepeats(batch))) {
         bytes += kv?.value.length ?? 0;
         if (kv === null || !this.#target.isInRange(kv, keys) || (await this.#codec.isLock(kv))) continue;
-        outcomes.push({ kv, outcome: await call.apply(transaction, this.#keyOf(kv), kv) });
+        outcomes.push({ kv, outcome: await call.decide(this.#keyOf(kv), kv) });
       }
+      await this.#write(transaction, outcomes);
       return { outcomes, bytes };
     };
     let matched = 0;
@@ -135,12 +131,21 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
     for await (const { outcomes } of batches) {
       for (const { kv, outcome } of outcomes) {
         matched += 1;
-        if (outcome === 'changed') changed += 1;
-        else if (outcome !== 'unchanged') await onInvalid?.(outcome, this.#invalidEntry(kv));
+        if (outcome instanceof InvalidValueError) await onInvalid?.(outcome, this.#invalidEntry(kv));
+        else if (outcome !== 'unchanged') changed += 1;
       }
       await onProgress?.({ matched, changed });
     }
     return changed;
+  }
+
+  /** Fetches the unique rows of all puts together, which would otherwise take one request after another. */
+  async #write(transaction: OpenTransaction, outcomes: readonly { kv: KeyValue; outcome: Outcome }[]): Promise<void> {
+    const writes = outcomes.flatMap(({ kv, outcome }) =>
+      outcome === 'unchanged' || outcome instanceof InvalidValueError ? [] : [{ key: this.#keyOf(kv), ...outcome }],
+    );
+    await Promise.all(writes.map(({ key, put }) => put && this.#writer.prefetch(transaction, key, put.json)));
+    for (const { key, put } of writes) await this.#writer.write(transaction, key, put);
   }
 
   #keyOf({ key, keyText }: KeyValue): string {
