@@ -27,12 +27,12 @@ export interface BatchResult {
  */
 export async function* commitInBatches<Item, Result extends BatchResult>(
   store: KeyValueStore,
-  items: AsyncIterable<Item>,
+  items: AsyncIterable<Item> | Iterable<Item>,
   body: (transaction: OpenTransaction, batch: readonly Item[]) => Promise<Result>,
-  { signal }: CallOptions,
+  { signal, firstItems = FIRST_ITEMS }: CallOptions & { readonly firstItems?: number | undefined },
 ): AsyncGenerator<Result> {
   const waiting: Item[] = [];
-  let size = FIRST_ITEMS;
+  let size = firstItems;
   let growth = 2;
   const halve = (): void => {
     size = Math.ceil(Math.min(size, waiting.length) / 2);
@@ -54,8 +54,7 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
         return result;
       } catch (error) {
         if (!(error instanceof RefusedError)) throw error;
-        const isTooLarge = error.code === 'requestTooLarge' || error.code === 'tooManyOperations';
-        if (isTooLarge && Math.min(size, waiting.length) > 1) halve();
+        if (isTooLarge(error) && Math.min(size, waiting.length) > 1) halve();
         // The lease of an entry has expired, so that entry is about to be deleted.
         else if (error.code === 'leaseNotFound') await store.clock.wait(RETRY_MS, signal);
         else throw error;
@@ -67,4 +66,8 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
     while (waiting.length >= size) yield await commitFirst();
   }
   while (waiting.length > 0) yield await commitFirst();
+}
+
+export function isTooLarge(error: unknown): boolean {
+  return error instanceof RefusedError && (error.code === 'requestTooLarge' || error.code === 'tooManyOperations');
 }

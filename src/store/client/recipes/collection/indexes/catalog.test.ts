@@ -77,7 +77,6 @@ test('a collection without a schema maintains the stored indexes, and adds or fi
   assert.equal((await users.index('email').get('new')).key, 'a');
   await assert.rejects(users.put('c', { email: 'b' }), { code: 'uniqueViolation' });
   await assert.rejects(users.put('c', { email: {} }), { code: 'invalidValue' });
-  await users.index('later').build();
   await assert.rejects(users.index('later').page(), { code: 'indexNotReady' });
   await store.delete({ prefix: '' });
   await users.put('a', { email: 'a' });

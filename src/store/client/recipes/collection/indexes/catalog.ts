@@ -89,7 +89,7 @@ export async function findCollections(
 
 /**
  * Opens a collection of any JSON that declares the stored indexes. Its writes maintain them, and reject if a value does
- * not fit them. It never registers an index, and its `build()` is a repair that never makes an index ready.
+ * not fit them. It never registers an index, and must not build one: `checkIndex` repairs without the schema.
  * @param store  the store that has the collection: `store.namespace(namespace)` if `namespace` is not empty
  */
 export function openWithoutSchema(store: KeyValueStore, { prefix, indexes }: IndexedCollection): SchemalessCollection {

@@ -8,9 +8,10 @@ import { toBytes } from '../../../kv/bytes.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
-import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
+import type { EntryCodec } from '../entry-codec.ts';
 import { COUNTED_PAGE_SIZE, type Reader, snapshotsOf } from '../snapshot.ts';
-import { type IndexLayout, isSameKey, versionOf } from './layout.ts';
+import { compareEntries } from './differences.ts';
+import { type IndexLayout, versionOf } from './layout.ts';
 
 /** Entries per request. Their size is unknown until they are read. */
 const ENTRIES_PER_READ = 120;
@@ -32,8 +33,9 @@ export async function resumePoint(
     for await (const kv of reader.range({ from, to: progress.value }, shape)) keys.push(kv);
     const changed = keys.filter(({ modRevision }) => modRevision > progress.createRevision).map(({ key }) => key);
     while (changed.length > 0) {
-      const entries = await reader.getMany(changed.splice(0, ENTRIES_PER_READ));
-      if (!(await areIndexed(reader, codec, index, entries))) return null;
+      const entries = (await reader.getMany(changed.splice(0, ENTRIES_PER_READ))).filter((kv) => kv !== null);
+      const { fixes, problems } = await compareEntries(reader, codec, index, entries);
+      if (fixes.length + problems.length > 0) return null;
     }
     const last = keys[COUNTED_PAGE_SIZE - 1];
     return last === undefined ? progress.value : successor(last.key);
@@ -44,24 +46,4 @@ export async function resumePoint(
     from = await snapshotsOf(store).run(options, (reader) => checkPage(reader, start));
   }
   return from;
-}
-
-async function areIndexed(
-  reader: Reader,
-  codec: EntryCodec<unknown, unknown>,
-  index: IndexLayout,
-  entries: readonly (KeyValue | null)[],
-): Promise<boolean> {
-  const needed: { entry: KeyValue; rowKey: Uint8Array }[] = [];
-  for (const entry of entries) {
-    if (entry === null || (await codec.isLock(entry))) continue;
-    const json = jsonOrText(entry);
-    const parsed = await codec.readListed(entry, () => {});
-    if (index.fieldProblems(json, parsed === null ? json : parsed.value).length > 0) return false;
-    for (const rowKey of index.rowKeys(entry.key, json)) needed.push({ entry, rowKey });
-  }
-  const rows = await reader.getMany(needed.map(({ rowKey }) => rowKey));
-  return needed.every(
-    ({ entry }, at) => rows[at]?.lease === entry.lease && isSameKey(rows[at].value, index.rowValue(entry.key)),
-  );
 }
