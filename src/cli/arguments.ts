@@ -256,7 +256,8 @@ function checkCount(
   positionals: readonly string[],
   afterDashes: string | undefined,
 ): UsageError | null {
-  const { name, arguments: wanted, more } = command;
+  const { name, arguments: required, optional, more } = command;
+  const wanted = optional !== undefined && positionals.length > required.length ? [...required, optional] : required;
   if (positionals.length === wanted.length || (more !== undefined && positionals.length > wanted.length)) return null;
   const takes = `${name} takes ${wanted.length === 0 ? 'no arguments' : listed(wanted)}`;
   const missing = wanted.slice(positionals.length);

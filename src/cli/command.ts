@@ -63,6 +63,8 @@ export interface Command {
   readonly summary: string;
   /** Placeholders for the required arguments. */
   readonly arguments: readonly string[];
+  /** Placeholder for one further argument that may be left out. */
+  readonly optional?: string;
   /** Name that the help shows for optional trailing arguments. If set, the command accepts any number of them. */
   readonly more?: string;
   /**

@@ -63,8 +63,8 @@ Connecting:
   127.0.0.1, ports 2379, 12379 and 22379.
 
 Namespaces:
-  With --namespace or $COTERIE_NAMESPACE, the commands for keys, leases, locks, elections, queues and crons work
-  under that key prefix. Commands that change or copy the whole store refuse both.
+  With --namespace or $COTERIE_NAMESPACE, the commands for keys, leases, collections, locks, elections, queues and
+  crons work under that key prefix. Commands that change or copy the whole store refuse both.
 
 Settings:
   The connection flags, and the flags of 'serve', 'up' and 'doctor', can also come from the environment or from the
@@ -92,7 +92,8 @@ function restOf({ rest }: Command): string[] {
   return rest === undefined ? [] : ['--', `${rest}…`];
 }
 
-function argumentsOf({ arguments: taken, more }: Command): readonly string[] {
+function argumentsOf({ arguments: taken, optional, more }: Command): readonly string[] {
+  if (optional !== undefined) return [...taken, `[${optional}]`];
   return more === undefined ? taken : [...taken, `[${more.replace(/…$/, '')}…]`];
 }
 

@@ -49,9 +49,9 @@ export function programName(directory?: string): string {
  * import this module, so it cannot import their table; a test compares the two.
  */
 const FIRST_WORDS =
-  'alarm|ask|auth|backup|call|certs|check|compact|copy|cron|del|doctor|drain|elect|etcd|get|help|incr|lab|lease|lock|' +
-  'member|migrate|protocols|put|queue|recover|replay|restore|role|run|serve|shards|sim|snapshot|status|studio|txn|up|' +
-  'user|verify|watch|--help|--version';
+  'alarm|ask|auth|backup|call|certs|check|collection|compact|copy|cron|del|doctor|drain|elect|etcd|get|help|incr|lab|' +
+  'lease|lock|member|migrate|protocols|put|queue|recover|replay|restore|role|run|serve|shards|sim|snapshot|status|' +
+  'studio|txn|up|user|verify|watch|--help|--version';
 
 /** Members of release 0.3 and earlier write `npx coterie` in the errors that they send. */
 const SUGGESTED_PROGRAM = new RegExp(`(?<='|run: )(?:npx )?coterie(?= (?:${FIRST_WORDS})(?![\\w/-]))`, 'g');

@@ -119,7 +119,8 @@ describe('the command line', () => {
 
   it('helps as the golden file says', async (t: TestContext) => {
     const pages = [await printed(['--help'])];
-    for (const group of ['member', 'lease', 'queue', 'call']) pages.push(await printed([group, '--help']));
+    for (const group of ['member', 'lease', 'collection', 'queue', 'call'])
+      pages.push(await printed([group, '--help']));
     for (const { name } of await allCommands()) pages.push(await printed([...name.split(' '), '--help']));
     const golden = fileURLToPath(new URL('./golden/help.txt', import.meta.url));
     t.assert.fileSnapshot(Buffer.from(pages.join(`${'-'.repeat(80)}\n`), 'latin1').toString(), golden, {

@@ -28,6 +28,9 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
     watch: async () => [(await import('./keys/watch.ts')).watch],
     lease: async () => (await import('./keys/lease.ts')).lease,
   },
+  Collections: {
+    collection: async () => (await import('./collections/collection.ts')).collection,
+  },
   'Locks, elections, queues and crons': {
     lock: async () => [(await import('./coordination/lock.ts')).lock],
     elect: async () => [(await import('./coordination/elect.ts')).elect],

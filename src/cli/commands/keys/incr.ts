@@ -2,6 +2,7 @@ import type { Command } from '../../command.ts';
 import { UsageError } from '../../command.ts';
 import { DATA_FLAGS, HEX_FLAG, parseBytes, withNamespace } from '../../flags/store-access.ts';
 import { parseKeyTtlMs } from '../../flags/ttl.ts';
+import { warnOfBypassedIndexes } from '../../output/index-warnings.ts';
 import { printResult } from '../../output/json.ts';
 
 export const incr: Command = {
@@ -23,7 +24,11 @@ Prints the new value. A missing key counts as 0. Example:
     const key = parseBytes(given, given.at(0), 'KEY');
     const by = parseAmount(given.text('by') ?? '1');
     const ttlMs = parseKeyTtlMs(given);
-    const value = await withNamespace(given, terminal, (store) => store.increment(key, by, { ttlMs }));
+    const value = await withNamespace(given, terminal, async (store) => {
+      const sum = await store.increment(key, by, { ttlMs });
+      await warnOfBypassedIndexes(given, terminal, store, [{ key }]);
+      return sum;
+    });
     return printResult(given, terminal, { value }, `${value}\n`);
   },
 };

@@ -1,6 +1,7 @@
 import { type Command, EXIT, UsageError } from '../../command.ts';
 import { DATA_FLAGS, HEX_FLAG, parseBytes, parseLeaseId, withNamespace } from '../../flags/store-access.ts';
 import { parseKeyTtlMs } from '../../flags/ttl.ts';
+import { warnOfBypassedIndexes } from '../../output/index-warnings.ts';
 import { printResult } from '../../output/json.ts';
 
 export const put: Command = {
@@ -15,7 +16,9 @@ export const put: Command = {
     ...DATA_FLAGS,
   },
   notes: `
-Prints the revision of the write. Example:
+Prints the revision of the write. It does not maintain the indexes of a collection, and warns if it bypasses any.
+
+Example:
 
   $0 put greeting hello
 `,
@@ -28,9 +31,11 @@ Prints the revision of the write. Example:
     if (ttlMs !== undefined && typed !== undefined)
       throw new UsageError('--ttl and --lease cannot be combined: give only one');
     const ifAbsent = given.has('if-absent');
-    const { revision, succeeded } = await withNamespace(given, terminal, (store) =>
-      store.put(key, value, { lease, ttlMs, ifAbsent }),
-    );
+    const { revision, succeeded } = await withNamespace(given, terminal, async (store) => {
+      const result = await store.put(key, value, { lease, ttlMs, ifAbsent });
+      if (result.succeeded) await warnOfBypassedIndexes(given, terminal, store, [{ key }]);
+      return result;
+    });
     const text = succeeded ? `revision ${revision}\n` : 'not written: the key exists\n';
     await printResult(given, terminal, ifAbsent ? { revision, succeeded } : { revision }, text);
     return succeeded ? EXIT.ok : EXIT.failed;

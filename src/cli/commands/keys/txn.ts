@@ -1,10 +1,14 @@
-import type { OperationResult } from '../../../store/client/kv/results.ts';
+import { isUnbounded } from '../../../store/api/span.ts';
+import type { Txn } from '../../../store/client/kv/operations.ts';
+import type { OperationResult, TxnResult } from '../../../store/client/kv/results.ts';
+import type { Selection } from '../../../store/client/kv/selection.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { readBytes, SCRIPT_BYTES_MAX } from '../../input/files.ts';
 import { exactText } from '../../input/text-input.ts';
 import { parseTxn, TXN_SCRIPT_HELP } from '../../input/txn-script.ts';
 import { dataLine } from '../../output/escaped-output.ts';
+import { warnOfBypassedIndexes } from '../../output/index-warnings.ts';
 import { toJsonLine, txnToJson } from '../../output/json.ts';
 
 export const txn: Command = {
@@ -15,7 +19,8 @@ export const txn: Command = {
   notes: `
 ${TXN_SCRIPT_HELP}
 
-Prints which branch was executed, and the result of each of its operations.
+Prints which branch was executed, and the result of each of its operations. Like 'put' and 'del', it warns if
+it bypasses the indexes of a collection.
 
 Example:
 
@@ -29,7 +34,11 @@ Example:
         : exactText(await readBytes(file, 'the transaction', CommandFailure, SCRIPT_BYTES_MAX), `'${file}'`),
       file,
     );
-    const result = await withNamespace(given, terminal, (store) => store.commit(script));
+    const result = await withNamespace(given, terminal, async (store) => {
+      const committed = await store.commit(script);
+      await warnOfBypassedIndexes(given, terminal, store, writtenKeys(script, committed));
+      return committed;
+    });
     if (given.has('json')) {
       await terminal.write(toJsonLine(txnToJson(result)));
     } else {
@@ -39,6 +48,17 @@ Example:
     return EXIT.ok;
   },
 };
+
+function writtenKeys({ success = [], failure = [] }: Txn, { succeeded, results }: TxnResult): Selection[] {
+  return (succeeded ? success : failure).flatMap((operation, at): Selection[] => {
+    const result = results[at];
+    if (operation.type === 'put') return [{ key: operation.key }];
+    if (operation.type !== 'delete' || result?.type !== 'delete' || result.deleted === 0) return [];
+    const { key, end } = operation;
+    if (end.length === 0) return [{ key }];
+    return [isUnbounded(end) ? { from: key } : { from: key, to: end }];
+  });
+}
 
 /** Returns the output lines for an operation's result, each as a list of fields. */
 function linesOf(result: OperationResult): Uint8Array[][] {

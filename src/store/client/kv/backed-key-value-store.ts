@@ -257,8 +257,8 @@ export class BackedKeyValueStore implements KeyValueStore {
     return this.#call(request, {});
   }
 
-  /** Resolves with the whole seconds that a lease has left. The request is not traced. */
-  protected async secondsLeft(id: bigint): Promise<number> {
+  /** Resolves with the whole seconds that a lease has left. The request is not traced. It is not part of `Store`. */
+  async secondsLeft(id: bigint): Promise<number> {
     return (await this.#send(LeaseTimeToLiveRequest.of({ id }), {})).ttlSeconds;
   }
 

@@ -8,11 +8,13 @@ import { type Selection, toKeyRange } from './selection.ts';
 /**
  * Iterates over keys in key order, for callers that need no snapshot. Unlike `Store.range`, it continues at the latest
  * revision after a compaction. A key that exists throughout is yielded exactly once.
+ * @param onNewRevision  called when it continues at a later revision
  */
 export async function* scan(
   store: Pick<KeyValueStore, 'range'>,
   keys: Selection,
   options: Omit<RangeOptions, 'revision' | 'sortBy'> = {},
+  onNewRevision?: () => void,
 ): AsyncGenerator<KeyValue> {
   const { key: from, end } = toKeyRange(keys);
   let rest = keys;
@@ -29,6 +31,7 @@ export async function* scan(
     } catch (error) {
       if (last === null || !(error instanceof RefusedError && error.code === 'compacted')) throw error;
     }
+    onNewRevision?.();
     if (options.order === 'descend') rest = { from, to: last };
     else rest = isUnbounded(end) ? { from: successor(last) } : { from: successor(last), to: end };
   }

@@ -1,6 +1,7 @@
 /** Checks the keys that callers pass to a collection. JavaScript would turn any value into a string without complaint. */
 import { isDate } from 'node:util/types';
-import { describe } from '../../kv/bytes.ts';
+import { concatBytes } from '../../../../kernel/data/concat-bytes.ts';
+import { type Bytes, describe, toBytes, toKey, toText } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import { warnOnce } from '../../kv/warnings.ts';
 
@@ -39,6 +40,15 @@ export function keyBound(prefix: string, name: string, bound: unknown): string |
 export function storeKeys(prefix: string, keys: readonly string[]): string[] {
   if (!Array.isArray(keys)) throw new InvalidArgumentError(`keys must be an array of keys: got ${describe(keys)}`);
   return Array.from(keys, (key) => prefix + entryKey(prefix, key, 'read'));
+}
+
+/** Returns the store's key of an entry. Only an import has keys that are not text. */
+export function joinKey(prefix: string, key: Bytes): Uint8Array {
+  return toKey(typeof key === 'string' ? prefix + key : concatBytes([toBytes(prefix, 'a prefix'), key]));
+}
+
+export function keyAsText(key: Bytes): string {
+  return typeof key === 'string' ? key : toText(key);
 }
 
 export function checkPrefix(prefix: string): void {

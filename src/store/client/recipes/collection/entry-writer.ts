@@ -1,27 +1,29 @@
+import type { Bytes } from '../../kv/bytes.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { PutShape } from '../../kv/operations.ts';
 import type { OpenTransaction } from '../../kv/transact/transact.ts';
 import type { EncodedValue, Entry } from './entry-codec.ts';
+import { joinKey } from './entry-key.ts';
 
 export type EntryPut = EncodedValue & { readonly expiry: Pick<PutShape, 'lease' | 'ttlMs'> };
 
 /** Writes a collection's entries in a transaction, with or without indexes. */
 export interface EntryWriter {
   /** Reads an entry that is about to be written. The same request fetches what `write` will need. */
-  read(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<KeyValue | null>;
+  read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null>;
   /** Fetches what a put of `json` will need into the transaction's cache, so that concurrent puts share requests. */
   prefetch(transaction: OpenTransaction, key: string, json: unknown): Promise<void>;
   /** Puts the entry, or deletes it for null. If this rejects, the entry is unchanged. */
-  write(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<void>;
+  write(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<void>;
 }
 
 export function plainWriter(prefix: string): EntryWriter {
   return {
-    read: (transaction, key) => transaction.get(prefix + key),
+    read: (transaction, key) => transaction.get(joinKey(prefix, key)),
     async prefetch() {},
     async write(transaction, key, put) {
-      if (put === null) transaction.delete(prefix + key);
-      else transaction.put(prefix + key, put.text, put.expiry);
+      if (put === null) transaction.delete(joinKey(prefix, key));
+      else transaction.put(joinKey(prefix, key), put.text, put.expiry);
     },
   };
 }

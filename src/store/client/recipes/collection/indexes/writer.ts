@@ -8,11 +8,12 @@
  * stale, the write takes it over, and the commit compares the other entry's revision.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { toKey } from '../../../kv/bytes.ts';
+import type { Bytes } from '../../../kv/bytes.ts';
 import { InvalidValueError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { jsonOrText } from '../entry-codec.ts';
+import { joinKey, keyAsText } from '../entry-key.ts';
 import type { EntryPut, EntryWriter } from '../entry-writer.ts';
 import type { IndexDefinitions } from './definitions.ts';
 import { fieldOf, type IndexLayout, isSameKey } from './layout.ts';
@@ -29,7 +30,7 @@ export class IndexedWriter implements EntryWriter {
     this.#expected = [...definitions.declared.values()];
   }
 
-  read(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<KeyValue | null> {
+  read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null> {
     return this.#read(transaction, key, put?.json, this.#expected);
   }
 
@@ -41,11 +42,11 @@ export class IndexedWriter implements EntryWriter {
 
   async #read(
     transaction: OpenTransaction,
-    key: string,
+    key: Bytes,
     json: unknown,
     indexes: readonly IndexLayout[],
   ): Promise<KeyValue | null> {
-    const entryKey = toKey(this.#prefix + key);
+    const entryKey = joinKey(this.#prefix, key);
     const rowKeys = indexes
       .filter(({ definition }) => definition.unique)
       .flatMap((index) => index.rowKeys(entryKey, json));
@@ -53,9 +54,10 @@ export class IndexedWriter implements EntryWriter {
     return entry;
   }
 
-  async write(transaction: OpenTransaction, key: string, put: EntryPut | null): Promise<void> {
-    const entryKey = toKey(this.#prefix + key);
-    const entry = await this.read(transaction, key, put);
+  async write(transaction: OpenTransaction, given: Bytes, put: EntryPut | null): Promise<void> {
+    const entryKey = joinKey(this.#prefix, given);
+    const key = keyAsText(given);
+    const entry = await this.read(transaction, given, put);
     const before = entry === null ? undefined : jsonOrText(entry);
     const indexes = await this.#definitions.register(transaction, put === null);
     this.#expected = indexes;

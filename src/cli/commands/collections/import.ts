@@ -1,0 +1,188 @@
+import { open } from 'node:fs/promises';
+import { errorMessage } from '../../../kernel/realms.ts';
+import { isCoterieError } from '../../../store/client/kv/is-coterie-error.ts';
+import { untilAborted } from '../../../store/client/kv/until-aborted.ts';
+import { metadataPrefix } from '../../../store/client/recipes/collection/indexes/layout.ts';
+import {
+  EntryImport,
+  type ImportCounts,
+  type ImportProblem,
+} from '../../../store/client/recipes/collection/transfer/import.ts';
+import type { Arguments } from '../../arguments.ts';
+import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
+import {
+  interruptionSignal,
+  missingSlashHint,
+  parseFile,
+  parseTransferredPrefix,
+} from '../../flags/collection-access.ts';
+import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
+import { type Line, lineBatches } from '../../input/line-batches.ts';
+import { counted } from '../../output/columns.ts';
+import { printResult, printWarning } from '../../output/json.ts';
+import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
+import type { Terminal } from '../../terminal.ts';
+
+const CHUNK_BYTES = 256 * 1024;
+/** A file that starts with this many malformed lines has another format. */
+const MALFORMED_START_MAX = 10;
+const FROM_ARRAY = `convert a JSON array with jq -c '.[]'`;
+
+interface Input {
+  /** Names the input in messages. */
+  readonly name: string;
+  readonly chunks: AsyncIterable<Uint8Array>;
+  /** Null for a pipe. */
+  readonly totalBytes: number | null;
+}
+
+export const importCommand: Command = {
+  name: 'collection import',
+  summary: 'Write entries from JSON Lines to a collection, and maintain its indexes',
+  arguments: ['PREFIX'],
+  optional: 'FILE',
+  flags: {
+    overwrite: { help: 'Replace entries that exist with another value, and their TTLs' },
+    'assume-unindexed': { help: 'Import even if the user may not read whether the collection has indexes' },
+    ...DATA_FLAGS,
+  },
+  notes: `
+Each line is an entry such as {"key":"u1","value":{"name":"Ada"}}, as 'collection export' writes it. The key is
+given without PREFIX. "expiresAt" gives the entry a TTL, and an entry that has expired is skipped. Without FILE,
+or with -, reads standard input.
+
+The command does not know the collection's schema. It checks only that each value is JSON and fits the indexes
+that the store has.
+
+A line is refused if it is malformed, duplicates the value of a unique index, or has a key that exists with
+another value. The command names each such line on standard error, goes on, and exits with 1.
+
+Entries are written in batches, each of which is atomic. An entry that already has its value is left unchanged,
+so after an interruption or a correction you can run the same command again.
+
+Example:
+
+  echo '{"key":"u1","value":{"name":"Ada"}}' | $0 collection import users/
+`,
+  async run(given, terminal) {
+    const prefix = parseTransferredPrefix(given);
+    const file = parseFile(given);
+    if (file === null) return await importFrom(given, terminal, prefix, standardInput(terminal));
+    const name = `'${file}'`;
+    await using handle = await open(file).catch(failToRead(name));
+    const stats = await handle.stat();
+    const chunks = handle.createReadStream({ autoClose: false, highWaterMark: CHUNK_BYTES });
+    return await importFrom(given, terminal, prefix, { name, chunks, totalBytes: stats.isFile() ? stats.size : null });
+  },
+};
+
+function standardInput(terminal: Terminal): Input {
+  const chunks = terminal.inputChunks?.() ?? null;
+  if (chunks === null) throw new UsageError('standard input is a terminal: give a FILE, or use a pipe');
+  return { name: 'standard input', chunks, totalBytes: null };
+}
+
+async function importFrom(given: Arguments, terminal: Terminal, prefix: string, input: Input): Promise<number> {
+  const signal = interruptionSignal(terminal, 'the import is incomplete');
+  const counts = await withNamespace(given, terminal, async (store) => {
+    const hint = await missingSlashHint(store, prefix);
+    if (hint !== null) throw new UsageError(hint);
+    using progress = new ProgressLine(terminal, given.has('json'));
+    let readBytes = 0;
+    let problemCount = 0;
+    const running: EntryImport = await EntryImport.start(store, prefix, {
+      signal,
+      overwrite: given.has('overwrite'),
+      assumeUnindexed: given.has('assume-unindexed'),
+      onProblem(problem) {
+        printProblem(given, terminal, input, problem);
+        problemCount += 1;
+        if (problemCount === MALFORMED_START_MAX && !running.hasSeenEntry)
+          throw new UsageError(`${input.name} must be JSON Lines, but its first lines are no entries`);
+      },
+      onProgress: (soFar) =>
+        progress.update(() => `importing: ${describeBytes(readBytes, input.totalBytes)}, ${summary(soFar)}`),
+    }).catch((error) => {
+      throw explainHiddenIndexes(error, given, prefix);
+    });
+    const chunks = readChunks(input, signal, (bytes) => {
+      readBytes += bytes;
+    });
+    try {
+      for await (const lines of jsonLines(chunks, input.name)) await running.add(lines);
+    } catch (error) {
+      if (running.hasSeenEntry && running.lastLine > 0) {
+        const done = `the import stopped after line ${running.lastLine} (${summary(running.counts)})`;
+        printWarning(given, terminal, `${done}. It is safe to run it again`);
+      }
+      throw error;
+    }
+    return running.counts;
+  });
+  await printResult(given, terminal, counts, `${summary(counts)}\n`);
+  return counts.refused === 0 ? EXIT.ok : EXIT.failed;
+}
+
+function explainHiddenIndexes(error: unknown, given: Arguments, prefix: string): unknown {
+  if (!isCoterieError(error, 'permissionDenied')) return error;
+  const keys = (given.text('namespace') ?? '') + metadataPrefix(prefix);
+  const problem = `an import maintains indexes, so the user must be allowed to read and write the prefix '${keys}'`;
+  const message = `${problem}: grant that, or pass --assume-unindexed if the collection has no indexes`;
+  return Object.assign(new CommandFailure(message, { cause: error }), { code: error.code });
+}
+
+/** An interruption also ends the wait for a pipe that has nothing to read. */
+async function* readChunks(
+  { name, chunks }: Input,
+  signal: AbortSignal,
+  onRead: (bytes: number) => void,
+): AsyncGenerator<Uint8Array> {
+  const iterator = chunks[Symbol.asyncIterator]();
+  try {
+    for (;;) {
+      const { done, value } = await untilAborted(iterator.next().catch(failToRead(name)), signal);
+      if (done) return;
+      onRead(value.length);
+      yield value;
+    }
+  } finally {
+    // Closes the stream. This is not awaited, because it waits for a read that is in flight.
+    iterator.return?.().catch(() => {});
+  }
+}
+
+/** Refuses a file that is one JSON document, some of whose lines may look like entries. */
+async function* jsonLines(chunks: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<Line[]> {
+  let first: Line | undefined;
+  for await (const lines of lineBatches(chunks, name, `put each entry on its own line, and ${FROM_ARRAY}`)) {
+    first ??= lines[0];
+    const text = first?.text?.trim() ?? '';
+    const problem = `${name} must be JSON Lines, with one entry on each line, but line ${first?.number} starts`;
+    if (text.startsWith('[')) throw new UsageError(`${problem} an array: ${FROM_ARRAY}`);
+    if (text === '{') throw new UsageError(`${problem} an object of several lines: convert the file with jq -c .`);
+    yield lines;
+  }
+}
+
+function printProblem(given: Arguments, terminal: Terminal, { name }: Input, problem: ImportProblem): void {
+  const advice = problem.code === 'exists' ? ': to replace it, pass --overwrite' : '';
+  const message = `line ${problem.line} of ${name}: ${problem.message}${advice}`;
+  terminal.progress(null);
+  terminal.warn(given.has('json') ? JSON.stringify({ ...problem, message }) : `coterie: ${message}`);
+}
+
+function summary({ imported, overwritten, unchanged, expired, refused }: ImportCounts): string {
+  return [
+    `imported ${counted(imported, 'entry', 'entries')}`,
+    ...(overwritten > 0 ? [`${overwritten} of them over an existing one`] : []),
+    ...(unchanged > 0 ? [`${unchanged} unchanged`] : []),
+    ...(expired > 0 ? [`${expired} expired`] : []),
+    ...(refused > 0 ? [`${counted(refused, 'line')} refused`] : []),
+  ].join(', ');
+}
+
+function failToRead(name: string): (cause: unknown) => never {
+  return (cause) => {
+    throw new UsageError(`cannot read ${name}: ${errorMessage(cause).replace(/, \w+ '.*/s, '')}`, { cause });
+  };
+}

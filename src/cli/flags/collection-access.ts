@@ -1,0 +1,47 @@
+/** The arguments that the `collection` commands share. */
+import { argumentWords, shellLine } from '../../kernel/text/shell.ts';
+import { reservedFor } from '../../store/client/recipes/collection/transfer/reserved-keys.ts';
+import type { Namespace } from '../../store/client/store.ts';
+import type { Arguments } from '../arguments.ts';
+import { CommandFailure, UsageError } from '../command.ts';
+import { SuggestedCommands } from '../output/suggestions.ts';
+import type { Terminal } from '../terminal.ts';
+
+/** Returns the PREFIX of an export or an import. */
+export function parseTransferredPrefix(given: Arguments): string {
+  const prefix = given.at(0);
+  const owner = reservedFor(prefix);
+  if (owner === null) return prefix;
+  throw new UsageError(`PREFIX must be that of a collection, but '${prefix}' is reserved for ${owner}: use a backup`);
+}
+
+/** Returns the optional FILE, or null for standard input or output. */
+export function parseFile(given: Arguments): string | null {
+  const [file = '-'] = given.from(1);
+  if (file === '') throw new UsageError('FILE must not be empty: leave it out to use a pipe');
+  return file === '-' ? null : file;
+}
+
+/** Returns a signal that Ctrl-C aborts. Its error says `outcome`. */
+export function interruptionSignal(terminal: Terminal, outcome: string): AbortSignal {
+  const interrupted = new AbortController();
+  void terminal.interrupted().then(() => interrupted.abort(new CommandFailure(`interrupted: ${outcome}`)));
+  return interrupted.signal;
+}
+
+/** Formats a `collection` command for the same store and user, and for `namespace` inside the selected one. */
+export function collectionCommand(given: Arguments, name: string, prefix: string, namespace = ''): string {
+  const suggest = new SuggestedCommands(given);
+  const command = `collection ${name} ${shellLine(argumentWords([prefix]))}`;
+  if (namespace === '') return suggest.inNamespace(command);
+  const flag = shellLine(['--namespace', (given.text('namespace') ?? '') + namespace]);
+  return suggest.client(command.replace(/(?= -- )|$/, () => ` ${flag}`));
+}
+
+/** Returns a question if PREFIX seems to lack its final slash, or else null. */
+export async function missingSlashHint(store: Namespace, prefix: string): Promise<string | null> {
+  if (!/[\p{L}\p{N}]$/u.test(prefix)) return null;
+  for await (const _ of store.range({ prefix: `${prefix}/` }, { keysOnly: true, limit: 1 }))
+    return `PREFIX is '${prefix}', but the store has keys below '${prefix}/': did you mean '${prefix}/'?`;
+  return null;
+}

@@ -1,0 +1,48 @@
+/** Warns of writes to raw keys that bypass the indexes of a collection. */
+import { INDEXES_PREFIX } from '../../store/api/index-keys.ts';
+import { toText } from '../../store/client/kv/bytes.ts';
+import { isCoterieError } from '../../store/client/kv/is-coterie-error.ts';
+import { type Selection, toKeyRange } from '../../store/client/kv/selection.ts';
+import { findCollections, type IndexedCollection } from '../../store/client/recipes/collection/indexes/catalog.ts';
+import type { Namespace } from '../../store/client/store.ts';
+import type { Arguments } from '../arguments.ts';
+import { collectionCommand } from '../flags/collection-access.ts';
+import type { Terminal } from '../terminal.ts';
+import { printWarning } from './json.ts';
+
+/** The definitions may lie in another shard than the written key, and that shard may be down. */
+const SEARCH_TIMEOUT_MS = 2_000;
+
+/**
+ * Call this after a write has succeeded. It only reads, and says nothing of the collections that it cannot see, for lack
+ * of a permission or of an answer.
+ */
+export async function warnOfBypassedIndexes(
+  given: Arguments,
+  terminal: Terminal,
+  store: Namespace,
+  written: readonly Selection[],
+): Promise<void> {
+  if (written.some((keys) => toText(toKeyRange(keys).key).includes(INDEXES_PREFIX))) {
+    const problem = `the keys below ${INDEXES_PREFIX} belong to indexes, so lookups may now miss entries`;
+    printWarning(given, terminal, `${problem}: check the collection with 'coterie collection verify'`);
+  }
+  const warnings = new Set<string>();
+  const signal = AbortSignal.timeout(SEARCH_TIMEOUT_MS);
+  try {
+    for (const keys of written)
+      for (const collection of await findCollections(store, keys, { signal })) warnings.add(warning(given, collection));
+  } catch (error) {
+    if (!signal.aborted && !isCoterieError(error)) throw error;
+  }
+  for (const message of warnings) printWarning(given, terminal, message);
+}
+
+function warning(given: Arguments, { namespace, prefix, indexes }: IndexedCollection): string {
+  const names = indexes
+    .filter(({ definition }) => definition.state !== 'dropped')
+    .map(({ definition }) => definition.name);
+  const list = names.length === 0 ? '' : ` (${names.join(', ')})`;
+  const problem = `this write bypasses the indexes of the collection '${namespace}${prefix}'${list}`;
+  return `${problem}. To bring them up to date, run: ${collectionCommand(given, 'repair', prefix, namespace)}`;
+}

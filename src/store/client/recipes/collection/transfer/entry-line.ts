@@ -1,0 +1,165 @@
+/**
+ * One entry of a collection as a line of JSON Lines: `{"key":"u1","value":{"name":"Ada"},"expiresAt":"2030-…"}`.
+ *
+ * A value travels as its JSON text, in both directions. Parsing and serializing it would round large integers, and move
+ * fields whose names are integers to the front.
+ */
+import { isUtf8 } from 'node:buffer';
+import { errorMessage } from '../../../../../kernel/realms.ts';
+import { type Bytes, describe, toText } from '../../../kv/bytes.ts';
+import { isFields } from '../merge-update.ts';
+
+export interface EntryLine {
+  /** Without the collection's prefix. */
+  readonly key: Bytes;
+  /** The value as JSON text without line breaks. */
+  readonly text: string;
+  /** Wall-clock time at which the entry expires, or null if it has no TTL. */
+  readonly expiresAtMs: number | null;
+}
+
+export interface ParsedEntryLine extends EntryLine {
+  /** `text`, parsed. */
+  readonly json: unknown;
+}
+
+/** A line is not an entry. The caller adds the number of the line. */
+export class EntryLineError extends Error {
+  override readonly name = 'EntryLineError';
+}
+
+const EXAMPLE = '{"key":"u1","value":{"name":"Ada"}}';
+/** `revision` is ignored. It is there in a file that a program has written from `collection.list()`. */
+const FIELDS: readonly string[] = ['key', 'keyBase64', 'value', 'expiresAt', 'revision'];
+const TIME_WITH_ZONE = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d)$/i;
+
+export function formatEntryLine({ key, text, expiresAtMs }: EntryLine): string {
+  const expiry = expiresAtMs === null ? '' : `,"expiresAt":"${new Date(expiresAtMs).toISOString()}"`;
+  return `{${keyField(key)},"value":${text}${expiry}}\n`;
+}
+
+function keyField(key: Bytes): string {
+  if (typeof key === 'string') return `"key":${JSON.stringify(key)}`;
+  return isUtf8(key) ? keyField(toText(key)) : `"keyBase64":"${Buffer.from(key).toString('base64')}"`;
+}
+
+/** Returns a stored value as JSON text without line breaks, or null if it is not JSON. */
+export function toLineText(value: Uint8Array): string | null {
+  if (!isUtf8(value)) return null;
+  const text = toText(value).replace(/^\ufeff/, '');
+  try {
+    JSON.parse(text);
+  } catch {
+    return null;
+  }
+  // In valid JSON, a line break can only be white space between two tokens.
+  return text.replace(/[\r\n][\r\n\t ]*/g, '').trim();
+}
+
+/** Whether two JSON texts differ at most in the white space between their tokens. */
+export function isSameJson(a: string, b: string): boolean {
+  return a === b || withoutWhiteSpace(a) === withoutWhiteSpace(b);
+}
+
+/** @throws EntryLineError */
+export function parseEntryLine(line: string): ParsedEntryLine {
+  const fields = parseJson(line);
+  if (!isFields(fields))
+    throw new EntryLineError(`an entry must be an object such as ${EXAMPLE}: got ${describe(fields)}`);
+  const sources = fieldSources(line);
+  const text = sources.get('value');
+  if (text === undefined || !(sources.has('key') || sources.has('keyBase64'))) {
+    const got = [...sources.keys()].slice(0, 5).map((name) => JSON.stringify(name));
+    throw new EntryLineError(`an entry must have "key" and "value", as in ${EXAMPLE}: got ${got.join(', ') || '{}'}`);
+  }
+  const unknown = [...sources.keys()].find((name) => !FIELDS.includes(name));
+  if (unknown !== undefined)
+    throw new EntryLineError(`unknown field "${unknown}": an entry has "key", "value" and, for a TTL, "expiresAt"`);
+  const { key, keyBase64, value, expiresAt = null } = fields;
+  if (key !== undefined && keyBase64 !== undefined)
+    throw new EntryLineError('an entry must have either "key" or "keyBase64": got both');
+  return {
+    key: key === undefined ? parseBase64Key(keyBase64) : parseKey(key, sources.get('key') ?? ''),
+    text,
+    json: value,
+    expiresAtMs: expiresAt === null ? null : parseTime(expiresAt),
+  };
+}
+
+function parseJson(line: string): unknown {
+  try {
+    return JSON.parse(line);
+  } catch (cause) {
+    // V8 counts the lines of its input, which is always one.
+    const reason = errorMessage(cause).replace(/ \(line 1 column \d+\)$/, '');
+    throw new EntryLineError(`not valid JSON: ${reason}`, { cause });
+  }
+}
+
+function parseKey(key: unknown, source: string): string {
+  // A collection also converts a numeric id to a string.
+  if (typeof key === 'number' && /^-?\d+$/.test(source)) return source;
+  if (typeof key !== 'string') throw new EntryLineError(`"key" must be a string: got ${describe(key)}`);
+  if (key.isWellFormed()) return key;
+  throw new EntryLineError(`"key" must be well-formed Unicode: got ${JSON.stringify(key)}`);
+}
+
+function parseBase64Key(encoded: unknown): Uint8Array {
+  const key = Buffer.from(String(encoded), 'base64');
+  if (key.toString('base64') === encoded) return key;
+  throw new EntryLineError(`"keyBase64" must be base64 with padding: got ${describe(encoded)}`);
+}
+
+function parseTime(time: unknown): number {
+  const ms = typeof time === 'string' && TIME_WITH_ZONE.test(time) ? Date.parse(time) : Number.NaN;
+  if (!Number.isNaN(ms)) return ms;
+  throw new EntryLineError(
+    `"expiresAt" must be an ISO 8601 time with a zone, such as "2030-01-31T12:00:00Z": got ${describe(time)}`,
+  );
+}
+
+/** Returns the text of each field of `object`, which must be a valid JSON object. */
+function fieldSources(object: string): Map<string, string> {
+  const sources = new Map<string, string>();
+  let start = object.indexOf('"');
+  while (start !== -1) {
+    const nameEnd = endOfString(object, start);
+    const name: string = JSON.parse(object.slice(start, nameEnd));
+    if (sources.has(name)) throw new EntryLineError(`an entry must have each field once: got "${name}" twice`);
+    const valueStart = object.indexOf(':', nameEnd) + 1;
+    const valueEnd = endOfValue(object, valueStart);
+    sources.set(name, object.slice(valueStart, valueEnd).trim());
+    start = object.indexOf('"', valueEnd);
+  }
+  return sources;
+}
+
+/** Returns the position of the comma or the brace that follows a field's value. */
+function endOfValue(json: string, start: number): number {
+  let depth = 0;
+  for (let at = start; ; at += 1) {
+    const character = json[at];
+    if (character === '"') at = endOfString(json, at) - 1;
+    else if (character === '{' || character === '[') depth += 1;
+    else if (depth === 0 && (character === ',' || character === '}')) return at;
+    else if (character === '}' || character === ']') depth -= 1;
+  }
+}
+
+/** Returns the position after the string whose opening quote is at `start`. */
+function endOfString(json: string, start: number): number {
+  let at = start + 1;
+  while (json[at] !== '"') at += json[at] === '\\' ? 2 : 1;
+  return at + 1;
+}
+
+function withoutWhiteSpace(json: string): string {
+  let compact = '';
+  let at = 0;
+  for (let quote = json.indexOf('"'); quote !== -1; quote = json.indexOf('"', at)) {
+    const end = endOfString(json, quote);
+    compact += json.slice(at, quote).replace(/\s/g, '') + json.slice(quote, end);
+    at = end;
+  }
+  return compact + json.slice(at).replace(/\s/g, '');
+}

@@ -1,0 +1,241 @@
+/**
+ * Writes the lines of an export to a collection, without its schema, and maintains the indexes that the store has.
+ *
+ * Each batch is one transaction, and has the effect of writing its lines one after another. A line that is refused does
+ * not affect the others. An import keeps no state: it can be run again because it skips the entries that it has written.
+ */
+import { IndexError, InvalidValueError, RefusedError } from '../../../kv/errors.ts';
+import type { KeyValue } from '../../../kv/key-value.ts';
+import type { KeyValueStore } from '../../../kv/key-value-store.ts';
+import type { CallOptions } from '../../../kv/options/call-options.ts';
+import type { OpenTransaction } from '../../../kv/transact/transact.ts';
+import { ttlOrForever } from '../../../kv/ttl.ts';
+import { type BatchResult, commitInBatches, isTooLarge } from '../batches.ts';
+import { EntryCodec } from '../entry-codec.ts';
+import { keyAsText } from '../entry-key.ts';
+import { type EntryPut, type EntryWriter, plainWriter } from '../entry-writer.ts';
+import { ANY_JSON, findCollections, type IndexedCollection, readCollection } from '../indexes/catalog.ts';
+import { AdoptedIndexes, IndexDefinitions } from '../indexes/definitions.ts';
+import { IndexedWriter } from '../indexes/writer.ts';
+import { EntryLineError, isSameJson, type ParsedEntryLine, parseEntryLine, toLineText } from './entry-line.ts';
+import { reservedFor } from './reserved-keys.ts';
+
+/** A TTL is rounded up by at most this share. Each distinct TTL in a transaction costs a request. */
+const TTL_STEP_SHARE = 1 / 32;
+const TOO_LARGE = 'the entry and its index rows must fit one transaction, which normally has at most 1.5 MiB';
+
+export interface ImportLine {
+  readonly number: number;
+  /** Null if the line is not UTF-8. */
+  readonly text: string | null;
+}
+
+/** Why a line is refused. */
+export interface ImportProblem {
+  readonly line: number;
+  /**
+   * - `malformed`: the line is no entry
+   * - `foreignKey`: the key is reserved, or belongs to another collection that has indexes
+   * - `exists`: the key has another value
+   * - `uniqueViolation`: the entry `otherKey` has the same value in a unique index
+   * - `notIndexable`: a field does not fit its index
+   * - `tooLarge`: the entry and its index rows do not fit one transaction
+   */
+  readonly code: 'malformed' | 'foreignKey' | 'exists' | 'uniqueViolation' | 'notIndexable' | 'tooLarge';
+  readonly key?: string;
+  readonly otherKey?: string | undefined;
+  readonly message: string;
+}
+
+/** The number of lines with each outcome. */
+export interface ImportCounts {
+  /** Includes those that are `overwritten`. */
+  imported: number;
+  overwritten: number;
+  unchanged: number;
+  expired: number;
+  refused: number;
+}
+
+export interface ImportOptions extends CallOptions {
+  readonly overwrite: boolean;
+  /** Goes on without indexes if the user may not read their definitions. Otherwise `start` then rejects. */
+  readonly assumeUnindexed: boolean;
+  /** Called in the order of the lines, after their batch has committed. */
+  onProblem(problem: ImportProblem): void;
+  onProgress(soFar: ImportCounts): void;
+}
+
+interface NumberedEntry extends ParsedEntryLine {
+  readonly line: number;
+}
+
+type Item = NumberedEntry | ImportProblem;
+type Outcome = 'created' | 'overwritten' | 'unchanged' | 'expired' | ImportProblem;
+
+interface ImportedBatch extends BatchResult {
+  readonly outcomes: readonly Outcome[];
+}
+
+export class EntryImport {
+  readonly counts: ImportCounts = { imported: 0, overwritten: 0, unchanged: 0, expired: 0, refused: 0 };
+  /** Number of the last line whose outcome is known, as are those of all earlier lines. */
+  lastLine = 0;
+  /** Whether any line so far was well-formed. */
+  hasSeenEntry = false;
+  readonly #store: KeyValueStore;
+  readonly #prefix: string;
+  readonly #writer: EntryWriter;
+  /** The collections with indexes that overlap this one, or are this one. The longest prefix comes first. */
+  readonly #overlapping: readonly IndexedCollection[];
+  readonly #options: ImportOptions;
+  /** The size of the largest batch of the latest call, from which the next call starts. */
+  #batchSize: number | undefined;
+
+  static async start(store: KeyValueStore, prefix: string, options: ImportOptions): Promise<EntryImport> {
+    const writer = await writerFor(store, prefix, options);
+    const overlapping = await findCollections(store, { prefix }, { signal: options.signal });
+    return new EntryImport(store, prefix, writer, overlapping, options);
+  }
+
+  private constructor(
+    store: KeyValueStore,
+    prefix: string,
+    writer: EntryWriter,
+    overlapping: readonly IndexedCollection[],
+    options: ImportOptions,
+  ) {
+    this.#store = store;
+    this.#prefix = prefix;
+    this.#writer = writer;
+    this.#overlapping = overlapping;
+    this.#options = options;
+  }
+
+  /** Imports the next lines. Wait for each call before the next. */
+  async add(lines: readonly ImportLine[]): Promise<void> {
+    const waiting = lines.map((line) => this.#parse(line));
+    const body = (transaction: OpenTransaction, batch: readonly Item[]) => this.#writeBatch(transaction, batch);
+    while (waiting.length > 0) {
+      const options = { signal: this.#options.signal, firstItems: this.#batchSize };
+      try {
+        let largest = 0;
+        for await (const { outcomes } of commitInBatches(this.#store, [...waiting], body, options)) {
+          largest = Math.max(largest, outcomes.length);
+          this.#batchSize = largest;
+          this.#record(waiting.splice(0, outcomes.length), outcomes);
+        }
+      } catch (error) {
+        const [first] = waiting;
+        if (first === undefined || !isTooLarge(error)) throw error;
+        const problem: ImportProblem = { line: first.line, code: 'tooLarge', message: TOO_LARGE };
+        this.#record(waiting.splice(0, 1), [problem]);
+      }
+    }
+  }
+
+  #parse({ number: line, text }: ImportLine): Item {
+    if (text === null) return { line, code: 'malformed', message: 'not valid UTF-8: save the file as UTF-8' };
+    try {
+      const entry = parseEntryLine(text);
+      this.hasSeenEntry = true;
+      const key = keyAsText(entry.key);
+      const message = this.#keyProblem(this.#prefix + key);
+      return message === null ? { ...entry, line } : { line, code: 'foreignKey', key, message };
+    } catch (error) {
+      if (error instanceof EntryLineError) return { line, code: 'malformed', message: error.message };
+      throw error;
+    }
+  }
+
+  #keyProblem(storeKey: string): string | null {
+    if (storeKey === '') return 'the key must not be empty if the prefix is';
+    const reserved = reservedFor(storeKey);
+    if (reserved !== null) return `the key '${storeKey}' is reserved for ${reserved}`;
+    const owner = this.#overlapping.find(({ namespace, prefix }) => storeKey.startsWith(namespace + prefix));
+    if (owner === undefined || (owner.namespace === '' && owner.prefix === this.#prefix)) return null;
+    const where = owner.namespace === '' ? '' : ` in the namespace '${owner.namespace}'`;
+    const problem = `the key '${storeKey}' belongs to the indexed collection '${owner.prefix}'${where}`;
+    return `${problem}: import it there, so that its indexes are maintained`;
+  }
+
+  async #writeBatch(transaction: OpenTransaction, batch: readonly Item[]): Promise<ImportedBatch> {
+    const nowMs = this.#store.clock.date().getTime();
+    // These reads are sent together, and the writes find their results in the transaction.
+    const sizes = await Promise.all(
+      batch.map(async (item) => {
+        if ('code' in item) return 0;
+        const stored = await this.#writer.read(transaction, item.key, toPut(item, nowMs));
+        return Math.max(item.text.length, stored?.value.length ?? 0);
+      }),
+    );
+    const outcomes: Outcome[] = [];
+    for (const item of batch) outcomes.push('code' in item ? item : await this.#writeEntry(transaction, item, nowMs));
+    return { outcomes, bytes: sizes.reduce((sum, size) => sum + size, 0) };
+  }
+
+  async #writeEntry(transaction: OpenTransaction, entry: NumberedEntry, nowMs: number): Promise<Outcome> {
+    const { line, expiresAtMs } = entry;
+    if (expiresAtMs !== null && expiresAtMs <= nowMs) return 'expired';
+    const key = keyAsText(entry.key);
+    const stored = await this.#writer.read(transaction, entry.key, null);
+    if (stored !== null) {
+      const { overwrite } = this.#options;
+      const replacesTtl = overwrite && (stored.lease !== 0n || expiresAtMs !== null);
+      if (!replacesTtl && hasValue(stored, entry.text)) return 'unchanged';
+      if (!overwrite) return { line, code: 'exists', key, message: `'${key}' exists with another value` };
+    }
+    try {
+      await this.#writer.write(transaction, entry.key, toPut(entry, nowMs));
+      return stored === null ? 'created' : 'overwritten';
+    } catch (error) {
+      if (error instanceof InvalidValueError) return { line, code: 'notIndexable', key, message: error.message };
+      if (!(error instanceof IndexError && error.code === 'uniqueViolation')) throw error;
+      return { line, code: error.code, key, otherKey: error.otherKey, message: error.message };
+    }
+  }
+
+  #record(batch: readonly Item[], outcomes: readonly Outcome[]): void {
+    const { counts } = this;
+    this.lastLine = batch.at(-1)?.line ?? this.lastLine;
+    for (const outcome of outcomes) {
+      if (outcome === 'created' || outcome === 'overwritten') counts.imported += 1;
+      if (typeof outcome === 'object') {
+        counts.refused += 1;
+        this.#options.onProblem(outcome);
+      } else if (outcome !== 'created') {
+        counts[outcome] += 1;
+      }
+    }
+    this.#options.onProgress(counts);
+  }
+}
+
+async function writerFor(store: KeyValueStore, prefix: string, options: ImportOptions): Promise<EntryWriter> {
+  try {
+    const { indexes, error } = await readCollection(store, prefix, { signal: options.signal });
+    if (error !== null) throw error;
+    // Also without indexes, because one may be added during the import.
+    const definitions = new IndexDefinitions(new EntryCodec(prefix, ANY_JSON), new AdoptedIndexes(indexes));
+    return new IndexedWriter(prefix, definitions);
+  } catch (error) {
+    const isHidden = error instanceof RefusedError && error.code === 'permissionDenied';
+    if (isHidden && options.assumeUnindexed) return plainWriter(prefix);
+    throw error;
+  }
+}
+
+function toPut({ text, json, expiresAtMs }: ParsedEntryLine, nowMs: number): EntryPut {
+  const ttlMs = expiresAtMs === null ? undefined : ttlOrForever(roundedUp(Math.max(1, expiresAtMs - nowMs)));
+  return { text, json, output: json, expiry: { ttlMs } };
+}
+
+function roundedUp(ttlMs: number): number {
+  const stepMs = 2 ** Math.floor(Math.log2(ttlMs)) * TTL_STEP_SHARE;
+  return Math.ceil(ttlMs / stepMs) * stepMs;
+}
+
+function hasValue(stored: KeyValue, text: string): boolean {
+  const storedText = toLineText(stored.value);
+  return storedText !== null && isSameJson(storedText, text);
+}
