@@ -23,6 +23,12 @@ export type WarningCode =
   | 'defaultNotStored'
   | 'strippedField'
   | 'suspiciousKey'
+  | 'indexSkipped'
+  | 'indexMissesDefault'
+  | 'indexHidesEntries'
+  | 'indexNotBuilt'
+  | 'indexBoundType'
+  | 'unknownIndexField'
   | 'unusableProxy'
   | 'sharedAdapter';
 

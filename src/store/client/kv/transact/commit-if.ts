@@ -74,6 +74,11 @@ export function isGuardFailure(error: unknown): boolean {
   return error instanceof RefusedError && (error.code === 'futureRevision' || error.code === 'keyNotFound');
 }
 
+/** Whether the store may accept a smaller transaction. */
+export function isTooLarge(error: unknown): boolean {
+  return error instanceof RefusedError && (error.code === 'requestTooLarge' || error.code === 'tooManyOperations');
+}
+
 export function inGroups<T>(items: readonly T[]): [T, ...T[]][] {
   return items.flatMap((first, at): [T, ...T[]][] =>
     at % FAN_OUT === 0 ? [[first, ...items.slice(at + 1, at + FAN_OUT)]] : [],

@@ -39,6 +39,8 @@ export interface OpenTransaction extends Transaction {
    * one commits at a time. The others then run again together, since they no longer conflict.
    */
   initializes: string | null;
+  /** Whether a commit that is too large is sent again without its optional writes. Default: true. */
+  mayDropOptionalWrites: boolean;
   /** @throws InvalidArgumentError if the transaction has ended. All reads and writes check this themselves. */
   checkOpen(): void;
   /** Like `get` for each key, in as few requests as possible. */
@@ -59,6 +61,8 @@ export interface OpenTransaction extends Transaction {
    * and adds nothing, if an operation with this name was added before.
    */
   append(name: string, build: () => Operation): boolean;
+  /** Makes the latest writes of these keys optional. `onDropped` is called after a commit that has left them out. */
+  markOptional(keys: readonly Uint8Array[], onDropped: () => void): void;
   /** Calls `listener`, which must not throw, if this run of the body commits. */
   afterCommit(listener: () => void): void;
 }
@@ -72,6 +76,7 @@ type WriteSet = ReadonlyMap<string, BufferedWrite>;
 
 export class Attempt implements OpenTransaction {
   initializes: string | null = null;
+  mayDropOptionalWrites = true;
   readonly #store: Pick<KeyValueStore, 'commit' | 'range'>;
   readonly #options: CallOptions;
   /** Result of the first read that the store has not refused. Its revision is the snapshot for all later reads. */
@@ -86,6 +91,7 @@ export class Attempt implements OpenTransaction {
   readonly #updates = new Map<string, Promise<BufferedWrite | undefined>>();
   readonly #appended = new Map<string, () => Operation>();
   readonly #pending = new PendingWork();
+  readonly #optional = new Map<BufferedWrite | undefined, () => void>();
   readonly #commitListeners: (() => void)[] = [];
   /**
    * The error with which a read found the snapshot compacted, or null. Later reads use the latest state, and each then
@@ -188,6 +194,22 @@ export class Attempt implements OpenTransaction {
     if (this.#appended.has(name)) return false;
     this.#appended.set(name, build);
     return true;
+  }
+
+  markOptional(keys: readonly Uint8Array[], onDropped: () => void): void {
+    for (const key of keys) this.#optional.set(this.#writes.get(toByteString(key)), onDropped);
+  }
+
+  /** Returns whether there were any. */
+  dropOptionalWrites(): boolean {
+    const { size } = this.#writes;
+    for (const [name, write] of this.mayDropOptionalWrites ? this.#writes : []) {
+      const onDropped = this.#optional.get(write);
+      if (onDropped === undefined) continue;
+      this.#writes.delete(name);
+      this.afterCommit(onDropped);
+    }
+    return this.#writes.size < size;
   }
 
   afterCommit(listener: () => void): void {

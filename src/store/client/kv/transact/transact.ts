@@ -13,7 +13,7 @@ import type { KeyValueStore } from '../key-value-store.ts';
 import type { OptionNames } from '../options/unknown-options.ts';
 import { prefixOf, rootOf } from '../scope.ts';
 import { untilAborted } from '../until-aborted.ts';
-import { commitIf, WRITES_MAX } from './commit-if.ts';
+import { commitIf, isTooLarge, WRITES_MAX } from './commit-if.ts';
 import { asBody, asWrite, isCalledByBody, nestingDepth, warnOfOutsideWrite } from './outside-writes.ts';
 import { Attempt, type OpenTransaction } from './transact-attempt.ts';
 import type { Transaction, TransactOptions } from './transaction.ts';
@@ -87,6 +87,7 @@ export async function retryOnConflict<R>(
       // etcd looks for the leases of a nested commit before its compares. A key that was read may have had that lease.
       const isLeaseGone = error instanceof RefusedError && error.code === 'leaseNotFound';
       if (isLeaseGone && !(await commitIf(store, [...conditions, ...attempt.compares()], [], { signal }))) return false;
+      if (isTooLarge(error) && attempt.dropOptionalWrites()) return tryCommit(attempt, result);
       const cannotAdd = bounds.length > 0 && error instanceof RefusedError && error.code === 'malformedRequest';
       if (!cannotAdd) throw explainLimit(error, compares.length - bounds.length, writes.length);
       await attempt.readAddedKeys();
@@ -203,8 +204,7 @@ function queueOf(store: KeyValueStore): TurnQueue {
 }
 
 function explainLimit(error: unknown, reads: number, writes: number): unknown {
-  if (!(error instanceof RefusedError && (error.code === 'tooManyOperations' || error.code === 'requestTooLarge')))
-    return error;
+  if (!(error instanceof RefusedError && isTooLarge(error))) return error;
   const limits = `a transaction can have ${WRITES_MAX} writes (keys, index keys, jobs and messages) and 1.5 MiB`;
   const excess = error.code === 'requestTooLarge' ? 'is too large' : 'has too many operations';
   const size = `this one has ${writes} writes and ${reads} reads. Nothing was written; split it`;

@@ -2,9 +2,11 @@
  * Processes any number of items in a series of transactions. A batch grows while all goes well. It is halved after a
  * conflict, so that one busy entry cannot hold up the others for good, and when the store refuses it as too large.
  */
+
 import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import type { CallOptions } from '../../kv/options/call-options.ts';
+import { isTooLarge } from '../../kv/transact/commit-if.ts';
 import { type OpenTransaction, retryOnConflict } from '../../kv/transact/transact.ts';
 
 /** The sizes of the entries are unknown until the first batch has read some. */
@@ -44,7 +46,9 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
       const run = (transaction: OpenTransaction): Promise<Result> => {
         runs += 1;
         if (runs > 1) halve();
-        return body(transaction, waiting.slice(0, size));
+        const batch = waiting.slice(0, size);
+        transaction.mayDropOptionalWrites = batch.length === 1;
+        return body(transaction, batch);
       };
       try {
         const result = await retryOnConflict(store, run, { signal });
@@ -66,8 +70,4 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
     while (waiting.length >= size) yield await commitFirst();
   }
   while (waiting.length > 0) yield await commitFirst();
-}
-
-export function isTooLarge(error: unknown): boolean {
-  return error instanceof RefusedError && (error.code === 'requestTooLarge' || error.code === 'tooManyOperations');
 }

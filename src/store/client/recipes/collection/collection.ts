@@ -111,7 +111,8 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     this.#prefix = prefix;
     this.#codec = new EntryCodec(prefix, schema);
     this.#definitions = new IndexDefinitions(this.#codec, options?.indexes);
-    this.#writer = options?.indexes === undefined ? plainWriter(prefix) : new IndexedWriter(prefix, this.#definitions);
+    this.#writer =
+      options?.indexes === undefined ? plainWriter(prefix) : new IndexedWriter(this.#codec, this.#definitions);
     this.#byKey = new Queries(snapshotsOf(store), this.#codec, keyOrdering(this.#codec));
   }
 
@@ -179,7 +180,8 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
       updateMany: (query, change) => bulk.updateMany(query, change),
       build: async (options = {}) => {
         checkWriteOptions('index.build', options, BUILD_OPTIONS);
-        await new IndexBuild(this.#store, this.#codec, this.#definitions, name, options).run();
+        const build = new IndexBuild(this.#store, this.#codec, this.#definitions, name, options);
+        await this.#definitions.warnings.whileBuilding(name, () => build.run());
       },
     };
   }

@@ -28,13 +28,16 @@ export interface InvalidEntryOptions {
   readonly onInvalid?: (error: InvalidValueError, entry: Entry<unknown>) => unknown;
 }
 
-/** A value that is ready to be stored. */
-export interface EncodedValue {
-  readonly text: string;
-  /** `text`, parsed. */
+export interface ParsedValue {
   readonly json: unknown;
   /** What the schema makes of `json`. */
   readonly output: unknown;
+}
+
+/** A value that is ready to be stored. */
+export interface EncodedValue extends ParsedValue {
+  /** `json`, serialized. */
+  readonly text: string;
 }
 
 const JSON_ADVICE =
@@ -47,7 +50,9 @@ type OnInvalid = InvalidEntryOptions['onInvalid'];
 export class EntryCodec<Input, Output> {
   readonly prefix: string;
   readonly #schema: StandardSchema<Input, Output>;
-  readonly #parse: Parse = async (json) => this.#schema['~standard'].validate(json);
+  readonly parse: Parse = async (json) => this.#schema['~standard'].validate(json);
+  /** Called for each stored entry that passes the schema. */
+  onRead: ((entry: Entry<unknown>, json: unknown) => Promise<void>) | null = null;
 
   constructor(prefix: string, schema: StandardSchema<Input, Output>) {
     checkPrefix(prefix);
@@ -81,8 +86,8 @@ export class EntryCodec<Input, Output> {
   }
 
   async #withDefaults(given: EncodedValue): Promise<EncodedValue> {
-    const filled = await withDefaults(this.#parse, given.json, given.output);
-    if (await parsesTo(this.#parse, filled, given.output)) {
+    const filled = await withDefaults(this.parse, given.json, given.output);
+    if (await parsesTo(this.parse, filled, given.output)) {
       const text = JSON.stringify(filled);
       return { text, json: JSON.parse(text), output: given.output };
     }
@@ -94,7 +99,7 @@ export class EntryCodec<Input, Output> {
 
   async #warnOfStrippedField({ json, output }: EncodedValue, earlier: unknown): Promise<void> {
     if (!wouldWarn('strippedField', this.prefix)) return;
-    const path = await strippedField(this.#parse, json, output, earlier);
+    const path = await strippedField(this.parse, json, output, earlier);
     if (path === null) return;
     const problem = `the collection '${this.prefix}' stores ${path}, which its schema strips. The field takes effect if a later schema adds it`;
     const remedy = 'To drop such fields, write put(key, schema.parse(value)). To refuse them, use a strict schema';
@@ -112,7 +117,9 @@ export class EntryCodec<Input, Output> {
     } catch (cause) {
       throw new InvalidValueError(kv.keyText, [{ message: `not valid JSON: ${(cause as Error).message}` }]);
     }
-    return this.#entry(kv, await this.#check(kv.keyText, value));
+    const entry = this.#entry(kv, await this.#check(kv.keyText, value));
+    if (this.onRead !== null) await this.onRead(entry, value);
+    return entry;
   }
 
   /**
@@ -154,7 +161,7 @@ export class EntryCodec<Input, Output> {
       stored = () => JSON.parse(text);
       value = await this.#check(kv.keyText, stored());
     }
-    const merged = await mergeUpdate(stored, value, (old) => change(old ?? null), this.#parse, this.#warnings());
+    const merged = await mergeUpdate(stored, value, (old) => change(old ?? null), this.parse, this.#warnings());
     return this.encode(key, merged, stored());
   }
 
@@ -177,7 +184,7 @@ export class EntryCodec<Input, Output> {
   async #check(key: string, value: unknown, original?: unknown): Promise<Output> {
     const result = await this.#schema['~standard'].validate(value);
     if (result.issues === undefined) return result.value;
-    const asGiven = original === undefined ? null : await this.#parse(original).catch(() => null);
+    const asGiven = original === undefined ? null : await this.parse(original).catch(() => null);
     const isDueToJson =
       (asGiven !== null && asGiven.issues === undefined) ||
       result.issues.some(({ message }) => EXPECTED_DATE.test(message));

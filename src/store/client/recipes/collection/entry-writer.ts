@@ -12,7 +12,7 @@ export interface EntryWriter {
   /** Reads an entry that is about to be written. The same request fetches what `write` will need. */
   read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null>;
   /** Fetches what a put of `json` will need into the transaction's cache, so that concurrent puts share requests. */
-  prefetch(transaction: OpenTransaction, key: string, json: unknown): Promise<void>;
+  prefetch(transaction: OpenTransaction, key: string, json: unknown, output?: unknown): Promise<void>;
   /** Puts the entry, or deletes it for null. If this rejects, the entry is unchanged. */
   write(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<void>;
 }

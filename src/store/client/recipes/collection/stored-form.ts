@@ -17,10 +17,11 @@ export async function withDefaults(parse: Parse, json: unknown, output: unknown)
   const added: Path[] = [];
   filled(json, output, (path) => added.push(path));
   if (added.length === 0) return json;
-  const isRead = await missingFieldsRead(parse, json);
+  const read = await fieldsRead(parse, json);
   // A schema can also take a field without asking for it, as in `{ id: newId(), ...value }`. One probe tests all such
   // fields of one depth and name, because an array or a record may have many.
-  const groupOf = (path: Path): string | null => (isRead(path) ? null : `${path.length} ${path.at(-1)}`);
+  const groupOf = (path: Path): string | null =>
+    read.has(JSON.stringify(path)) ? null : `${path.length} ${path.at(-1)}`;
   const computed = new Set(added.map(groupOf));
   computed.delete(null);
   for (const probed of computed.size > PROBES_MAX ? [] : computed) {
@@ -30,14 +31,15 @@ export async function withDefaults(parse: Parse, json: unknown, output: unknown)
   return filled(json, output, (path, value) => (computed.has(groupOf(path)) ? undefined : value));
 }
 
-/** Returns a test for the fields that the schema looks for in `json`, and does not find. */
-async function missingFieldsRead(parse: Parse, json: unknown): Promise<(path: Path) => boolean> {
+/** Returns the paths, as JSON arrays, of the fields that the schema looks for in `json`, whether or not it finds them. */
+export async function fieldsRead(parse: Parse, json: unknown): Promise<ReadonlySet<string>> {
   const paths = new Set<string>();
   const observed = (part: unknown, path: Path): unknown => {
     if (Array.isArray(part)) return part.map((element, at) => observed(element, [...path, at]));
     if (!isFields(part)) return part;
     const has = (copy: object, name: PropertyKey): boolean => {
-      if (!(name in copy)) paths.add(JSON.stringify([...path, name]));
+      if (typeof name === 'string' && (Object.hasOwn(copy, name) || !(name in copy)))
+        paths.add(JSON.stringify([...path, name]));
       return name in copy;
     };
     const fields = Object.entries(part).map(([name, field]) => [name, observed(field, [...path, name])]);
@@ -47,7 +49,7 @@ async function missingFieldsRead(parse: Parse, json: unknown): Promise<(path: Pa
     });
   };
   await parse(observed(json, [])).catch(() => {}); // `structuredClone` refuses a proxy
-  return (path) => paths.has(JSON.stringify(path));
+  return paths;
 }
 
 /** Copies `json`, and adds what `fill` returns for each field that only `output` has. */
@@ -65,7 +67,7 @@ function filled(
   return Object.fromEntries([...given, ...added.map(([name, part]) => [name, fill([...path, name], part)])]);
 }
 
-function anotherValue(value: unknown): unknown {
+export function anotherValue(value: unknown): unknown {
   if (typeof value === 'number') return value + 1;
   return typeof value === 'string' ? `${value}?` : !value;
 }

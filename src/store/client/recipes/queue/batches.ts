@@ -1,11 +1,12 @@
 /** Bounds requests in number of operations and in bytes, and splits those that the store refuses. */
+
 import type { Operation, RangeRequest } from '../../../api/kv_pb.ts';
-import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, type ReadShape } from '../../kv/operations.ts';
 import type { CallOptions } from '../../kv/options/call-options.ts';
 import type { OperationResult } from '../../kv/results.ts';
 import type { Selection } from '../../kv/selection.ts';
+import { isTooLarge } from '../../kv/transact/commit-if.ts';
 import { LIMITS } from './limits.ts';
 
 /** An upper estimate of the encoded size of an operation or a compare, without its key and value. */
@@ -52,11 +53,6 @@ export function inChunks(operations: readonly Operation[]): readonly Operation[]
   for (let at = 0; at < operations.length; at += CHUNK_OPERATIONS_MAX)
     chunks.push(op.txn({ success: operations.slice(at, at + CHUNK_OPERATIONS_MAX) }));
   return chunks;
-}
-
-/** Whether the store may accept a smaller transaction. */
-export function isTooLarge(error: unknown): boolean {
-  return error instanceof RefusedError && (error.code === 'requestTooLarge' || error.code === 'tooManyOperations');
 }
 
 /**

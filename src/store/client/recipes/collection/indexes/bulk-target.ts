@@ -13,9 +13,8 @@ import { lastKeyRead, snapshotsOf } from '../snapshot.ts';
 import type { IndexDefinitions } from './definitions.ts';
 import { asStored } from './encoding.ts';
 import type { IndexLayout } from './layout.ts';
-import { encodeWhere, indexOrdering } from './lookups.ts';
-
-const TYPES = ['boolean', 'number', 'string'];
+import { LoneBound, TYPES } from './lone-bound.ts';
+import { indexOrdering, selectionOf } from './lookups.ts';
 
 export function indexTarget(store: KeyValueStore, definitions: IndexDefinitions, index: IndexLayout): BulkTarget {
   const { optionNames, rangeOf } = indexOrdering(definitions, index);
@@ -28,11 +27,14 @@ export function indexTarget(store: KeyValueStore, definitions: IndexDefinitions,
     async checkBounds(query, options) {
       const bounds = (['from', 'to', 'prefix'] as const).filter((name) => name in query);
       if (bounds.length === 0) return;
-      const base = index.rowPrefix + encodeWhere(index, query.where ?? {}).join('');
+      const { base, bounds: encoded } = selectionOf(index, query);
       const stored: string[] = [];
       for (const type of TYPES)
         if (await lastKeyRead(store, { prefix: base + type[0] }, { limit: 1, ...options })) stored.push(type);
       const wrong = bounds.find((name) => !stored.includes(typeof asStored(query[name])));
+      const lone = stored.length > 1 ? LoneBound.of(index, base, encoded) : null;
+      if (wrong === undefined && lone !== null)
+        await snapshotsOf(store).run(options, (reader) => lone.warnOfExcludedTypes(reader));
       if (wrong === undefined || stored.length === 0) return;
       throw new InvalidArgumentError(
         `"${wrong}" must be a ${stored.join(' or a ')}, like the values of ${index.title}: got ${describe(query[wrong])}`,

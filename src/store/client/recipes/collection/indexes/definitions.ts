@@ -15,6 +15,7 @@ import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
 import type { Reader } from '../snapshot.ts';
 import { parseDeclarations } from './declarations.ts';
 import { definitionsKey, IndexLayout, type StoredIndex, VERSIONS, versionOf } from './layout.ts';
+import { IndexWarnings } from './warnings.ts';
 
 /** As the option `indexes`, declares the indexes that the store has, for a program that does not know the schema. */
 export class AdoptedIndexes {
@@ -34,13 +35,16 @@ export class IndexDefinitions {
   readonly declared: ReadonlyMap<string, IndexLayout>;
   /** Without the schema, a program cannot tell whether an index is complete. So it adds none, and makes none ready. */
   readonly isAdopted: boolean;
+  readonly warnings: IndexWarnings;
   readonly #codec: EntryCodec<unknown, unknown>;
 
   constructor(codec: EntryCodec<unknown, unknown>, option: unknown) {
     this.keys = definitionKeys(codec.prefix);
     this.isAdopted = option instanceof AdoptedIndexes;
     this.declared = option instanceof AdoptedIndexes ? option.byName : parseDeclarations(codec.prefix, option);
+    this.warnings = new IndexWarnings(codec.parse, this.isAdopted ? [] : this.declared.values());
     this.#codec = codec;
+    if (this.declared.size > 0 && !this.isAdopted) codec.onRead = (entry, json) => this.warnings.onRead(entry, json);
   }
 
   named(name: string): IndexLayout {
@@ -61,40 +65,45 @@ export class IndexDefinitions {
    * delete, which must work on a full store.
    */
   async register(transaction: OpenTransaction, isDelete = false): Promise<IndexLayout[]> {
-    const before = parseDefinitions(await transaction.getMany(this.keys));
-    const stored = [...before];
+    const kvs = await transaction.getMany(this.keys);
+    let stored = this.#parse(kvs);
     const added = [...this.declared.values()].filter((index) => findStored(stored, index) === undefined);
-    if (added.length > 0 && !isDelete && !this.isAdopted) {
-      transaction.initializes = definitionsKey(this.#codec.prefix, 1);
-      // Only an empty collection must be unchanged at the commit. A busy first entry must not cause conflicts.
-      const isEmpty =
-        (await this.#isEmpty({ range: (keys) => transaction.peek(keys) })) && (await this.#isEmpty(transaction));
-      const state = isEmpty ? 'ready' : 'building';
-      for (const { definition } of added) stored.push({ ...definition, state });
-      this.#save(transaction, before, stored);
+    if (!isDelete && !this.isAdopted) {
+      const state = added.length > 0 && (await this.#isEmptyAtCommit(transaction)) ? 'ready' : 'building';
+      const all = [...stored, ...added.map(({ definition }): StoredIndex => ({ ...definition, state }))];
+      const after = all.map((each) => this.warnings.withDefaulted(each));
+      if (after.some((each, at) => each !== stored[at])) {
+        transaction.initializes = definitionsKey(this.#codec.prefix, 1);
+        this.#save(transaction, kvs, after);
+        stored = after;
+      }
     }
     return stored.filter(({ state }) => state !== 'dropped').map((each) => new IndexLayout(this.#codec.prefix, each));
   }
 
   async markReady(transaction: OpenTransaction, index: IndexLayout): Promise<void> {
-    const before = parseDefinitions(await transaction.getMany(this.keys));
-    const found = findStored(before, index);
-    const after = before.map((each): StoredIndex => (each === found ? { ...each, state: 'ready' } : each));
-    this.#save(transaction, before, after);
+    const kvs = await transaction.getMany(this.keys);
+    const stored = this.#parse(kvs);
+    const found = findStored(stored, index);
+    const after = stored.map((each) =>
+      each === found ? this.warnings.withDefaulted({ ...each, state: 'ready' }) : each,
+    );
+    this.#save(transaction, kvs, after);
   }
 
   /** Resolves with the indexes of this name as they were before: none if the name is neither stored nor declared. */
   async markDropped(transaction: OpenTransaction, name: string): Promise<IndexLayout[]> {
-    const before = parseDefinitions(await transaction.getMany(this.keys));
+    const kvs = await transaction.getMany(this.keys);
+    const stored = this.#parse(kvs);
     const declared = this.declared.get(name)?.definition;
-    const all = declared === undefined || before.some((each) => each.name === name) ? before : [...before, declared];
+    const all = declared === undefined || stored.some((each) => each.name === name) ? stored : [...stored, declared];
     const after = all.map((each): StoredIndex => (each.name === name ? { ...each, state: 'dropped' } : each));
-    this.#save(transaction, before, after);
+    this.#save(transaction, kvs, after);
     return all.filter((each) => each.name === name).map((each) => new IndexLayout(this.#codec.prefix, each));
   }
 
   stateOf(index: IndexLayout, kvs: StoredDefinitions): 'unregistered' | 'building' | 'ready' {
-    const state = findStored(parseDefinitions(kvs), index)?.state ?? 'unregistered';
+    const state = findStored(this.#parse(kvs), index)?.state ?? 'unregistered';
     if (state !== 'dropped') return state;
     throw index.error('indexDropped', 'was dropped: remove its declaration, or declare it under a new name');
   }
@@ -109,6 +118,11 @@ export class IndexDefinitions {
     );
   }
 
+  /** Only an empty collection must be unchanged at the commit. A busy first entry must not cause conflicts. */
+  async #isEmptyAtCommit(transaction: OpenTransaction): Promise<boolean> {
+    return (await this.#isEmpty({ range: (keys) => transaction.peek(keys) })) && (await this.#isEmpty(transaction));
+  }
+
   async #isEmpty(reader: Pick<Reader, 'range'>): Promise<boolean> {
     for await (const kv of reader.range({ prefix: this.#codec.prefix })) {
       if (!(await this.#codec.isLock(kv))) return false;
@@ -116,8 +130,17 @@ export class IndexDefinitions {
     return true;
   }
 
+  #parse(kvs: StoredDefinitions): StoredIndex[] {
+    const stored = parseDefinitions(kvs);
+    // A transaction's own write has revision 0, and may never commit.
+    if (kvs.every((kv) => kv?.modRevision !== 0)) this.warnings.onDefinitions(stored, revisionOf(kvs));
+    return stored;
+  }
+
   /** Writes the keys whose definitions have changed. */
-  #save(transaction: OpenTransaction, before: readonly StoredIndex[], after: readonly StoredIndex[]): void {
+  #save(transaction: OpenTransaction, kvs: StoredDefinitions, after: readonly StoredIndex[]): void {
+    const before = parseDefinitions(kvs);
+    transaction.afterCommit(() => this.warnings.onDefinitions(after, revisionOf(kvs)));
     for (const version of VERSIONS) {
       const textOf = (all: readonly StoredIndex[]): string =>
         JSON.stringify({ version, indexes: all.filter((each) => versionOf(each) === version) });
@@ -139,6 +162,10 @@ export function parseDefinitions(kvs: StoredDefinitions): StoredIndex[] {
     const problem = `"${kv.keyText}" has no index definitions of version ${expected}`;
     throw new IndexError('indexMismatch', '', `${problem}: upgrade Coterie, or restore the key if it was overwritten`);
   });
+}
+
+function revisionOf(kvs: StoredDefinitions): number {
+  return Math.max(...kvs.map((kv) => kv?.modRevision ?? 0));
 }
 
 function findStored(stored: readonly StoredIndex[], declared: IndexLayout): StoredIndex | undefined {

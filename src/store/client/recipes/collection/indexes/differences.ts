@@ -100,8 +100,10 @@ async function neededRows(
     // An entry that fails this schema is indexed too, because another instance's schema may accept it.
     const parsed = await codec.readListed(entry, () => {});
     const key = toText(index.rowValue(entry.key));
-    for (const { type, field, message } of index.fieldProblems(json, parsed === null ? json : parsed.value))
-      problems.push({ type, key, message: `${field}: ${message}` });
+    const unfit = index.fieldProblems(json, parsed === null ? json : parsed.value);
+    for (const { type, field, message } of unfit) problems.push({ type, key, message: `${field}: ${message}` });
+    // A lookup would find the entry by a value that the reader does not see. But a unique value must stay reserved.
+    if (unfit.length > 0 && !index.definition.unique) continue;
     for (const rowKey of index.rowKeys(entry.key, json)) needed.push({ entry, rowKey });
   }
   return { needed, problems, count };

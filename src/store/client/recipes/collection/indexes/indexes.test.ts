@@ -167,7 +167,7 @@ test('a build reports each problem, and finishes once they are corrected', async
   for (const key of ['b', 'c']) await lower.update(key, (user) => ({ ...user, age: 1 }));
   await email.build({ onProblem: ({ key }) => lower.put(key, { email: key }) });
   assert.equal(await email.count(), 5);
-  await assert.rejects(lower.put('f', { email: 'X' }), { code: 'invalidValue', message: /normalize the value first/ });
+  await assert.rejects(lower.put('f', { email: 'E' }), { code: 'uniqueViolation' });
 });
 
 test('an interrupted build resumes, but never past a problem', async () => {

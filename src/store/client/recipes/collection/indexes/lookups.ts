@@ -4,18 +4,29 @@ import { InvalidArgumentError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { GetOptions } from '../../../kv/options/call-options.ts';
 import { warnOfUnknownOptions } from '../../../kv/options/unknown-options.ts';
+import type { Selection } from '../../../kv/selection.ts';
 import type { Entry, EntryCodec } from '../entry-codec.ts';
 import { isFields } from '../merge-update.ts';
-import { BOUNDS, type Match, type Ordering, PAGE_SIZE, Queries } from '../queries.ts';
-import { QueryRange, type UncheckedQuery } from '../query-range.ts';
+import { BOUNDS, type Match, type Ordering, PAGE_SIZE, Queries, type ScanShape } from '../queries.ts';
+import { type Bounds, QueryRange, type UncheckedQuery } from '../query-range.ts';
 import type { Reader, ReadScope } from '../snapshot.ts';
 import type { IndexDefinitions } from './definitions.ts';
 import { asStored, encodePrefix, encodeValue, type IndexValue, isIndexable } from './encoding.ts';
 import type { IndexLayout } from './layout.ts';
+import { LoneBound } from './lone-bound.ts';
 import type { IndexReader } from './types.ts';
 
 /** Entries per request. Their size is unknown until they are read. */
 const BATCH_MAX = 128;
+
+interface RowSelection {
+  /** The start of all rows that fit `where`. */
+  readonly base: string;
+  /** Encoded, and relative to `base`. */
+  readonly bounds: Bounds;
+  /** Number of fields that `where` and the bounds restrict. */
+  readonly fieldCount: number;
+}
 
 export function indexReader<Output, Definition>(
   scope: ReadScope,
@@ -43,31 +54,62 @@ export function indexReader<Output, Definition>(
 }
 
 export function indexOrdering(definitions: IndexDefinitions, index: IndexLayout): Ordering {
+  const loneBounds = new WeakMap<Selection, LoneBound>();
   return {
     optionNames: { where: true, ...BOUNDS },
-    rangeOf: (query) => rangeOf(index, query),
-    async *scan(reader, keys, { order, pageSize }) {
+    rangeOf(query) {
+      const { base, bounds, fieldCount } = selectionOf(index, query);
+      definitions.warnings.onQuery(index, fieldCount);
+      const lone = LoneBound.of(index, base, bounds);
+      const range = new QueryRange(base, lone?.bounds ?? bounds, query);
+      if (lone !== null && range.keys !== null) loneBounds.set(range.keys, lone);
+      return range;
+    },
+    async *scan(reader, keys, shape) {
       await definitions.requireReady(reader, index);
-      const rows: KeyValue[] = [];
-      let batchSize = pageSize;
-      for await (const row of reader.range(keys, { order, pageSize: Math.max(pageSize, BATCH_MAX / 2) })) {
-        rows.push(row);
-        if (rows.length < Math.min(batchSize, BATCH_MAX)) continue;
-        yield* await matchesOf(reader, index, rows.splice(0));
-        batchSize *= 2; // to get past many stale rows
+      const lone = loneBounds.get(keys);
+      const checked = lone?.warnOfExcludedTypes(reader);
+      let isEmpty = true;
+      try {
+        for await (const match of scanRows(reader, index, keys, shape)) {
+          isEmpty = false;
+          yield match;
+        }
+      } finally {
+        await checked;
       }
-      yield* await matchesOf(reader, index, rows);
+      if (isEmpty) await lone?.explainEmptyResult(reader);
     },
     async count(reader, keys, verify) {
       if (!verify) {
         await definitions.requireReady(reader, index);
-        return reader.count(keys);
+        const lone = loneBounds.get(keys);
+        const [rowCount] = await Promise.all([reader.count(keys), lone?.warnOfExcludedTypes(reader)]);
+        if (rowCount === 0) await lone?.explainEmptyResult(reader);
+        return rowCount;
       }
       let count = 0;
       for await (const _ of this.scan(reader, keys, { order: 'ascend', pageSize: PAGE_SIZE })) count += 1;
       return count;
     },
   };
+}
+
+async function* scanRows(
+  reader: Reader,
+  index: IndexLayout,
+  keys: Selection,
+  { order, pageSize }: ScanShape,
+): AsyncGenerator<Match> {
+  const rows: KeyValue[] = [];
+  let batchSize = pageSize;
+  for await (const row of reader.range(keys, { order, pageSize: Math.max(pageSize, BATCH_MAX / 2) })) {
+    rows.push(row);
+    if (rows.length < Math.min(batchSize, BATCH_MAX)) continue;
+    yield* await matchesOf(reader, index, rows.splice(0));
+    batchSize *= 2; // to get past many stale rows
+  }
+  yield* await matchesOf(reader, index, rows);
 }
 
 async function matchesOf(reader: Reader, index: IndexLayout, rows: readonly KeyValue[]): Promise<Match[]> {
@@ -85,7 +127,7 @@ function uniqueRowKey(index: IndexLayout, value: unknown): string {
   );
 }
 
-function rangeOf(index: IndexLayout, query: UncheckedQuery): QueryRange {
+export function selectionOf(index: IndexLayout, query: UncheckedQuery): RowSelection {
   const { where = {} } = query;
   const values = encodeWhere(index, where);
   const bound = (name: keyof typeof BOUNDS): string | undefined => {
@@ -100,10 +142,11 @@ function rangeOf(index: IndexLayout, query: UncheckedQuery): QueryRange {
     throw new InvalidArgumentError(`"prefix" must be a string: got ${describe(value)}`);
   };
   const bounds = { from: bound('from'), to: bound('to'), prefix: bound('prefix') };
-  return new QueryRange(index.rowPrefix + values.join(''), bounds, query);
+  const isBounded = Object.values(bounds).some((each) => each !== undefined);
+  return { base: index.rowPrefix + values.join(''), bounds, fieldCount: values.length + Number(isBounded) };
 }
 
-export function encodeWhere(index: IndexLayout, where: unknown): string[] {
+function encodeWhere(index: IndexLayout, where: unknown): string[] {
   const { fields, arrayField, includeMissing } = index.definition;
   const invalid = (got: string) =>
     new InvalidArgumentError(

@@ -6,100 +6,187 @@
  *
  * If a unique row names another entry, that entry is read too. The write is refused if the row is current. If the row is
  * stale, the write takes it over, and the commit compares the other entry's revision.
+ *
+ * An index needs each stored field to equal the schema's output. A writer that declares the index stores that output, or
+ * is refused. A writer that does not declare it skips a non-unique index instead, so that a new index cannot fail the
+ * writes of older code.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Bytes } from '../../../kv/bytes.ts';
 import { InvalidValueError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
-import { jsonOrText } from '../entry-codec.ts';
+import { type EntryCodec, jsonOrText, type ParsedValue } from '../entry-codec.ts';
 import { joinKey, keyAsText } from '../entry-key.ts';
 import type { EntryPut, EntryWriter } from '../entry-writer.ts';
 import type { IndexDefinitions } from './definitions.ts';
-import { fieldOf, type IndexLayout, isSameKey } from './layout.ts';
+import { withOutputs } from './field-probes.ts';
+import { type FieldProblem, fieldOf, type IndexLayout, isSameKey } from './layout.ts';
+import { warnIfDefaultIsMissing, warnOfSkippedIndex } from './warnings.ts';
+
+/** A write of one entry. */
+interface EntryChange {
+  readonly key: string;
+  readonly entryKey: Uint8Array;
+  /** The stored JSON, or undefined if there is no entry. */
+  readonly before: unknown;
+  /** Null for a delete. */
+  readonly put: EntryPut | null;
+}
+
+/** What a write does to one index. */
+interface RowChange {
+  readonly index: IndexLayout;
+  readonly oldRows: readonly Uint8Array[];
+  readonly newRows: readonly Uint8Array[];
+  /** Why the write skips the index. */
+  readonly problem?: FieldProblem | undefined;
+}
 
 export class IndexedWriter implements EntryWriter {
-  readonly #prefix: string;
+  readonly #codec: EntryCodec<unknown, unknown>;
   readonly #definitions: IndexDefinitions;
   /** The indexes of the latest write. They only decide which rows are fetched early. */
   #expected: readonly IndexLayout[];
 
-  constructor(prefix: string, definitions: IndexDefinitions) {
-    this.#prefix = prefix;
+  constructor(codec: EntryCodec<unknown, unknown>, definitions: IndexDefinitions) {
+    this.#codec = codec;
     this.#definitions = definitions;
     this.#expected = [...definitions.declared.values()];
   }
 
   read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null> {
-    return this.#read(transaction, key, put?.json, this.#expected);
+    return this.#read(transaction, key, put, this.#expected);
   }
 
-  async prefetch(transaction: OpenTransaction, key: string, json: unknown): Promise<void> {
-    await this.#read(transaction, key, json, this.#expected);
+  async prefetch(transaction: OpenTransaction, key: string, json: unknown, output: unknown = json): Promise<void> {
+    const value = { json, output };
+    await this.#read(transaction, key, value, this.#expected);
     // The store may have unique indexes that this writer has not seen yet. As for a delete, this call stores nothing.
-    await this.#read(transaction, key, json, await this.#definitions.register(transaction, true));
+    await this.#read(transaction, key, value, await this.#definitions.register(transaction, true));
+  }
+
+  async write(transaction: OpenTransaction, key: Bytes, given: EntryPut | null): Promise<void> {
+    const entry = await this.read(transaction, key, given);
+    if (given !== null) await this.#definitions.warnings.probeSchema(given);
+    const indexes = await this.#definitions.register(transaction, given === null);
+    this.#expected = indexes;
+    const before = entry === null ? undefined : jsonOrText(entry);
+    const put = given && (await this.#normalized(indexes, before, given));
+    const change: EntryChange = { key: keyAsText(key), entryKey: joinKey(this.#codec.prefix, key), before, put };
+    const rowChanges: RowChange[] = [];
+    for (const index of indexes) rowChanges.push(await this.#plan(transaction, index, change));
+
+    // All checks come first, because the transaction's body may catch an error and still commit.
+    if (put === null) transaction.delete(change.entryKey);
+    else transaction.put(change.entryKey, put.text, put.expiry);
+    for (const rowChange of rowChanges) this.#apply(transaction, change, rowChange);
+    if (put === null) return;
+    transaction.afterCommit(() => {
+      for (const rowChange of rowChanges) this.#warn(change.key, put.json, rowChange);
+    });
   }
 
   async #read(
     transaction: OpenTransaction,
     key: Bytes,
-    json: unknown,
+    value: ParsedValue | null,
     indexes: readonly IndexLayout[],
   ): Promise<KeyValue | null> {
-    const entryKey = joinKey(this.#prefix, key);
+    const entryKey = joinKey(this.#codec.prefix, key);
     const rowKeys = indexes
       .filter(({ definition }) => definition.unique)
-      .flatMap((index) => index.rowKeys(entryKey, json));
+      .flatMap((index) => index.rowKeys(entryKey, this.#definitions.isDeclared(index) ? value?.output : value?.json));
     const [entry = null] = await transaction.getMany([entryKey, ...this.#definitions.keys, ...rowKeys]);
     return entry;
   }
 
-  async write(transaction: OpenTransaction, given: Bytes, put: EntryPut | null): Promise<void> {
-    const entryKey = joinKey(this.#prefix, given);
-    const key = keyAsText(given);
-    const entry = await this.read(transaction, given, put);
-    const before = entry === null ? undefined : jsonOrText(entry);
-    const indexes = await this.#definitions.register(transaction, put === null);
-    this.#expected = indexes;
-    const changes = [];
-    for (const index of indexes) {
-      if (put !== null) this.#checkFields(index, key, before, put);
-      const [oldRows, newRows] = [index.rowKeys(entryKey, before), index.rowKeys(entryKey, put?.json)];
-      const [newRow = null] = newRows;
-      const otherKey = newRow && (await otherHolder(transaction, index, newRow, entryKey));
-      if (otherKey === null) {
-        changes.push({ index, oldRows, newRows });
-      } else if (index.definition.state === 'ready' || !isSameKey(oldRows[0] ?? null, newRow)) {
-        // A duplicate that is older than the index stays writable, and the build reports it.
-        const problem = `'${key}' would have the same ${index.definition.fields.join(' and ')} as '${otherKey}'`;
-        throw index.error('uniqueViolation', `is unique, but ${problem}`, otherKey);
-      }
-    }
+  /** Stores the schema's output for the fields for which a declared index would refuse the write. */
+  async #normalized(indexes: readonly IndexLayout[], before: unknown, put: EntryPut): Promise<EntryPut> {
+    const declared = indexes.filter((index) => this.#definitions.isDeclared(index));
+    const fields = new Set(declared.flatMap((index) => this.#refusals(index, before, put)).map(({ field }) => field));
+    return fields.size === 0 ? put : { ...put, ...(await withOutputs(this.#codec.parse, put, [...fields])) };
+  }
 
-    // All checks come first, because the transaction's body may catch an error and still commit.
-    if (put === null) transaction.delete(entryKey);
-    else transaction.put(entryKey, put.text, put.expiry);
-    for (const { index, oldRows, newRows } of changes) {
-      const value = index.rowValue(entryKey);
-      for (const row of oldRows) {
-        // The old unique row may belong to a duplicate.
-        if (index.definition.unique) transaction.deleteIfValue(row, value);
-        else transaction.delete(row);
-      }
-      for (const row of newRows) transaction.put(row, value, put?.expiry);
+  async #plan(transaction: OpenTransaction, index: IndexLayout, change: EntryChange): Promise<RowChange> {
+    const { key, entryKey, before, put } = change;
+    const rows = { index, oldRows: index.rowKeys(entryKey, before), newRows: index.rowKeys(entryKey, put?.json) };
+    if (put === null) return rows;
+    if (this.#maySkip(index)) return this.#skipIfUnfit(transaction, rows, before, put);
+    const [problem] = this.#refusals(index, before, put);
+    if (problem !== undefined)
+      throw new InvalidValueError(this.#codec.prefix + key, [
+        { path: problem.field.split('.'), message: problem.message },
+      ]);
+    const [oldRow = null, newRow = null] = [rows.oldRows[0], rows.newRows[0]];
+    const otherKey = newRow && (await otherHolder(transaction, index, newRow, entryKey));
+    if (otherKey === null) return rows;
+    // A duplicate that is older than the index stays writable, and the build reports it.
+    if (index.definition.state === 'building' && isSameKey(oldRow, newRow)) return { index, oldRows: [], newRows: [] };
+    const duplicate = `'${key}' would have the same ${index.definition.fields.join(' and ')} as '${otherKey}'`;
+    throw index.error('uniqueViolation', `is unique, but ${duplicate}`, otherKey);
+  }
+
+  async #skipIfUnfit(
+    transaction: OpenTransaction,
+    rows: RowChange,
+    before: unknown,
+    put: ParsedValue,
+  ): Promise<RowChange> {
+    const { index, oldRows } = rows;
+    const [problem] = this.#problems(index, put);
+    if (problem === undefined) return rows;
+    const [refusal] = this.#refusals(index, before, put);
+    if (refusal !== undefined) return { ...rows, newRows: [], problem: refusal };
+    // The field is unchanged, so the entry stays in the index if it is there. Otherwise, a build is still to check it.
+    const [oldRow = null] = await transaction.getMany(oldRows.slice(0, 1));
+    if (oldRow !== null) return rows;
+    return { ...rows, newRows: [], problem: index.definition.state === 'ready' ? problem : undefined };
+  }
+
+  #apply(transaction: OpenTransaction, { key, entryKey, put }: EntryChange, change: RowChange): void {
+    const { index, oldRows, newRows } = change;
+    const value = index.rowValue(entryKey);
+    for (const row of oldRows) {
+      // The old unique row may belong to a duplicate.
+      if (index.definition.unique) transaction.deleteIfValue(row, value);
+      else transaction.delete(row);
+    }
+    for (const row of newRows) transaction.put(row, value, put?.expiry);
+    if (this.#maySkip(index))
+      transaction.markOptional([...oldRows, ...newRows], () =>
+        warnOfSkippedIndex(index, key, 'the transaction is too large with it'),
+      );
+  }
+
+  #warn(key: string, json: unknown, { index, problem }: RowChange): void {
+    if (problem !== undefined) {
+      const reason = problem.type === 'notIndexable' ? 'it cannot hold the value of' : 'the schema changes';
+      warnOfSkippedIndex(index, key, `${reason} "${problem.field}"`);
+    } else if (this.#definitions.isDeclared(index)) {
+      this.#definitions.warnings.onWritten(index, key, json);
+    } else {
+      warnIfDefaultIsMissing(index, key, json);
     }
   }
 
-  #checkFields(index: IndexLayout, key: string, before: unknown, { json, output }: EntryPut): void {
-    const { state } = index.definition;
-    const isDeclared = this.#definitions.isDeclared(index);
-    for (const { type, field, message } of index.fieldProblems(json, output)) {
-      // An older schema may not know the field, or its value. And the build reports values that are older than the index.
-      const isUnknown = !isDeclared && type === 'changedBySchema' && fieldOf(output, field) === undefined;
-      const isKept = before !== undefined && isDeepStrictEqual(fieldOf(before, field), fieldOf(json, field));
-      if (isUnknown || (isKept && (!isDeclared || state === 'building'))) continue;
-      throw new InvalidValueError(this.#prefix + key, [{ path: field.split('.'), message }]);
-    }
+  #maySkip(index: IndexLayout): boolean {
+    return !index.definition.unique && !this.#definitions.isDeclared(index);
+  }
+
+  /** An older schema may not know an indexed field. That is no problem: the index uses what is stored. */
+  #problems(index: IndexLayout, { json, output }: ParsedValue): FieldProblem[] {
+    const problems = index.fieldProblems(json, output);
+    if (this.#definitions.isDeclared(index)) return problems;
+    return problems.filter(({ type, field }) => type === 'notIndexable' || fieldOf(output, field) !== undefined);
+  }
+
+  /** Leaves out the problems of values that may be older than the index, which the build reports. */
+  #refusals(index: IndexLayout, before: unknown, put: ParsedValue): FieldProblem[] {
+    const problems = this.#problems(index, put);
+    if (before === undefined || (this.#definitions.isDeclared(index) && index.definition.state === 'ready'))
+      return problems;
+    return problems.filter(({ field }) => !isDeepStrictEqual(fieldOf(before, field), fieldOf(put.json, field)));
   }
 }
 

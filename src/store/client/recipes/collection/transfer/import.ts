@@ -4,13 +4,15 @@
  * Each batch is one transaction, and has the effect of writing its lines one after another. A line that is refused does
  * not affect the others. An import keeps no state: it can be run again because it skips the entries that it has written.
  */
+
 import { IndexError, InvalidValueError, RefusedError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
+import { isTooLarge } from '../../../kv/transact/commit-if.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { ttlOrForever } from '../../../kv/ttl.ts';
-import { type BatchResult, commitInBatches, isTooLarge } from '../batches.ts';
+import { type BatchResult, commitInBatches } from '../batches.ts';
 import { EntryCodec } from '../entry-codec.ts';
 import { keyAsText } from '../entry-key.ts';
 import { type EntryPut, type EntryWriter, plainWriter } from '../entry-writer.ts';
@@ -216,8 +218,8 @@ async function writerFor(store: KeyValueStore, prefix: string, options: ImportOp
     const { indexes, error } = await readCollection(store, prefix, { signal: options.signal });
     if (error !== null) throw error;
     // Also without indexes, because one may be added during the import.
-    const definitions = new IndexDefinitions(new EntryCodec(prefix, ANY_JSON), new AdoptedIndexes(indexes));
-    return new IndexedWriter(prefix, definitions);
+    const codec = new EntryCodec(prefix, ANY_JSON);
+    return new IndexedWriter(codec, new IndexDefinitions(codec, new AdoptedIndexes(indexes)));
   } catch (error) {
     const isHidden = error instanceof RefusedError && error.code === 'permissionDenied';
     if (isHidden && options.assumeUnindexed) return plainWriter(prefix);

@@ -1,9 +1,10 @@
 /** Cancels and discards jobs. Both work on a full store, because they are how an operator makes space. */
+
 import type { Operation } from '../../../../api/kv_pb.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { compare, op, type Txn } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
-import { isTooLarge } from '../batches.ts';
+import { isTooLarge } from '../../../kv/transact/commit-if.ts';
 import { leaveGroup } from '../groups.ts';
 import { isUnchanged, type JobKeys, type StateKey } from '../records/job-keys.ts';
 import type { JobOutcomes } from '../records/job-outcomes.ts';

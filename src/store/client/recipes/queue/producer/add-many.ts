@@ -1,11 +1,13 @@
 /** Adds any number of jobs, in batches. */
+
 import type { Operation } from '../../../../api/kv_pb.ts';
 import { RefusedError, UnavailableError } from '../../../kv/errors.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { compare, op } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
 import { asOutageOf } from '../../../kv/outage-errors.ts';
-import { bytesOf, countFitting, isTooLarge } from '../batches.ts';
+import { isTooLarge } from '../../../kv/transact/commit-if.ts';
+import { bytesOf, countFitting } from '../batches.ts';
 import type { JobKeys } from '../records/job-keys.ts';
 import { isOutcomeUnknown } from '../worker/worker-errors.ts';
 import type { Addition } from './new-jobs.ts';

@@ -16,12 +16,13 @@
  * A worker is **idle** from a choice that finds no job until its next commit or freed slot, and **busy** otherwise. Idle
  * workers avoid races by taking turns (`worker-turns.ts`), and busy ones by spreading over the backlog (`contention.ts`).
  */
+
 import { assert } from '../../../../../../kernel/assert.ts';
 import type { Operation } from '../../../../../api/kv_pb.ts';
 import { RefusedError } from '../../../../kv/errors.ts';
 import type { KeyValue } from '../../../../kv/key-value.ts';
 import { keysRead, type OperationResult, type TxnResult } from '../../../../kv/results.ts';
-import { isTooLarge } from '../../batches.ts';
+import { isTooLarge } from '../../../../kv/transact/commit-if.ts';
 import { LIMITS } from '../../limits.ts';
 import type { EndingBatch } from '../attempt/job-endings.ts';
 import type { Registration } from '../registration.ts';
