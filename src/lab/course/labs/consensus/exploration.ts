@@ -5,6 +5,7 @@ import type { Cluster, SearchOptions } from '../../cluster.ts';
 import { kv, randomRequests } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
 import { randomFaults } from '../../random-faults.ts';
+import { FIVE_SERVER_POINTS, THREE_SERVER_POINTS } from './fault-scenarios.ts';
 import { catchUpBySnapshot, handOver, type PivotFault, replayVotes, strand, writeUntilCheckpoint } from './handover.ts';
 import { appendWithLateMessages } from './recovery.ts';
 import {
@@ -114,21 +115,23 @@ export const explorationTests: readonly LabTest[] = [
   },
   {
     name: 'all-faults-five',
-    description: 'The same with five servers.',
+    description: 'The same with five servers. Has fault points.',
     points: 4,
     seeds: 6,
     nodes: nodesWith(FIVE),
     run: underRandomFaults(FIVE),
+    faultPoints: FIVE_SERVER_POINTS,
   },
   {
     name: 'changing-majorities',
     description:
-      'Bare majorities take turns. The one server that two of them share restarts, or gets old messages, at random.',
+      'Bare majorities take turns. The one server that two of them share restarts, or gets old messages, at random. Has fault points.',
     points: 3,
     seeds: 4,
     stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
     run: (cluster) => changeMajorities(cluster, THREE),
+    faultPoints: THREE_SERVER_POINTS,
   },
   {
     name: 'search-two-writers',

@@ -1,6 +1,7 @@
 import type { LabTest } from '../../lab.ts';
 import { type RandomFaultKind, randomFaults } from '../../random-faults.ts';
 import { admin } from './configuration.ts';
+import { REPLICATED_POINTS } from './fault-scenarios.ts';
 import {
   appends,
   appendToAll,
@@ -53,10 +54,11 @@ export const replicationTests: readonly LabTest[] = [
   {
     name: 'replicated-groups',
     description:
-      'The controller and the groups have three servers. Each server is down in turn, and then all restart at once.',
+      'The controller and the groups have three servers. Each server is down in turn, and then all restart at once. Has fault points.',
     points: 4,
     stepsMax: REPLICATED_STEPS_MAX,
     nodes: nodesWith(3, ['g1', 'g2']),
+    faultPoints: REPLICATED_POINTS,
     run(cluster) {
       const servers = [CONTROLLER, 'g1', 'g2'].flatMap((group) => serversOf(group, 3));
       const work = (shard: number): void => {

@@ -3,6 +3,7 @@ import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
 import { caseOf } from '../cases.ts';
 import { admin, SHARDS } from './configuration.ts';
+import { TRANSACTION_POINTS } from './fault-scenarios.ts';
 import {
   appends,
   appendToAll,
@@ -110,9 +111,10 @@ export const transactionTests: readonly LabTest[] = [
   {
     name: 'interrupted-commit',
     description:
-      'After each message of a transaction in turn, the groups are cut apart, and one may crash. Others use its keys.',
+      'After each message of a transaction in turn, the groups are cut apart, and one may crash. Others use its keys. Has fault points.',
     points: 4,
     seeds: 7 * INTERRUPTIONS.length,
+    faultPoints: TRANSACTION_POINTS,
     nodes: SINGLE_SERVERS,
     run(cluster) {
       const { chosen: crashing, round } = caseOf(cluster, INTERRUPTIONS);
