@@ -8,28 +8,27 @@
 import { createHook, executionAsyncResource } from 'node:async_hooks';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { captureStack, sitesOf } from './call-site.ts';
-import type { EventLoop } from './event-loop.ts';
-import { currentProgram } from './program.ts';
+import { captureStack, fileFramesOf } from './call-site.ts';
+import { currentProgram, type Program } from './program.ts';
 
 const COTERIE_DIRECTORY = join(dirname(fileURLToPath(import.meta.url)), '..', '..', sep);
 
 export interface Origin {
   readonly captured: Error;
   readonly parent: Origin | undefined;
-  /** The result of `siteOf`, once it is known. */
-  site?: string | null;
+  /** The result of `sitesOfOrigin`, once it is known. */
+  sites?: readonly string[];
 }
 
 export class CallOrigins implements Disposable {
   readonly #origins = new WeakMap<object, Origin>();
   readonly #hook: ReturnType<typeof createHook>;
 
-  /** Follows the programs of one event loop, until it is disposed. */
-  constructor(loop: EventLoop) {
+  constructor(isFollowed: (program: Program) => boolean) {
     this.#hook = createHook({
       init: (_id, _type, _triggerId, resource) => {
-        if (currentProgram()?.loop === loop) this.#origins.set(resource, this.current());
+        const program = currentProgram();
+        if (program !== undefined && isFollowed(program)) this.#origins.set(resource, this.current());
       },
     }).enable();
   }
@@ -43,16 +42,25 @@ export class CallOrigins implements Disposable {
   }
 }
 
-/** Returns the nearest line that is not in Node, Coterie or a package, such as `/app/main.js:3:7`, or null. */
-export function siteOf(origin: Origin): string | null {
+/**
+ * Returns the frames of the program at its nearest call into Node, Coterie or a package, the innermost first, such as
+ * `/app/main.js:3:7`. Returns none if no such call has led to the origin.
+ */
+export function sitesOfOrigin(origin: Origin): readonly string[] {
   const visited: Origin[] = [];
-  let site: string | null | undefined;
-  for (let next: Origin | undefined = origin; next !== undefined && site === undefined; next = next.parent) {
+  let sites: readonly string[] | undefined;
+  for (let next: Origin | undefined = origin; next !== undefined && sites === undefined; next = next.parent) {
     visited.push(next);
-    site = next.site === undefined ? sitesOf(next.captured).find(isInProgram) : next.site;
+    sites = next.sites ?? sitesOfCall(next.captured);
   }
-  for (const each of visited) each.site = site ?? null;
-  return site ?? null;
+  for (const each of visited) each.sites = sites ?? [];
+  return sites ?? [];
+}
+
+/** Returns undefined unless the program is making a call. An `await` may be far from the call whose result it gets. */
+function sitesOfCall(captured: Error): string[] | undefined {
+  const frames = fileFramesOf(captured).filter(({ site }) => isInProgram(site));
+  return frames[0]?.isAwaiting === false ? frames.map(({ site }) => site) : undefined;
 }
 
 function isInProgram(site: string): boolean {

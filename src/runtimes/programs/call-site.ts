@@ -21,19 +21,22 @@ export function captureStack(): Error {
  * the line of the program that led to it.
  */
 export function describeCallSite(captured: Error): string {
-  const sites = sitesOf(captured).filter((site) => !site.startsWith(SIMULATOR_DIRECTORY) || site.includes('.test.'));
+  const sites = fileFramesOf(captured)
+    .map(({ site }) => site)
+    .filter((site) => !site.startsWith(SIMULATOR_DIRECTORY) || site.includes('.test.'));
   const [innermost] = sites;
   if (innermost === undefined) return '';
   const own = sites.find((site) => !site.includes('node_modules')) ?? innermost;
   return own === innermost ? ` at ${own}` : ` at ${innermost} (from ${own})`;
 }
 
-/** Returns the path, line and column of each frame that is in a file, the innermost first. */
-export function sitesOf(captured: Error): string[] {
+/** Returns the frames that are in a file, the innermost first. A `site` is a path with a line and column. */
+export function fileFramesOf(captured: Error): { readonly site: string; readonly isAwaiting: boolean }[] {
   return framesOf(captured).flatMap((frame) => {
     const location = FILE_FRAME.exec(frame)?.[1];
     if (location === undefined) return [];
-    return /^file:/i.test(location) ? fileURLToPath(location.replace(/\?.*(?=:\d+:\d+$)/, '')) : location;
+    const site = /^file:/i.test(location) ? fileURLToPath(location.replace(/\?.*(?=:\d+:\d+$)/, '')) : location;
+    return { site, isAwaiting: /^\s+at async /.test(frame) };
   });
 }
 

@@ -1,7 +1,5 @@
-import { relative, sep } from 'node:path';
 import { assert } from '../../kernel/assert.ts';
 import { print } from '../../kernel/data/print.ts';
-import { siteOf } from '../../runtimes/programs/call-origins.ts';
 import { replacePlatform } from '../../runtimes/programs/platform.ts';
 import { currentProgram } from '../../runtimes/programs/program.ts';
 import { FAULT_KINDS } from '../../runtimes/sim/swarm.ts';
@@ -10,7 +8,7 @@ import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/options/unknown-options.ts';
 import { SIMULATED_CONNECT } from '../client/simulated-connect.ts';
 import { runOnce, type TestFunction } from './cluster.ts';
-import type { Call, FaultPoint } from './points/calls.ts';
+import type { FaultPoint } from './points/calls.ts';
 import { listPoints, nameOf } from './points/choice.ts';
 import { type PointSettings, pointSettingsOf } from './points/options.ts';
 import { PointSummary } from './points/summary.ts';
@@ -115,7 +113,7 @@ async function tryPoints(
   tryOne: (point: FaultPoint) => Promise<void>,
 ): Promise<void> {
   assert(tracked !== null && tracked !== undefined, 'a run with faultPoints must list its calls');
-  const points = listPoints(tracked.calls, faults, lineOf);
+  const points = listPoints(tracked.calls, faults);
   const chosen = only === undefined ? points.slice(0, runsMax) : points.filter((point) => nameOf(point) === only);
   if (only !== undefined && chosen.length === 0) {
     throw new InvalidArgumentError(
@@ -124,11 +122,6 @@ async function tryPoints(
   }
   for (const point of chosen) await tryOne(point);
   summary.add(points, chosen, tracked.lateCount);
-}
-
-function lineOf({ origin }: Call): string | null {
-  const site = siteOf(origin);
-  return site?.startsWith(process.cwd() + sep) ? relative('.', site) : site;
 }
 
 async function tryPoint(point: FaultPoint, options: SimulateOptions, program: TestFunction<unknown>): Promise<void> {

@@ -68,7 +68,7 @@ export class CallTracker implements Disposable {
 
   constructor(plan: FaultPlan, loop: EventLoop, point: FaultPoint | undefined) {
     this.#plan = plan;
-    this.#task = point ?? new CallOrigins(loop);
+    this.#task = point ?? new CallOrigins((program) => program.loop === loop && plan.phase !== 'ended');
   }
 
   [Symbol.dispose](): void {

@@ -1,5 +1,6 @@
 /** Lists the fault points of a run, in the order in which to try them. */
 import type { FaultKind } from '../../../runtimes/sim/swarm.ts';
+import { describeLine } from '../report/call-line.ts';
 import { withoutNumbers } from '../report/without-numbers.ts';
 import type { Call, FaultPoint, PointFault } from './calls.ts';
 
@@ -24,19 +25,14 @@ export function faultsOfKinds(kinds: readonly FaultKind[]): PointFault[] {
 /**
  * Returns all points, so that any first part of them is a fair sample: the lines of code take turns, and so do the
  * different calls of one line. A poll that repeats a thousand times then cannot crowd out a call that is made once.
- * @param siteOf  returns a call's line, or null if it is unknown
  */
-export function listPoints(
-  calls: readonly Call[],
-  faults: readonly PointFault[],
-  siteOf: (call: Call) => string | null,
-): FaultPoint[] {
+export function listPoints(calls: readonly Call[], faults: readonly PointFault[]): FaultPoint[] {
   const points = calls.flatMap((call) => {
-    const site = siteOf(call);
-    const callText = `${call.text} to ${call.to}${site === null ? '' : ` (${site})`}`;
-    return faults.filter((fault) => canStrike(fault, call)).map((fault) => ({ fault, call, callText, site }));
+    const line = describeLine(call.origin);
+    const callText = `${call.text} to ${call.to}${line === '' ? '' : ` (${line})`}`;
+    return faults.filter((fault) => canStrike(fault, call)).map((fault) => ({ fault, call, callText, line }));
   });
-  const byLine = groups(points, ({ fault, site }) => `${fault} ${site}`);
+  const byLine = groups(points, ({ fault, line }) => `${fault} ${line}`);
   const byContent = (ofLine: FaultPoint[]) => groups(ofLine, ({ call }) => withoutNumbers(`${call.to} ${call.text}`));
   return roundRobin(byLine.map((ofLine) => roundRobin(evenlySpread(byContent(ofLine)).map(evenlySpread))));
 }

@@ -62,7 +62,7 @@ for (const [name, members] of [
       const report = await verdictOf(t, { members }, test);
       assert.match(
         report,
-        /the mail is lost\nfaults:\n.*: shop crashed just after put "\/1" = new to the store \(.*\.mjs:5:\d+\)\n/,
+        /the mail is lost\nfaults:\n.*: shop crashed just after put "\/1" = new to the store \(\S+\.mjs:5:\d+.*\)\n/,
       );
       assert.match(report, /to store: put "\/1" = new → ok\n.* crashed\n.*to store: get "\/1" → new\n/s);
       const [, only] = /faultPoints: {only: "(.*?)"}/.exec(report);
@@ -91,9 +91,22 @@ for (const [name, members] of [
       const lines = new Set();
       for (const nth of [1, 2, 3, 4]) {
         const report = await verdictOf(t, { members, faultPoints: { only: `crash before call ${nth} of shop` } }, test);
-        lines.add(/crashed just before .*\.mjs:(\d+):\d+\)\n/.exec(report)?.[1] ?? report);
+        lines.add(/crashed just before .* \(\S+\.mjs:(\d+):/.exec(report)?.[1] ?? report);
       }
       assert.deepEqual([...lines].sort(), ['5', '6']);
+    });
+
+    it('name the line that has begun a transaction, and then its callers', async (t) => {
+      const path = shop(
+        `await retry(() => save(url)); await mail(url);`,
+        `function save(url) { return store.transact(async (tx) => tx.put(url, String(await tx.get(url)))); }
+        async function retry(attempt) { return await attempt(); }`,
+      );
+      const report = await verdictOf(t, { members }, async (cluster) => {
+        await orderOnce(path)(cluster);
+        assert.equal(cluster.simulation.statistics.crashes, 0);
+      });
+      assert.match(report, /to the store \(\S+:6:\d+, from \S+:5:\d+, from \S+:7:\d+\)\n/);
     });
 
     it('find a write that is repeated after an unknown outcome', async (t) => {
@@ -106,7 +119,7 @@ for (const [name, members] of [
         await fetch('http://shop/');
         assert.equal(output('shop')[0].text, '1');
       });
-      assert.match(report, /faults:\n.*: shop lost the reply to increment "n" to the store \(.*:5:\d+\)\n/);
+      assert.match(report, /faults:\n.*: shop lost the reply to increment "n" to the store \(\S+:5:/);
     });
 
     it('find a response that does not wait for its write', async (t) => {
@@ -155,7 +168,7 @@ describe('the fault points of requests', () => {
         await (await start('app', path)).exited;
         assert.equal(paths.length, 4);
       });
-      named.push(/just after GET (\S+) to observer \(.*:(\d+):\d+\)/.exec(report)?.slice(1).join() ?? report);
+      named.push(/just after GET (\S+) to observer \(\S+:(\d+):\d/.exec(report)?.slice(1).join() ?? report);
     }
     assert.deepEqual(named, ['/a,3', '/b,4', '/c,2', '/d,6']);
   });
