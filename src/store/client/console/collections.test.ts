@@ -56,7 +56,7 @@ test('a user without permission on index keys edits plain keys, and never bypass
       { action: 'grantRole', user: name, role: name },
       grant(name, 'readWrite', 'app/'),
     ]),
-    grant('reader', 'read', '_coterie/index/'),
+    grant('reader', 'read', '_coterie/index/app%2Fusers%2F/definitions'),
     grant('full', 'readWrite', '_coterie/index/app%2Fusers%2F/'),
     { action: 'enable' },
   ])
@@ -78,6 +78,9 @@ test('a user without permission on index keys edits plain keys, and never bypass
   assert.match((await send(`${member}collections`, as('full'))).text, /app\/users\/ email .* Only the indexed/);
   const entries = await send(`${member}collection?prefix=app/users/`, as('narrow'));
   assert.match(entries.text, /do not allow reading the indexes .* 1 entry Key email ada new/);
+  const lookup = `${member}collection?prefix=app/users/&index=email&value0=new`;
+  assert.match((await send(lookup, as('full'))).text, / ada new /);
+  assert.equal((await send(lookup, as('reader'))).status, 403);
   assert.equal((await send(`${member}collection?prefix=other/`, as('full'))).status, 403);
 
   // A mounted console has only its user's permissions.

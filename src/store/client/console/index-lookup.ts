@@ -5,13 +5,13 @@
 import { type Html, html } from '../../../kernel/html/template.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { note } from '../../pages/elements.ts';
-import { InvalidArgumentError } from '../kv/errors.ts';
+import { InvalidArgumentError, RefusedError } from '../kv/errors.ts';
 import type { KeyValue } from '../kv/key-value.ts';
 import { encodeValue, INDEXABLE, type IndexValue, isIndexable } from '../recipes/collection/indexes/encoding.ts';
 import type { IndexLayout } from '../recipes/collection/indexes/layout.ts';
-import type { PageContext } from './context.ts';
+import { mayRead, type PageContext } from './context.ts';
 import { link, url } from './html.ts';
-import { readSome, scanKeys } from './key-scan.ts';
+import { prefixSpan, readSome, scanKeys } from './key-scan.ts';
 import { inline } from './text.ts';
 
 export interface EntryPage {
@@ -58,12 +58,12 @@ export async function lookUp(
   index: IndexLayout,
   start: string,
 ): Promise<EntryPage & { readonly staleRows: number }> {
-  const rowPrefix = index.rowPrefix + lookupValues(context, index).map(encodeValue).join('');
-  const scan = await scanKeys(context, {
-    prefix: toByteString(Buffer.from(rowPrefix)),
-    start,
-    foundMax: ENTRIES_PER_PAGE,
-  });
+  const values = lookupValues(context, index).map(encodeValue);
+  const rowPrefix = toByteString(Buffer.from(index.rowPrefix + values.join('')));
+  // The scan would leave out such rows, and the page would say that no entry matches.
+  if (!mayRead(context, prefixSpan(rowPrefix)))
+    throw new RefusedError('permissionDenied', `your roles do not allow reading ${index.title}`);
+  const scan = await scanKeys(context, { prefix: rowPrefix, start, foundMax: ENTRIES_PER_PAGE });
   const rows = (await context.store.getMany(scan.found.map(({ key }) => key))).filter((row) => row !== null);
   const resolve = (batch: readonly KeyValue[]) => index.resolve(context.store, batch);
   const resolved = await readSome(context, rows, resolve, ({ entry }) => entry);

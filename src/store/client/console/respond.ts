@@ -57,7 +57,7 @@ const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
     section: 'Collections',
     render: collectionPage,
     header: collectionsHeader,
-    denied: 'reading these entries',
+    denied: 'reading these entries, or this index',
   },
   queues: { section: 'Queues', render: queuesPage, header: queuesHeader, denied: 'listing these queues' },
   queue: { section: 'Queues', render: queuePage, denied: 'reading this queue' },

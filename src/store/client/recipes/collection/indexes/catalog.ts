@@ -73,11 +73,10 @@ export async function findCollections(
 ): Promise<IndexedCollection[]> {
   const span = spanOf(toKeyRange(keys));
   const shared = sharedPrefix(span);
-  const namespaces = prefixesOf(shared).filter((prefix) => prefix === '' || prefix.endsWith('/'));
+  const segments = shared.split('/', NAMESPACE_DEPTH_MAX + 1).map((segment) => `${segment}/`);
+  const namespaces = segments.map((_, depth) => segments.slice(0, depth).join(''));
   const found = await Promise.all(
-    namespaces
-      .slice(0, NAMESPACE_DEPTH_MAX + 1)
-      .map((namespace) => collectionsAround(store, namespace, shared.slice(namespace.length), options)),
+    namespaces.map((namespace) => collectionsAround(store, namespace, shared.slice(namespace.length), options)),
   );
   const fullPrefix = ({ namespace, prefix }: IndexedCollection): string => namespace + prefix;
   return found
@@ -115,7 +114,7 @@ async function collectionsAround(
   const first = await permitted((reader) => firstKeys(reader, { prefix: namespace + INDEXES_PREFIX }, 1));
   if (first?.length === 0) return [];
   if (first === null) onDenied?.(namespace);
-  const probed = prefixesOf(text).slice(0, PROBED_LENGTH_MAX + 1);
+  const probed = prefixesOf(text.slice(0, 2 * PROBED_LENGTH_MAX)).slice(0, PROBED_LENGTH_MAX + 1);
   const read = (prefixes: readonly string[]) => permitted((reader) => collectionsAt(reader, namespace, prefixes));
   // A user who may not read all definitions may still read those of some collections.
   const batches = first === null ? probed.map((prefix) => [prefix]) : [probed];
