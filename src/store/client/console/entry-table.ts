@@ -12,7 +12,7 @@ const COLUMNS_MAX = 7;
 const HEADING_BYTES_MAX = 40;
 const CELL_BYTES = 60;
 /** A cell of up to this many characters, such as a timestamp, stays on one line. */
-const SHORT_LENGTH_MAX = 14;
+const SHORT_LENGTH_MAX = 24;
 const PREVIEW_BYTES = 100;
 const JSON_BYTES_MAX = 256 << 10;
 

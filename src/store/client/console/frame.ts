@@ -96,7 +96,6 @@ progress { width: 120px; vertical-align: -2px; accent-color: var(--blue); }
 .entries td:has(.data) { min-width: 70px; }
 .entries .short .data { white-space: pre; }
 .entries td:first-child { min-width: 110px; }
-.entries th { white-space: normal; overflow-wrap: anywhere; }
 ${QUEUE_STYLE}
 #lost:not([hidden]) ~ main { opacity: .45; }
 @media (max-width: 700px) {
