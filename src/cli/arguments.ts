@@ -194,7 +194,8 @@ export function parse(command: Command, words: readonly string[]): Arguments {
     }
     wrong ??= checkFlag(token, known, flags.has(token.name));
     const takesValue = known[token.name]?.value !== undefined;
-    if (takesValue) flags.set(token.name, token.value ?? '');
+    const earlier = flags.get(token.name);
+    if (takesValue) flags.set(token.name, `${earlier ? `${earlier},` : ''}${token.value ?? ''}`);
     else flags.set(token.name, parseBoolean(token.value ?? 'true') === false ? false : '');
   }
   const parsed = new Arguments(positionals, flags, rest);
@@ -227,7 +228,7 @@ function checkFlag(token: FlagToken, known: Readonly<Record<string, Flag>>, repe
     const close = nearest(name, Object.keys(known));
     return new UsageError(`unknown flag '${rawName}'${close === null ? '' : `: did you mean --${close}?`}`);
   }
-  if (repeated) return new UsageError(`--${name} may be given only once`);
+  if (repeated && flag.isRepeatable !== true) return new UsageError(`--${name} may be given only once`);
   if (flag.value === undefined) {
     return value === undefined || parseBoolean(value) !== null ? null : notBoolean(value, `--${name}`);
   }

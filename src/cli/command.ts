@@ -43,6 +43,8 @@ export interface Flag {
   readonly short?: string;
   readonly help: string;
   readonly isSetting?: boolean;
+  /** Whether the flag may be given several times. Its values are then joined with commas. */
+  readonly isRepeatable?: boolean;
 }
 
 /**

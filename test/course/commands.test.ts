@@ -67,6 +67,37 @@ test('a missing compiler is named, with what to install', async (t) => {
   }
 });
 
+test('--only can be repeated', async (t) => {
+  const only = ['--only', 'duplicates', '--only=one-client,many-clients'];
+  const { stdout } = await runRecorded(['lab', 'test', await skeleton(t, 'rpc'), '--exec=true', '--json', ...only]);
+  assert.deepEqual(
+    JSON.parse(stdout).tests.map(({ name }) => name),
+    ['one-client', 'many-clients', 'duplicates'],
+  );
+});
+
+test("Gradescope gets no score unless the failure is the student's", async (t) => {
+  const PATH = temporaryDirectory(t);
+  const resultOf = async (directory, ...flags) => {
+    const { code, stdout } = await coterie(['lab', 'test', '--gradescope', ...flags], directory, { PATH });
+    assert.equal(code, 2, stdout);
+    return JSON.parse(stdout);
+  };
+  const assertNotGraded = async (expected, directory, ...flags) => {
+    const { output, ...others } = await resultOf(directory, ...flags);
+    assert.deepEqual(others, {}, output);
+    assert.match(output, /^NOT GRADED/);
+    assert.match(output, expected);
+  };
+  const python = await skeleton(t, 'rpc', 'python');
+  await assertNotGraded(/install Python 3/, python);
+  writeFileSync(join(PATH, 'python3'), '#!/bin/sh\necho no such version; exit 1', { mode: 0o755 });
+  await assertNotGraded(/needs Python 3.*\nno such version/, python);
+  await assertNotGraded(/cannot start 'ruby solution\.rb'/, python, '--exec', 'ruby solution.rb');
+  await assertNotGraded(/unknown lab/, python, '--lab', 'rcp');
+  assert.equal((await resultOf(temporaryDirectory(t), '--lab', 'rpc')).score, 0);
+});
+
 test('lab.json cannot name a command', async (t) => {
   const directory = temporaryDirectory(t);
   writeFileSync(join(directory, 'lab.json'), '{"lab": "rpc", "language": "other", "exec": "touch ran"}');

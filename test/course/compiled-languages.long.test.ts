@@ -32,7 +32,7 @@ for (const [language, file] of Object.entries(FILES)) {
     const directory = await skeleton(t, 'rpc', language);
     edit(join(directory, file), 'ending = message', 'ending = mesage');
     const { code, stdout, stderr } = await coterie([...TEST, '--gradescope'], directory);
-    assert.equal(code, 2);
+    assert.deepEqual([code, JSON.parse(stdout).score], [2, 0]);
     for (const text of [stderr, JSON.parse(stdout).output])
       assert.match(text, new RegExp(`^(?:\\./)?${file}:\\d+:[^]*mesage`, 'm'));
   });
@@ -47,6 +47,24 @@ for (const [language, file] of Object.entries(FILES)) {
     assert.deepEqual(globSync('coterie-build-*', { cwd: TMPDIR }), []);
   });
 }
+
+test('a compiler that lacks a cache, a release or a library gives Gradescope no score', {
+  skip: skipFor('go') || skipFor('java'),
+}, async (t) => {
+  const [go, java] = [await skeleton(t, 'rpc', 'go'), await skeleton(t, 'rpc', 'java')];
+  const assertNotGraded = async (directory, env, expected) => {
+    const { score, output } = JSON.parse((await coterie([...TEST, '--gradescope'], directory, env)).stdout);
+    assert.equal(score, undefined, output);
+    assert.match(output, expected);
+  };
+  await assertNotGraded(go, { GOCACHE: 'off' }, /'go' does not work on this machine/);
+  edit(join(go, 'go.mod'), 'go 1.23', 'go 1.999');
+  await assertNotGraded(go, { GOTOOLCHAIN: 'local' }, /requires go >= 1\.999/);
+  const offline = { MAVEN_OPTS: `-Dmaven.repo.local=${temporaryDirectory(t)}` };
+  mkdirSync(join(java, '.mvn'));
+  writeFileSync(join(java, '.mvn/maven.config'), '--offline');
+  await assertNotGraded(java, { ...offline, XDG_CACHE_HOME: temporaryDirectory(t) }, /'mvn' cannot build/);
+});
 
 wideTest('Maven is needed for the first build in Java, and not afterwards', { skip: skipFor('java') }, async (t) => {
   const [directory, PATH, XDG_CACHE_HOME] = [

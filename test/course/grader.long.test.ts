@@ -142,5 +142,6 @@ test("a mistake in a test's code is the lab's error, and not the student's", asy
     const { code, stdout } = await coterie(['lab', 'test', '--lab', file, '--gradescope'], directory);
     assert.equal(code, 2);
     assert.match(JSON.parse(stdout).output, expected);
+    assert.equal(JSON.parse(stdout).score, undefined);
   }
 });

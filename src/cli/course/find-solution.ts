@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs';
+import { accessSync, constants, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { buildSolution, type Executable, uncompiled } from '../../lab/course/build.ts';
 import type { Lab } from '../../lab/course/lab.ts';
@@ -18,6 +18,8 @@ interface Solution {
 export async function findSolution(given: Arguments, directory: string): Promise<Solution> {
   if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new UsageError(`'${directory}' is not a directory: name the one that 'lab new' created`);
+  // Otherwise a directory of another user would look like a submission without files.
+  accessSync(directory, constants.X_OK);
   // A grader names the lab, and then nothing in the student's lab.json counts.
   const named = given.text('lab');
   const manifest = named === undefined ? readManifest(directory) : null;

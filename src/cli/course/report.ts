@@ -1,7 +1,8 @@
 /** Formats the results of `lab test` for students, for graders' scripts and for Gradescope. */
+import { errorMessage } from '../../kernel/realms.ts';
 import { printable } from '../../kernel/text/printable.ts';
 import type { TestResult } from '../../lab/course/grade.ts';
-import type { Lab } from '../../lab/course/lab.ts';
+import { type Lab, SubmissionError } from '../../lab/course/lab.ts';
 import { describeMeasurement } from '../../lab/course/measurement.ts';
 import { scoreOf } from '../../lab/course/score.ts';
 import { counted, grouped } from '../../runtimes/check/describe.ts';
@@ -120,4 +121,13 @@ export function resultsToGradescope(report: Report): object {
     visibility: 'visible',
   }));
   return { score: scoreOf(lab, results).points, output: describeScore(report).trimEnd(), tests };
+}
+
+const NOT_GRADED =
+  'NOT GRADED: the grader could not run, so this submission has no score. Please show this message to the course staff.';
+
+/** Only an error that is known to be the student's gets a score. Any other must not enter the gradebook as a result. */
+export function errorToGradescope(error: unknown): object {
+  if (error instanceof SubmissionError) return { score: 0, output: error.message, tests: [] };
+  return { output: `${NOT_GRADED}\n\n${errorMessage(error)}` };
 }

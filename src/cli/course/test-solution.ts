@@ -6,7 +6,7 @@ import { nearest } from '../../kernel/text/nearest.ts';
 import { argumentWords, flagWords, shellLine } from '../../kernel/text/shell.ts';
 import { formatTrace } from '../../kernel/traces/trace.ts';
 import { gradeTest, type TestResult } from '../../lab/course/grade.ts';
-import { type Lab, LabError, type LabTest } from '../../lab/course/lab.ts';
+import type { Lab, LabTest } from '../../lab/course/lab.ts';
 import { FAILURES_DIRECTORY } from '../../lab/course/workspace.ts';
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import type { Arguments } from '../arguments.ts';
@@ -20,6 +20,7 @@ import {
   describeFailure,
   describeResult,
   describeScore,
+  errorToGradescope,
   resultsToGradescope,
   resultsToJson,
   type SavedResult,
@@ -34,8 +35,7 @@ export async function testSolution(given: Arguments, terminal: Terminal): Promis
   } catch (error) {
     terminal.progress(null);
     // Gradescope shows a student nothing but the results file.
-    if (given.has('gradescope') && error instanceof LabError)
-      await terminal.write(toJsonLine({ score: 0, output: error.message, tests: [] }));
+    if (given.has('gradescope')) await terminal.write(toJsonLine(errorToGradescope(error)));
     throw error;
   }
 }

@@ -1,14 +1,24 @@
 /** Turns a solution's directory into the command that runs it. Go and Java are compiled first. */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { stripVTControlCharacters } from 'node:util';
-import { printableLines } from '../../kernel/text/printable.ts';
+import { fileURLToPath } from 'node:url';
 import { withoutText } from '../source-text.ts';
-import { LabError } from './lab.ts';
-import { type Language, TOOLCHAINS } from './workspace.ts';
+import { buildWith, requireTool } from './build-tools.ts';
+import { LabError, SubmissionError } from './lab.ts';
+import { courseFile, type Language, TOOLCHAINS } from './workspace.ts';
 
 /** Disposing removes what was compiled. */
 export interface Executable extends Disposable {
@@ -18,18 +28,20 @@ export interface Executable extends Disposable {
   readonly restartLine?: string;
 }
 
-const JDK = 'a JDK 17 or later';
-const PACKAGES = { go: 'Go 1.23 or later', javac: JDK, java: JDK, mvn: 'Maven' };
 const LIST_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath';
 /** A grade is too short to gain from the JVM's optimizing compiler. */
 const QUICK_START = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePerfData'];
 /** The JVM's own warnings would go to stdout, which carries the protocol. */
 const LOG_TO_STDERR = ['-Xlog:disable', '-Xlog:all=warning:stderr'];
 
-/** The message has a tool's output, whose lines must stay as they are. */
-class BuildError extends LabError {
-  readonly isVerbatim = true;
-}
+const PYTHON_VERSION_CHECK =
+  "import sys; sys.exit('this is Python ' + sys.version if sys.version_info < (3, 8) else 0)";
+/** Go's messages about a library or a newer toolchain that the machine does not have, and cannot get. */
+const GO_DOWNLOAD_FAILURE =
+  /^go: download go|requires go >= |module lookup disabled|: (?:Get|reading) "?(?:https?|file):\/\//m;
+const MAVEN_POM_ERROR = /ProjectBuildingException/;
+/** Its other exit codes report a problem of its own, such as an unsupported release. */
+const JAVAC_SOURCE_ERROR = 1;
 
 export function uncompiled(command: Executable['command']): Executable {
   return { command, [Symbol.dispose]() {} };
@@ -37,18 +49,20 @@ export function uncompiled(command: Executable['command']): Executable {
 
 /**
  * Compiles into a new temporary directory, because a submission may be read-only, or come with outdated binaries.
- * @throws LabError if a tool is missing, or the solution does not compile
+ * @throws SubmissionError if a file is missing, or the solution does not compile
+ * @throws LabError if a tool or a library is missing, or does not work
  */
 export function buildSolution(directory: string, language: Language): Executable {
   if (language === 'other')
     throw new LabError('a solution in another language needs the command that runs it: add --exec COMMAND');
   const { marker } = TOOLCHAINS[language];
   if (!existsSync(join(directory, marker)))
-    throw new LabError(
+    throw new SubmissionError(
       `${join(directory, marker)} does not exist: restore it, or name your program with --exec COMMAND`,
     );
-  if (language === 'typescript') return uncompiled([process.execPath, '--disable-warning=ExperimentalWarning', marker]);
-  if (language === 'python') return uncompiled([process.platform === 'win32' ? 'python' : 'python3', '-B', marker]);
+  accessSync(join(directory, marker), constants.R_OK);
+  if (language === 'typescript') return uncompiled([...nodeCommand(), marker]);
+  if (language === 'python') return uncompiled([...pythonCommand(directory), marker]);
   const output = mkdtempSync(resolve(tmpdir(), 'coterie-build-'));
   // No signal handler can run during a grade, so after Ctrl-C a shell removes the directory, when its input ends.
   const watcher = spawn('/bin/sh', ['-c', 'read line; rm -rf "$0"', output], {
@@ -69,22 +83,44 @@ export function buildSolution(directory: string, language: Language): Executable
   }
 }
 
+function nodeCommand(): string[] {
+  if (!process.features.typescript)
+    throw new LabError(`${process.execPath} cannot run TypeScript: install Node 22.18 or later, with type stripping`);
+  return [process.execPath, '--disable-warning=ExperimentalWarning'];
+}
+
+function pythonCommand(directory: string): string[] {
+  const python = process.platform === 'win32' ? 'python' : 'python3';
+  requireTool(python, ['-c', PYTHON_VERSION_CHECK], directory);
+  return [python, '-B'];
+}
+
 function buildGo(directory: string, output: string): string[] {
   const program = join(output, 'solution.exe');
-  runTool('go', ['build', '-buildvcs=false', '-buildmode=exe', '-o', program, '.'], directory);
+  const build = ['build', '-buildvcs=false'];
+  buildWith('go', [...build, '-buildmode=exe', '-o', program, '.'], directory, ({ text }) => {
+    // Go has one exit code for all failures. If it cannot build our own copy of the library either, it is broken.
+    requireTool('go', [...build, './coterie'], fileURLToPath(courseFile('common/go')));
+    return !GO_DOWNLOAD_FAILURE.test(text);
+  });
   // The library finds goroutines, but this one would start only after a test in virtual time is over.
   for (const file of globSync('**/*.go', { cwd: directory, exclude: ['vendor', '**/*_test.go'] })) {
     const lines = withoutText(readFileSync(join(directory, file), 'utf8')).split('\n');
     const line = lines.findIndex((code) => /\btime\.AfterFunc\(/.test(code)) + 1;
     if (line > 0)
-      throw new LabError(`${file}:${line}: time.AfterFunc would run after its handler has returned: use node.SetTimer`);
+      throw new SubmissionError(
+        `${file}:${line}: time.AfterFunc would run after its handler has returned: use node.SetTimer`,
+      );
   }
   return [program];
 }
 
 /** Calls javac directly, which spares Maven's start, and prints its errors with their source lines. */
 function buildJava(directory: string, output: string): string[] {
-  runTool('javac', ['-J-version'], directory);
+  requireTool('javac', ['-J-version'], directory);
+  const sources = globSync('src/main/java/**/*.java', { cwd: directory }).sort();
+  const noSolution = `${directory} must have the class Solution, without a package, in src/main/java/Solution.java`;
+  if (sources.length === 0) throw new SubmissionError(noSolution);
   const pom = readFileSync(join(directory, 'pom.xml'), 'utf8');
   const classpath = `${output}${delimiter}${mavenClasspath(directory, pom, output)}`;
   const [, release] = /<maven\.compiler\.release>\s*(\d+)/.exec(pom) ?? [];
@@ -95,12 +131,14 @@ function buildJava(directory: string, output: string): string[] {
     '-XDstringConcat=inline',
     ...['-g', '-encoding', 'UTF-8', '-cp', classpath, '-d', output],
   ];
-  runTool('javac', [...flags, ...globSync('src/main/java/**/*.java', { cwd: directory }).sort()], directory);
-  if (!existsSync(join(output, 'Solution.class')))
-    throw new LabError(`${directory} must have the class Solution, without a package, in src/main/java/Solution.java`);
+  buildWith('javac', [...flags, ...sources], directory, ({ status }) => status === JAVAC_SOURCE_ERROR);
+  if (!existsSync(join(output, 'Solution.class'))) throw new SubmissionError(noSolution);
   // Java 17 would generate code for each reflective constructor, again after each restart.
   const reflection = '-Dsun.reflect.inflationThreshold=2147483647';
-  return ['java', ...QUICK_START, ...LOG_TO_STDERR, reflection, '-ea', '-cp', classpath, 'coterie.Coterie'];
+  const words = [...QUICK_START, ...LOG_TO_STDERR, reflection, '-ea', '-cp', classpath, 'coterie.Coterie'];
+  // A JVM that is older than javac, or cannot reserve its memory, would look like a solution that exits.
+  requireTool('java', ['--dry-run', ...words], directory);
+  return ['java', ...words];
 }
 
 /** Maven runs once for each content of `pom.xml`, so later builds are quick, and need no network. */
@@ -110,7 +148,8 @@ function mavenClasspath(directory: string, pom: string, output: string): string 
   const cached = existsSync(cache) ? readFileSync(cache, 'utf8') : '';
   if (cached.split(delimiter).every((jar) => jar.endsWith('.jar') && existsSync(jar))) return cached;
   const file = join(output, 'classpath');
-  runTool('mvn', ['--batch-mode', '--quiet', LIST_DEPENDENCIES, `-Dmdep.outputFile=${file}`], directory);
+  const words = ['--batch-mode', '--quiet', LIST_DEPENDENCIES, `-Dmdep.outputFile=${file}`];
+  buildWith('mvn', words, directory, ({ text }) => MAVEN_POM_ERROR.test(text));
   const classpath = readFileSync(file, 'utf8');
   try {
     mkdirSync(dirname(cache), { recursive: true });
@@ -119,14 +158,4 @@ function mavenClasspath(directory: string, pom: string, output: string): string 
     // With a read-only home directory, Maven runs every time.
   }
   return classpath;
-}
-
-function runTool(tool: keyof typeof PACKAGES, words: readonly string[], cwd: string): void {
-  const { error, status, stdout, stderr } = spawnSync(tool, words, { cwd, encoding: 'utf8', maxBuffer: 1 << 26 });
-  if (error !== undefined)
-    throw new LabError(`cannot run '${tool}' (${error.message}): install ${PACKAGES[tool]}, and put it on the PATH`);
-  const text = stripVTControlCharacters(stdout + stderr)
-    .replaceAll('\t', ' '.repeat(8))
-    .trimEnd();
-  if (status !== 0) throw new BuildError(`'${tool}' cannot build the solution in ${cwd}:\n${printableLines(text)}`);
 }

@@ -4,7 +4,7 @@ import { App } from './application.ts';
 import { describeCounterexample } from './counterexample.ts';
 import { locateFailure, queriesIn, withExplanation } from './explanation.ts';
 import { faultPointRuns } from './fault-points/runs.ts';
-import { APP, type Lab, type LabTest } from './lab.ts';
+import { APP, type Lab, LabError, type LabTest } from './lab.ts';
 import { keepHighest, type Measurement } from './measurement.ts';
 import { withoutRepeatedEnd } from './repeated-steps.ts';
 import { type FailedRun, isFailed, runTest, traceOf } from './run.ts';
@@ -47,6 +47,9 @@ export interface GradeOptions {
 export function gradeTest(lab: Lab, test: LabTest, program: Program, options: GradeOptions = {}): TestResult {
   const { failed, ...totals } = runSeeds(lab, test, program, options);
   if (failed === null) return { ...totals, failure: null };
+  const { cause } = failed.failure;
+  // The machine may lack the program's interpreter, which is no verdict on the solution.
+  if (cause instanceof ProgramError && cause.code === 'spawn') throw new LabError(cause.message, { cause });
   options.onProgress?.(`${test.name}: run ${totals.seeds} fails; shrinking`);
   const smallest = shrink(failed, (plan) => runTest(lab, test, program, plan));
   return { ...totals, failure: { ...counterexampleOf(lab, test, program, failed, smallest), run: totals.seeds } };

@@ -84,11 +84,14 @@ export interface LabTest {
 /** The address from which requests come, and to which replies go: the application that uses the solution. */
 export const APP = 'app';
 
-/** A lab, or the directory of a solution, cannot be used. The solution's code is not at fault. */
+/** Nothing can be graded. Unless it is a `SubmissionError`, the cause may be the lab or the machine. */
 export class LabError extends Error {
   override readonly name = 'LabError';
   readonly code = 'invalidArgument';
 }
+
+/** The files that a student has handed in are incomplete, or do not compile. This earns a score of 0. */
+export class SubmissionError extends LabError {}
 
 /** The solution violates a requirement. Throwing it ends the run. */
 export class TestFailure extends Error {

@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { errorMessage } from '../../kernel/realms.ts';
 import { withoutByteOrderMark } from '../../kernel/text/text-file.ts';
-import { type Lab, LabError, type TextSource } from './lab.ts';
+import { type Lab, LabError, SubmissionError, type TextSource } from './lab.ts';
 
 export const LANGUAGES = ['typescript', 'python', 'go', 'java', 'other'] as const;
 export type Language = (typeof LANGUAGES)[number];
@@ -117,15 +117,18 @@ export function readManifest(directory: string): Manifest | null {
   try {
     fields = { ...JSON.parse(withoutByteOrderMark(readFileSync(file, 'utf8'))) };
   } catch (cause) {
-    throw new LabError(`${expected}: ${errorMessage(cause)}`, { cause });
+    throw new SubmissionError(`${expected}: ${errorMessage(cause)}`, { cause });
   }
   const { lab, language: given, ...others } = fields;
   const language = LANGUAGES.find((known) => known === given);
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
-    throw new LabError(`${file} has the unknown field '${unknown}': remove it. A command is given with --exec COMMAND`);
-  if (typeof lab !== 'string') throw new LabError(`${expected}: "lab" is ${JSON.stringify(lab) ?? 'missing'}`);
-  if (language === undefined) throw new LabError(`${expected}: "language" is ${JSON.stringify(given) ?? 'missing'}`);
+    throw new SubmissionError(
+      `${file} has the unknown field '${unknown}': remove it. A command is given with --exec COMMAND`,
+    );
+  if (typeof lab !== 'string') throw new SubmissionError(`${expected}: "lab" is ${JSON.stringify(lab) ?? 'missing'}`);
+  if (language === undefined)
+    throw new SubmissionError(`${expected}: "language" is ${JSON.stringify(given) ?? 'missing'}`);
   return { lab, language };
 }
 
@@ -136,7 +139,7 @@ export function detectLanguage(directory: string): Language {
   const scripts = (['typescript', 'python'] as const).filter(has);
   const [language, other] = scripts.length > 0 ? scripts : (['go', 'java'] as const).filter(has);
   if (language !== undefined && other === undefined) return language;
-  throw new LabError(
+  throw new SubmissionError(
     `${directory} must contain exactly one of solution.ts, solution.py, go.mod and pom.xml; for another program, add --exec COMMAND`,
   );
 }

@@ -81,7 +81,11 @@ const test: Command = {
   arguments: [],
   more: 'DIRECTORY',
   flags: {
-    only: { value: 'TESTS', help: 'Run only these tests, separated by commas' },
+    only: {
+      value: 'TESTS',
+      isRepeatable: true,
+      help: 'Run only these tests: separate them by commas, or repeat the flag',
+    },
     seed: { value: 'N', help: "Derive other schedules, keys, values and nodes' parts from this number" },
     'safety-cap': { value: 'POINTS', help: 'The highest grade after a safety failure, such as a lost write' },
     logs: { help: 'Show what the solution writes to stderr' },
@@ -94,7 +98,7 @@ const test: Command = {
 DIRECTORY defaults to the working directory. The trace of each failed test is saved in its folder 'failures'.
 The solution runs with your permissions: grade other people's code in a container (see docs/lab/course.md).
 
-Exit codes: 0 all tests pass, 1 a test fails, 2 usage error, or a solution in Go or Java that does not compile.
+Exit codes: 0 all tests pass, 1 a test fails, 2 usage error, a missing tool, or a solution that does not compile.
 
 Example:
 
