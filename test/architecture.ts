@@ -299,7 +299,9 @@ const IMPORT_RULES: readonly ImportRule[] = [
   {
     from: ['src/studio/'],
     to: ['src/lab/course/'],
-    exceptTo: ['cluster', 'explanation', 'history', 'lab', 'traced-history'].map((name) => `src/lab/course/${name}.ts`),
+    exceptTo: ['cluster', 'explanation', 'history', 'lab', 'repeated-steps', 'traced-history'].map(
+      (name) => `src/lab/course/${name}.ts`,
+    ),
     reason: 'the rest of the course needs Node',
   },
   {

@@ -91,7 +91,7 @@ test('a failed Python solution is debugged with the command that lab test prints
   await page.getByText('The solution has changed since this trace was saved').waitFor();
   await page.keyboard.press('Home');
   await check.click();
-  await notice.getByText('No violation in any of').waitFor();
+  await notice.getByText('The edited solution has no wrong reply in any of').waitFor();
 
   writeFileSync(file, source.replace(EXECUTES_RETRIES, 'if body["missing"]:'));
   await page.reload();
@@ -100,6 +100,47 @@ test('a failed Python solution is debugged with the command that lab test prints
   await choose(/^server receives .* from c1$/);
   await explanation.getByText("KeyError: 'missing'").waitFor();
   await page.locator('.source .handler').getByText('"missing"').waitFor();
+});
+
+test('in lab 2, the guilty step is three clicks from the failure', { skip }, async (t) => {
+  const installsLateTransfer = ["'transfer' && state.syncedView !== body.view", "'transfer'"] as const;
+  const directory = await solution(t, 'primary-backup', 'typescript', [installsLateTransfer]);
+  const [{ failure }] = (await grade(directory, '--only', 'late-messages')).tests;
+  const address = await startStudio(t, failure.studio.replace(/^.* studio /, '').split(' '), { cwd: directory });
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+  t.after(() => browser.close());
+  // In a window of this height, the list renders all of its rows.
+  const page = await browser.newPage({ viewport: { width: 1440, height: 2800 } });
+  page.setDefaultTimeout(PATIENCE_MS);
+  const [rows, current] = [page.locator('.steps li'), page.locator('.steps [aria-current]')];
+  const state = page.getByRole('region', { name: 'State' });
+
+  await page.goto(address);
+  const [, server = ''] = /result from (s\d)/.exec((await current.textContent()) ?? '') ?? [];
+  assert(Number(await rows.last().locator('.number').textContent()) > 500);
+  const rowCount = await rows.count();
+  assert(rowCount < 40, `${rowCount} rows`);
+  assert.equal(await page.getByText(/likely/).count(), 0);
+
+  await state.getByRole('tab', { name: server }).click();
+  await state.getByRole('button', { name: 'Parts of store' }).click();
+  await state.getByRole('button', { name: 'values', exact: true }).click();
+  await current.filter({ hasText: `${server} transfer` }).waitFor();
+  await state.locator('del').getByText('new;').first().waitFor();
+  await page.locator('.source .handler').getByText('state.store = body.store').waitFor();
+
+  // Another click goes further back, to the write that the late transfer has undone.
+  await state.getByRole('button', { name: 'values', exact: true }).click();
+  await current.filter({ hasText: `${server} forward` }).waitFor();
+
+  await rows.locator('.folded').first().click();
+  await rows.getByText('repeated steps').first().waitFor();
+  await page.getByLabel('Filter the steps').fill('views .isSynced');
+  await page
+    .locator('.filter output')
+    .getByText(/^[1-9]$/)
+    .waitFor();
+  await rows.filter({ hasText: 'views heartbeat' }).first().waitFor();
 });
 
 const COMPILED = [
@@ -129,6 +170,7 @@ for (const [language, correct, wrong, branch] of sample(COMPILED, ([each]) => ea
     await choose(/^server receives .* from c1$/);
     await waitForStep(/server.*call/);
     await page.locator('.source .handler').getByText(branch).waitFor();
+    assert.equal(await page.evaluate("getComputedStyle(document.querySelector('.source li')).tabSize"), '2');
     await check.click();
     await page.locator('.notice').getByText("'linearizability' is violated").waitFor();
 

@@ -4,9 +4,17 @@ import { printable } from '../../kernel/text/printable.ts';
 import type { MessageFate, Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import { counted } from '../../runtimes/check/describe.ts';
 import { describeStep } from '../scenarios/describe-trace.ts';
+import { SEARCH_NOTE } from './explanation.ts';
 import { APP } from './lab.ts';
-import { type FoldedStep, foldSteps, isFault, isRequestOrReply, kindOf, startOfWait } from './repeated-steps.ts';
-import { SEARCH_NOTE } from './run.ts';
+import {
+  type FoldedStep,
+  foldSteps,
+  isFault,
+  isRequestOrReply,
+  isRoutine,
+  kindOf,
+  startOfWait,
+} from './repeated-steps.ts';
 
 /** A run with at most this many steps is shown whole. */
 const STEPS_SHOWN = 45;
@@ -92,15 +100,6 @@ function lossesByKind(earlier: readonly FoldedStep[]): FoldedStep[] {
 
 function repetitions({ repetitions: count, lastAtMs }: FoldedStep): string[] {
   return count === 0 ? [] : [`${INDENT}(${counted(count, 'more time')}, until ${lastAtMs.toFixed(1)} ms)`];
-}
-
-/** Whether a step is a part of every boot, or only the consequence of a fault that is shown. */
-function isRoutine(step: TraceStep): boolean {
-  if ('process' in step) {
-    const isQuietStart = step.event.type === 'start' && step.effects.length === 0 && step.error === undefined;
-    return isQuietStart || step.event.type === 'recover';
-  }
-  return (step.type === 'boot' && step.at === 0) || step.type === 'delayed';
 }
 
 function headline({ index, step }: FoldedStep): string {

@@ -14,6 +14,9 @@ import {
 import { APP, type Body, type Lab, type LabTest, TestFailure } from './lab.ts';
 import { clientEventsOf, type TracedEvent, tracedOperations } from './traced-history.ts';
 
+/** The note in a trace that separates the simulated steps from those that the model checker found. */
+export const SEARCH_NOTE = 'model checking starts here';
+
 /** A failure with its place in a trace. Operations are named by the number of the step that has their request. */
 export interface LocatedFailure {
   readonly property: string;

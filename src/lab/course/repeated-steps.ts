@@ -1,7 +1,7 @@
-/** Finds the steps of a run that only repeat earlier ones, such as retries and heartbeats. */
+/** Finds the steps of a run that only repeat earlier ones, such as retries and heartbeats. The studio runs this file too. */
 
 import type { TraceStep } from '../../kernel/traces/trace.ts';
-import { counted, grouped } from '../../runtimes/check/describe.ts';
+import { counted, grouped } from '../../runtimes/check/counted.ts';
 import { describeStep } from '../scenarios/describe-trace.ts';
 import { APP } from './lab.ts';
 
@@ -20,6 +20,15 @@ export function isRequestOrReply(step: TraceStep): boolean {
 /** Whether a step is a crash, a boot, a change of links, or a fault that the network chose for one message. */
 export function isFault(step: TraceStep): boolean {
   return !('process' in step) && (!('reason' in step) || step.reason.startsWith('the network'));
+}
+
+/** Whether a step is a part of every boot, or only the consequence of a fault that is shown. */
+export function isRoutine(step: TraceStep): boolean {
+  if ('process' in step) {
+    const isQuietStart = step.event.type === 'start' && step.effects.length === 0 && step.error === undefined;
+    return isQuietStart || step.event.type === 'recover';
+  }
+  return (step.type === 'boot' && step.at === 0) || step.type === 'delayed';
 }
 
 /** Returns the index from which a run has no more requests, replies or faults. */

@@ -1,6 +1,7 @@
 import type { Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import type { Program } from '../external/index.ts';
 import type { Cluster } from './cluster.ts';
+import { SEARCH_NOTE } from './explanation.ts';
 import { describeFaultPoint, withFaultPointNote } from './fault-points/description.ts';
 import { type Lab, LabError, type LabTest, TestFailure } from './lab.ts';
 import { renamedCluster } from './renamed-cluster.ts';
@@ -60,9 +61,6 @@ function brokenTest({ name }: LabTest, cause: unknown): LabError {
   const why = cause instanceof LabError ? cause.message : cause instanceof Error ? cause.stack : String(cause);
   return new LabError(`the lab's test '${name}' is broken, so nothing was graded: ${why}`, { cause });
 }
-
-/** The note in a trace that separates the simulated steps from those that the model checker found. */
-export const SEARCH_NOTE = 'model checking starts here';
 
 /** The `options` in the header of a failed run's trace. Its `subject` names the lab and the test, and its `seed` the run. */
 interface LabTraceOptions {

@@ -8,7 +8,7 @@ import type { TraceStep } from '../../kernel/traces/trace.ts';
 import { APP } from '../../lab/course/lab.ts';
 import { counted } from '../../runtimes/check/counted.ts';
 import type { Budgets } from '../../runtimes/check/process/options.ts';
-import type { LabRun } from './lab-run.ts';
+import { type LabRun, PERMANENT } from './lab-run.ts';
 import type { NextEvents } from './next-events.ts';
 import type { RecordedNode, SearchRequest, Solution } from './solution.ts';
 
@@ -56,20 +56,22 @@ export async function* checkSolution(
   };
   const faults = [
     timers === Number.POSITIVE_INFINITY ? 'any number of timers' : counted(timers, 'timer'),
-    crashes === 0 ? 'no crash' : `${crashes} ${crashes === 1 ? 'crash' : 'crashes'} of ${crashing.join(', ')}`,
     counted(duplicates, 'duplicate'),
     ...(corruptions > 0 ? [counted(corruptions, 'corruption')] : []),
+    crashes === 0 ? 'no crash' : `${countedCrashes(crashes)} of ${crashing.join(', ')}`,
   ];
   const bounds = `Explored with ${counted(pending.length, 'further request')} of the recorded run, any loss or delay, and up to ${faults.join(', ')}. Only wrong replies and errors were searched for: run 'lab test' to check progress and costs.`;
+  const nothingIn = (extent: string): LabCheckOutcome => ({
+    type: 'nothing',
+    description: `${describeNothingFound(run, from, budgets, extent)} ${bounds}`,
+  });
 
   for (const limit of STATES) {
     for (const only of [...focus, null]) {
       const { states, steps } = await search({ states: limit }, only);
       if (steps !== null) return { type: 'found', steps };
-      if (only === null && states < limit) {
-        const all = `No violation in any of ${counted(states, 'state')} reachable from this step.`;
-        return { type: 'nothing', description: `${all} ${bounds}` };
-      }
+      if (only === null && states < limit)
+        return nothingIn(`any of ${counted(states, 'state')} reachable from this step`);
       yield explored;
     }
   }
@@ -78,8 +80,44 @@ export async function* checkSolution(
     if (steps !== null) return { type: 'found', steps };
     yield explored;
   }
-  const some = `No violation in the first ${counted(Math.max(...STATES), 'state')} or in ${counted(WALK_ROUNDS * WALKS.walks, 'random walk')}. The search stopped at its limit.`;
-  return { type: 'nothing', description: `${some} ${bounds}` };
+  const walks = counted(WALK_ROUNDS * WALKS.walks, 'random walk');
+  return nothingIn(`the first ${counted(Math.max(...STATES), 'state')} or in ${walks}, which is the search's limit`);
+}
+
+/** A search that finds nothing must not seem to refute the failure that its branch is known to have. */
+function describeNothingFound(run: LabRun, { branch, at }: NextEvents, budgets: Budgets, extent: string): string {
+  const failure = run.failureOf(branch);
+  if (failure === null) return `No violation in ${extent}.`;
+  const { property, step, shownStep } = failure;
+  const isSearchedFor = PERMANENT.includes(property);
+  const why = isSearchedFor
+    ? whyOutOfReach(branch.trace.steps.slice(at, step), budgets)
+    : 'The search does not look for this kind of failure.';
+  if (branch === run.recorded && run.requireSolution().warning !== null)
+    return `The edited solution has no wrong reply in ${extent}. That does not show that the recorded failure is fixed: run the test again. ${why}`;
+  return `'${property}' still fails at step ${shownStep.toLocaleString('en')} of this run. ${why} The search found no other failure in ${extent}.`;
+}
+
+/** @param steps  the steps from the start of the search to the known failure */
+function whyOutOfReach(steps: readonly TraceStep[], budgets: Budgets): string {
+  const { timers = Number.POSITIVE_INFINITY, crashes = 0, duplicates = 0, corruptions = 0 } = budgets;
+  const types = steps.map((step) => ('process' in step ? step.event.type : step.type));
+  const limits: readonly (readonly [type: string, budget: number, describe: (count: number) => string])[] = [
+    ['timer', timers, (count) => counted(count, 'timer')],
+    ['crash', crashes, countedCrashes],
+    ['duplicated', duplicates, (count) => counted(count, 'duplicate')],
+    ['corrupted', corruptions, (count) => counted(count, 'corruption')],
+  ];
+  const exceeded = limits.flatMap(([type, budget, describe]) => {
+    const used = types.filter((each) => each === type).length;
+    return used > budget ? `${describe(used)} (budget: ${budget})` : [];
+  });
+  const needs = exceeded.length > 0 ? exceeded.join(' and ') : counted(steps.length, 'step');
+  return `From here the run takes ${needs} to fail, so check from a later step, or raise the fault budget.`;
+}
+
+function countedCrashes(count: number): string {
+  return `${count} ${count === 1 ? 'crash' : 'crashes'}`;
 }
 
 function systemAt({ system }: LabRun, { state, scene }: NextEvents): Pick<SearchRequest, 'nodes' | 'inFlight'> {

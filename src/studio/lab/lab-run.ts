@@ -18,7 +18,7 @@ import { inputOf, isAtApplication, type NextEvent, NextEvents } from './next-eve
 import type { Solution } from './solution.ts';
 
 /** The failures that no later step can undo. Any other, such as a missed deadline, belongs to the recorded run only. */
-const PERMANENT = ['linearizability', 'interface', 'program'];
+export const PERMANENT: readonly string[] = ['linearizability', 'interface', 'program'];
 
 /**
  * A run that `lab test` saved. Its states come from the trace, so viewing it executes nothing. With a `solution`, it

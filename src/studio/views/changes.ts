@@ -3,7 +3,7 @@ import { print } from '../../kernel/data/print.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
 import { Replay } from '../../kernel/traces/replay.ts';
 import type { Trace } from '../../kernel/traces/trace.ts';
-import { ABSENT, partAt } from './state-parts.ts';
+import { ABSENT, fieldsOf, partAt } from './state-parts.ts';
 
 /** A new value of a field in a process's state. */
 export interface Change {
@@ -26,8 +26,11 @@ export function changesOf(
   for (const [index, step] of trace.steps.entries()) {
     replay.take(step);
     if (!('process' in step)) continue;
-    const part = partAt(replay.process(step.process), path);
-    if (part === ABSENT) continue;
+    const part = partAt(fieldsOf(replay.process(step.process)), path);
+    if (part === ABSENT) {
+      values.delete(step.process);
+      continue;
+    }
     const value = typeof part === 'number' ? part : print(part);
     if (values.get(step.process) === value) continue;
     values.set(step.process, value);

@@ -3,7 +3,6 @@ import { diff } from '../../kernel/data/diff.ts';
 import { print } from '../../kernel/data/print.ts';
 import { NondeterminismError } from '../../kernel/determinism/error.ts';
 import { guarded } from '../../kernel/determinism/guard.ts';
-import type { AnyProcess } from '../../kernel/process.ts';
 import type { TraceStep } from '../../kernel/traces/trace.ts';
 import { describeStep } from '../../lab/scenarios/describe-trace.ts';
 import { TracedWorld } from '../../lab/scenarios/traced-world.ts';
@@ -11,6 +10,7 @@ import { describeChange } from '../../runtimes/check/describe-change.ts';
 import { chosenValues, type Scene } from '../runs/player.ts';
 import type { Moment, NodeMoment, ProcessMoment, PropertyMoment } from '../runs/run.ts';
 import type { StudioSpec } from '../runs/system.ts';
+import { fieldsOf } from './state-parts.ts';
 
 /** Maximum number of state changes in a step's one-line summary. The details list all changes. */
 const CHANGES_MAX = 2;
@@ -28,8 +28,8 @@ export function describeMoment(
 ): Pick<Moment, 'sentence' | 'chosen' | 'details'> {
   const title = titleOf(step, at);
   if (step === undefined || !('process' in step)) return { sentence: title, details: [] };
-  const earlier = before.replay.process(step.process);
-  const changes = diff(earlier, now.replay.process(step.process)).map(describeChange);
+  const earlier = fieldsOf(before.replay.process(step.process));
+  const changes = diff(earlier, fieldsOf(now.replay.process(step.process))).map(describeChange);
   const first = changes.slice(0, CHANGES_MAX).join(', ');
   const { details } = describeStep(
     step,
@@ -44,8 +44,8 @@ export function nodeMoment(node: NodeId, before: Scene, now: Scene): NodeMoment 
   return {
     node,
     isUp: processes.length > 0,
-    processes: processes.map(([at, state]): ProcessMoment => {
-      const earlier: AnyProcess | undefined = before.replay.process(at);
+    processes: processes.map(([at, process]): ProcessMoment => {
+      const [earlier, state] = [fieldsOf(before.replay.process(at)), fieldsOf(process)];
       const isChanged = earlier !== undefined && earlier !== state && diff(earlier, state).length > 0;
       return { name: processOf(at), state, before: isChanged ? earlier : null };
     }),

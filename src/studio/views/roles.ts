@@ -7,7 +7,8 @@ import type { Run } from '../runs/run.ts';
  * the field's value to the label to show, or to null for no label.
  */
 const FIELDS: Readonly<Record<string, (value: number | string) => string | null>> = {
-  role: (value) => (value === '"follower"' ? null : String(value).replaceAll('"', '')),
+  // A number, such as a constant in Go, would mean nothing as a label.
+  role: (value) => (typeof value === 'number' || /^"follower"$/i.test(value) ? null : value.replaceAll('"', '')),
   isInside: (value) => (value === 'true' ? 'inside' : null),
   isLeader: (value) => (value === 'true' ? 'leader' : null),
   leads: (value) => (value === 'true' ? 'leader' : null),

@@ -1,4 +1,15 @@
 import { print } from '../../kernel/data/print.ts';
+import { isRecord } from '../../kernel/is-object.ts';
+import { RecordedProcess } from '../../kernel/traces/recorded-state.ts';
+
+/** The fields of a process that runs an external program, once it has started. */
+const EXTERNAL_FIELDS = ['state', 'exactState'];
+
+/** Returns the fields that the author of a process has written. For an external program, those are inside `state`. */
+export function fieldsOf<T>(process: T): T | object {
+  if (!(process instanceof RecordedProcess && 'state' in process && isRecord(process.state))) return process;
+  return Object.keys(process).every((name) => EXTERNAL_FIELDS.includes(name)) ? process.state : process;
+}
 
 /** Returns a value's children as name-value pairs: object fields, array elements, map entries or set members. */
 export function partsOf(value: unknown): readonly (readonly [string, unknown])[] {

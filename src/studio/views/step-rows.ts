@@ -6,10 +6,7 @@ import type { ProcessStep, TraceStep } from '../../kernel/traces/trace.ts';
 import type { Run } from '../runs/run.ts';
 import { StepKind } from './timeline.ts';
 
-/**
- * A row of the step list: one step, or a folded group of consecutive local steps (no message sent or received) of one
- * node.
- */
+/** A row of the step list: one step, or a folded group of consecutive steps. */
 export interface StepRow {
   /** The row's first step, counted from 1 like `Run.at`. */
   readonly at: number;
@@ -22,7 +19,8 @@ const FOLDED_MIN = 3;
 const STARTS: readonly StepKind[] = [StepKind.boot, StepKind.start, StepKind.recover];
 
 /**
- * Returns the rows of the step list, folding the initial startup and runs of local steps.
+ * Returns the rows of the step list, folding the initial startup and runs of local steps of one node, which send and
+ * receive no message.
  * @param unfolded  the first steps of the groups that the user has expanded
  */
 export function foldedRows({ timeline }: Pick<Run, 'timeline'>, unfolded: ReadonlySet<number>): readonly StepRow[] {
@@ -83,7 +81,13 @@ export function filteredRows(run: Searched, filter: string): readonly StepRow[] 
 }
 
 function changedIn(run: Searched, field: string): ReadonlySet<number> {
-  return new Set(run.changes(field.slice(1).split('.')).map(({ at }) => at));
+  const steps = new Set(run.changes(field.slice(1).split('.')).map(({ at }) => at));
+  // A trace with recorded states lists each step's changes, so a nested field is cheap to find by its name alone.
+  for (const [index, step] of run.branch.trace.steps.entries()) {
+    if ('process' in step && step.updates?.some(([path]) => `.${path.join('.')}.`.includes(`${field}.`)))
+      steps.add(index + 1);
+  }
+  return steps;
 }
 
 /**

@@ -13,6 +13,8 @@ export interface Command {
   readonly run: () => void;
   /** Why the command is not available in this run. Its key then shows this text. */
   readonly whyDisabled?: string;
+  /** Whether the command has no button and no key, because it cannot work in any run of this kind. */
+  readonly isHidden?: boolean;
 }
 
 export type CommandName =
@@ -59,11 +61,9 @@ export interface PageActions {
 
 /** Number of actions that "Run randomly" executes. */
 const RANDOM_STEPS = 20;
-const NO_ODDS_IN_LABS = 'Not available in a lab: it needs more random runs than a solution can execute while you wait.';
 
 export function commandsOf(session: Session, page: PageActions): Commands {
   const { whyNotExecuted } = session.run;
-  const whyNoOdds = whyNotExecuted ?? (session.run instanceof LabRun ? NO_ODDS_IN_LABS : null);
   const unless = (why: string | null, run: () => void): Pick<Command, 'run' | 'whyDisabled'> => {
     if (why === null) return { run };
     const explain = (): void => {
@@ -137,7 +137,9 @@ export function commandsOf(session: Session, page: PageActions): Commands {
       key: 'l',
       description: 'Find the step that made the violation likely',
       sign: 'odds',
-      ...unless(whyNoOdds, page.odds),
+      ...unless(whyNotExecuted, page.odds),
+      // It needs more random runs than a lab's solution can execute while the user waits.
+      isHidden: session.run instanceof LabRun,
     },
     compare: {
       key: 'c',
@@ -176,6 +178,10 @@ export function commandsOf(session: Session, page: PageActions): Commands {
   };
 }
 
+function offered(commands: Commands): readonly Command[] {
+  return Object.values(commands).filter(({ isHidden }) => isHidden !== true);
+}
+
 /** Runs the command bound to a key, unless a modifier is held or the focus is in a form field or dialog. */
 export function onKey(event: KeyboardEvent, commands: Commands): void {
   if (event.ctrlKey || event.metaKey || event.altKey) return;
@@ -184,7 +190,7 @@ export function onKey(event: KeyboardEvent, commands: Commands): void {
   // Let Space activate the focused button.
   if (event.key === ' ' && target instanceof HTMLButtonElement) return;
   const key = event.shiftKey && event.key.startsWith('Arrow') ? `Shift+${event.key}` : event.key;
-  const command = Object.values(commands).find((each) => each.key === key);
+  const command = offered(commands).find((each) => each.key === key);
   if (command === undefined) return;
   event.preventDefault();
   command.run();
@@ -212,7 +218,8 @@ interface CommandButtonProps {
   readonly isHighlighted?: boolean;
 }
 
-export function CommandButton({ command, label, isHighlighted = false }: CommandButtonProps): VNode {
+export function CommandButton({ command, label, isHighlighted = false }: CommandButtonProps): VNode | null {
+  if (command.isHidden === true) return null;
   const { description, run, whyDisabled } = command;
   const title = whyDisabled ?? `${description} (${keyOf(command)})`;
   return html`<button type="button" class=${`${label === undefined ? 'icon' : ''} ${isHighlighted ? 'called' : ''}`} title=${title} aria-label=${label ?? description} disabled=${whyDisabled !== undefined} onClick=${run}>
@@ -223,6 +230,6 @@ export function CommandButton({ command, label, isHighlighted = false }: Command
 export function KeyList({ commands }: { readonly commands: Commands }): VNode {
   return html`<dialog id="keys" aria-label="Keyboard shortcuts">
     <form method="dialog"><h2>Keyboard shortcuts</h2><button class="icon" aria-label="Close">${icon('crash')}</button></form>
-    <dl>${Object.values(commands).map((each) => html`<div><dt><kbd>${keyOf(each)}</kbd></dt><dd>${each.description}</dd></div>`)}</dl>
+    <dl>${offered(commands).map((each) => html`<div><dt><kbd>${keyOf(each)}</kbd></dt><dd>${each.description}</dd></div>`)}</dl>
   </dialog>`;
 }

@@ -10,28 +10,31 @@ import { follow } from '../../open.ts';
 import { goToLinked, isFault } from '../../position.ts';
 import { linkedPosition, type RunLink } from '../../run-link.ts';
 import type { Branch, Choice, Moment, Run, Violation } from '../../runs/run.ts';
+import type { Change } from '../../views/changes.ts';
 import { rolesIn } from '../../views/roles.ts';
 import type { Timeline } from '../../views/timeline.ts';
 import { timestampsOf } from '../../views/timestamps.ts';
 import type { Diagram } from '../graphics/diagram.ts';
 import type { Notice } from './notices.ts';
 
-/** A state field that the user chose to plot in the diagram, identified by its path in a process's state. */
-export interface Watched {
+/** A state field, identified by its path in a process's state. */
+export interface Field {
   readonly node: NodeId;
   readonly process: string;
   readonly path: readonly string[];
 }
 
-export function nameOf({ node, process, path }: Watched): string {
+export function nameOf({ node, process, path }: Field): string {
   return [node, process, ...path].filter((part) => part !== '').join('.');
 }
 
 /** Collects a watched field's changes over the run, for its plot in the diagram. */
-function lineOf(run: Run, field: Watched): NonNullable<Annotations['watched']>[number] {
-  const { node, process, path } = field;
-  const changes = run.changes(path).filter((each) => each.process === address(node, process));
-  return { node, name: path.join('.'), changes };
+function lineOf(run: Run, field: Field): NonNullable<Annotations['watched']>[number] {
+  return { node: field.node, name: field.path.join('.'), changes: changesOfField(run, field) };
+}
+
+function changesOfField(run: Run, { node, process, path }: Field): readonly Change[] {
+  return run.changes(path).filter((each) => each.process === address(node, process));
 }
 
 /** A notice appears if the solution takes longer than this. */
@@ -60,7 +63,7 @@ export class Session {
   readonly node: Signal<NodeId>;
   readonly areAllNodesShown: Signal<boolean> = signal(false);
   readonly filter: Signal<string> = signal('');
-  readonly watched: Signal<readonly Watched[]> = signal([]);
+  readonly watched: Signal<readonly Field[]> = signal([]);
   readonly order: Signal<Order> = signal('step');
   /** The space-time diagram, or null until its canvas is mounted. */
   readonly diagram: Signal<Diagram | null> = signal(null);
@@ -247,6 +250,13 @@ export class Session {
     this.#seek(1, (row) => cause[row] === here);
   }
 
+  /** Goes to the last step before this one that changed a field, so that repeating it walks through the field's history. */
+  toLastChange(field: Field): void {
+    const change = changesOfField(this.run, field).findLast(({ at }) => at < this.run.at);
+    if (change === undefined) this.notice.value = { text: `No earlier step has changed ${nameOf(field)}.` };
+    else this.goTo(change.at);
+  }
+
   /** Goes to the previous or next fault or violation. */
   toNotable(by: -1 | 1): void {
     const { steps } = this.run.branch.trace;
@@ -264,13 +274,13 @@ export class Session {
     }, 700);
   }
 
-  watch(field: Watched): void {
-    const isIt = (each: Watched): boolean => nameOf(each) === nameOf(field);
+  watch(field: Field): void {
+    const isIt = (each: Field): boolean => nameOf(each) === nameOf(field);
     const { value } = this.watched;
     this.watched.value = value.some(isIt) ? value.filter((each) => !isIt(each)) : [...value, field];
   }
 
-  isWatched(field: Watched): boolean {
+  isWatched(field: Field): boolean {
     return this.watched.value.some((each) => nameOf(each) === nameOf(field));
   }
 

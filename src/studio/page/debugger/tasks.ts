@@ -27,8 +27,13 @@ export async function check(session: Session): Promise<void> {
       });
     };
     const canAddFaults = STUDIO_FAULTS.some((kind) => !budgets[kind]);
+    const verdict = describeNothingFound(result, ' reachable from this step');
+    const known = branch.violations.find((violation) => violation.at > at);
     session.notice.value = {
-      text: describeNothingFound(result, ' reachable from this step'),
+      text:
+        known === undefined
+          ? verdict
+          : `'${known.property}' is still violated at step ${session.numberOf(known.at, branch)} of this run, which is beyond the search's bounds. Within them: ${verdict}`,
       ...(canAddFaults && { link: { label: 'Check with more faults', follow } }),
     };
     return;

@@ -12,6 +12,8 @@ import type { Session } from '../debugger/session.ts';
 
 /** Number of lines that stay visible above the highlighted code. */
 const CONTEXT_LINES = 2;
+/** Go is indented with tabs, and the panel is narrow. */
+const TAB_SIZE = 2;
 
 /** The protocol's source, with the handler of the current step highlighted. */
 export function Source({ session }: { readonly session: Session }): VNode {
@@ -113,7 +115,7 @@ function Lines({ file, method }: { readonly file: SourceFile; readonly method: E
   const lines = useMemo(
     () =>
       tokenize(file).map((tokens) => ({
-        indent: tokens[0]?.text.match(/^ */)?.[0].length ?? 0,
+        indent: tokens[0]?.text.match(/^\s*/)?.[0].replaceAll('\t', ' '.repeat(TAB_SIZE)).length ?? 0,
         content: tokens.map(({ kind, text }) => (kind === 'plain' ? text : html`<span class=${kind}>${text}</span>`)),
       })),
     [file],
@@ -140,7 +142,7 @@ function Lines({ file, method }: { readonly file: SourceFile; readonly method: E
     if (line > foldFrom && line <= foldTo) return 'folded';
     return marked.has(line) ? 'handler' : '';
   };
-  return html`<ol ref=${list} tabindex="0" aria-label=${file.name}>
+  return html`<ol ref=${list} tabindex="0" aria-label=${file.name} style=${`--tab-size: ${TAB_SIZE}`}>
     ${lines.map(({ indent, content }, index) => html`<li class=${classOf(index + 1)} style=${`--indent: ${indent}`}>${content}</li>`)}
   </ol>`;
 }

@@ -4,17 +4,21 @@ import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { equal } from '../../../kernel/data/equal.ts';
 import { print } from '../../../kernel/data/print.ts';
+import { APP } from '../../../lab/course/lab.ts';
+import { LabRun } from '../../lab/lab-run.ts';
 import type { NodeMoment, ProcessMoment } from '../../runs/run.ts';
 import { ABSENT, type Pair, pairsOf, partsOf } from '../../views/state-parts.ts';
-import type { Session } from '../debugger/session.ts';
+import type { Field, Session } from '../debugger/session.ts';
 import { icon } from '../graphics/signs.ts';
 
 /** Maximum printed length of a value shown inline. Longer values are expandable. */
 const LINE_MAX = 44;
+const TO_LAST_CHANGE = 'Go to the last change of this field';
 
 /** The state panel: the selected node's state, or all nodes side by side. */
 export function State({ session }: { readonly session: Session }): VNode {
-  const { nodes } = session.moment.value;
+  // A lab's application has no state.
+  const nodes = session.moment.value.nodes.filter(({ node }) => !(session.run instanceof LabRun && node === APP));
   const areAll = session.areAllNodesShown.value;
   const selected = nodes.find(({ node }) => node === session.node.value);
   const tabs = nodes.map(({ node, isUp, processes }) => {
@@ -32,7 +36,7 @@ export function State({ session }: { readonly session: Session }): VNode {
         session.areAllNodesShown.value = true;
       }}>All nodes</button>
     </div>
-    ${areAll ? html`<${Table} nodes=${nodes} />` : selected && html`<${Node} session=${session} moment=${selected} />`}
+    ${areAll ? html`<${Table} session=${session} nodes=${nodes} />` : selected && html`<${Node} session=${session} moment=${selected} />`}
   </section>`;
 }
 
@@ -60,26 +64,23 @@ interface ProcessProps {
 }
 
 function Process({ session, node, process: { name, state, before } }: ProcessProps): VNode {
-  const watch = (path: readonly string[]): void => session.watch({ node, process: name, path });
-  const isWatched = (path: readonly string[]): boolean => session.isWatched({ node, process: name, path });
   return html`<ul>
     ${name !== '' && html`<li class="process">${name}</li>`}
     ${pairsOf(before ?? state, state).map(({ part, was, now }) => {
-      return html`<${Part} key=${part} path=${[part]} was=${was} now=${now} watch=${watch} isWatched=${isWatched} />`;
+      return html`<${Part} key=${part} session=${session} field=${{ node, process: name, path: [part] }} was=${was} now=${now} />`;
     })}
   </ul>`;
 }
 
 interface PartProps {
-  readonly path: readonly string[];
+  readonly session: Session;
+  readonly field: Field;
   readonly was: unknown;
   readonly now: unknown;
-  readonly watch: (path: readonly string[]) => void;
-  readonly isWatched: (path: readonly string[]) => boolean;
 }
 
 /** One field of the state tree. It is expanded if something inside it changed, unless the user has toggled it. */
-function Part({ path, was, now, watch, isWatched }: PartProps): VNode {
+function Part({ session, field, was, now }: PartProps): VNode {
   const choice = useSignal<boolean | null>(null);
   const hasChanged = !equal(was, now);
   const isBoth = was !== ABSENT && now !== ABSENT;
@@ -87,31 +88,36 @@ function Part({ path, was, now, watch, isWatched }: PartProps): VNode {
   const text = print(whole);
   const isLong = text.length > LINE_MAX && partsOf(whole).length > 0;
   const isOpen = isLong && (choice.value ?? (hasChanged && isBoth));
-  const name = path.at(-1);
+  const path = field.path.join('.');
   const toggle = (): void => {
     choice.value = !isOpen;
+  };
+  const onValueClick = (): void => {
+    // Dragging over a value selects its text.
+    if (getSelection()?.isCollapsed !== false) session.toLastChange(field);
   };
   const value = isOpen ? summaryOf(whole) : text;
   const old = hasChanged && was !== ABSENT && !isOpen ? html`<del>${shortened(print(was))}</del>` : null;
   return html`<li class=${hasChanged ? 'changed' : ''}>
     <div class="part">
-      ${isLong ? html`<button type="button" class="fold" aria-expanded=${isOpen} onClick=${toggle}>${name}</button>` : html`<span>${name}</span>`}
-      <code>${old}${now !== ABSENT && html`<ins class=${isOpen ? 'quiet' : ''}>${shortened(value)}</ins>`}</code>
-      <button type="button" class="icon watch" aria-pressed=${isWatched(path)} title="Watch this field and plot it in the diagram"
-        aria-label=${`Watch ${path.join('.')}`} onClick=${() => watch(path)}>${icon('watch')}</button>
+      ${isLong && html`<button type="button" class="fold" aria-expanded=${isOpen} aria-label=${`Parts of ${path}`} onClick=${toggle}></button>`}
+      <button type="button" class="field" title=${TO_LAST_CHANGE} onClick=${() => session.toLastChange(field)}>${field.path.at(-1)}</button>
+      <code onClick=${onValueClick}>${old}${now !== ABSENT && html`<ins class=${isOpen ? 'quiet' : ''}>${shortened(value)}</ins>`}</code>
+      <button type="button" class="icon watch" aria-pressed=${session.isWatched(field)} title="Watch this field and plot it in the diagram"
+        aria-label=${`Watch ${path}`} onClick=${() => session.watch(field)}>${icon('watch')}</button>
     </div>
-    ${isOpen && html`<${Parts} path=${path} pairs=${pairsOf(was, now)} watch=${watch} isWatched=${isWatched} />`}
+    ${isOpen && html`<${Parts} session=${session} field=${field} pairs=${pairsOf(was, now)} />`}
   </li>`;
 }
 
 /** Maximum number of children shown in full. Beyond it, unchanged children are hidden behind a button. */
 const PARTS_MAX = 12;
 
-interface PartsProps extends Pick<PartProps, 'path' | 'watch' | 'isWatched'> {
+interface PartsProps extends Pick<PartProps, 'session' | 'field'> {
   readonly pairs: readonly Pair[];
 }
 
-function Parts({ path, pairs, watch, isWatched }: PartsProps): VNode {
+function Parts({ session, field, pairs }: PartsProps): VNode {
   const areAll = useSignal(false);
   const changed = pairs.filter(({ was, now }) => !equal(was, now));
   const shown =
@@ -122,7 +128,7 @@ function Parts({ path, pairs, watch, isWatched }: PartsProps): VNode {
   };
   return html`<ul>
     ${shown.map(({ part, was, now }) => {
-      return html`<${Part} key=${part} path=${[...path, part]} was=${was} now=${now} watch=${watch} isWatched=${isWatched} />`;
+      return html`<${Part} key=${part} session=${session} field=${{ ...field, path: [...field.path, part] }} was=${was} now=${now} />`;
     })}
     ${left > 0 && html`<li><button type="button" class="more" onClick=${showAll}>and ${left} more</button></li>`}
   </ul>`;
@@ -142,16 +148,21 @@ function shortened(text: string): string {
   return text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)} …` : text;
 }
 
+interface TableProps {
+  readonly session: Session;
+  readonly nodes: readonly NodeMoment[];
+}
+
 /** A table with one row per field and one column per node. */
-function Table({ nodes }: { readonly nodes: readonly NodeMoment[] }): VNode {
+function Table({ session, nodes }: TableProps): VNode {
   const processes = new Set(nodes.flatMap((each) => each.processes.map(({ name }) => name)));
   return html`<div class="table"><table>
     <thead><tr><th></th>${nodes.map(({ node }) => html`<th scope="col">${node}</th>`)}</tr></thead>
-    ${Array.from(processes, (name) => html`<${TableOfProcess} name=${name} nodes=${nodes} />`)}
+    ${Array.from(processes, (name) => html`<${TableOfProcess} session=${session} name=${name} nodes=${nodes} />`)}
   </table></div>`;
 }
 
-function TableOfProcess({ name, nodes }: { readonly name: string; readonly nodes: readonly NodeMoment[] }): VNode {
+function TableOfProcess({ session, name, nodes }: TableProps & { readonly name: string }): VNode {
   const columns = nodes.map((each) => {
     const process = each.processes.find((one) => one.name === name);
     const pairs = process === undefined ? [] : pairsOf(process.before ?? process.state, process.state);
@@ -161,16 +172,20 @@ function TableOfProcess({ name, nodes }: { readonly name: string; readonly nodes
   return html`<tbody>
     ${name !== '' && html`<tr><th class="process" colspan=${nodes.length + 1}>${name}</th></tr>`}
     ${Array.from(fields, (field) => {
-      return html`<tr><th scope="row">${field}</th>${columns.map((pairs) => html`<${Cell} pair=${pairs.get(field)} />`)}</tr>`;
+      const cells = nodes.map(({ node }, index) => {
+        const onClick = (): void => session.toLastChange({ node, process: name, path: [field] });
+        return html`<${Cell} pair=${columns[index]?.get(field)} onClick=${onClick} />`;
+      });
+      return html`<tr><th scope="row">${field}</th>${cells}</tr>`;
     })}
   </tbody>`;
 }
 
-function Cell({ pair }: { readonly pair: Pair | undefined }): VNode {
+function Cell({ pair, onClick }: { readonly pair: Pair | undefined; readonly onClick: () => void }): VNode {
   if (pair === undefined) return html`<td></td>`;
   const { was, now } = pair;
   const hasChanged = !equal(was, now);
-  return html`<td class=${hasChanged ? 'changed' : ''}>
+  return html`<td class=${hasChanged ? 'changed' : ''}><button type="button" class="field" title=${TO_LAST_CHANGE} onClick=${onClick}>
     ${hasChanged && was !== ABSENT && html`<del>${shortened(print(was))}</del> `}${now !== ABSENT && shortened(print(now))}
-  </td>`;
+  </button></td>`;
 }

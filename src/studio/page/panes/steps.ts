@@ -1,8 +1,10 @@
 import { useComputed, useSignal, useSignalEffect } from '@preact/signals';
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { TraceStep } from '../../../kernel/traces/trace.ts';
+import { LabRun } from '../../lab/lab-run.ts';
+import { Outline } from '../../lab/outline.ts';
 import type { Branch, Run } from '../../runs/run.ts';
 import { briefOf, filteredRows, foldedRows, type StepRow, writeTitles } from '../../views/step-rows.ts';
 import { StepKind } from '../../views/timeline.ts';
@@ -40,10 +42,19 @@ export function Steps({ session }: { readonly session: Session }): VNode {
   const list = useRef<HTMLDivElement>(null);
   const view = useSignal({ top: 0, height: 600 });
   const unfolded = useSignal<ReadonlySet<number>>(new Set());
+  const outline = useMemo(() => (session.run instanceof LabRun ? new Outline(session.run) : null), [session]);
+  const reveal = (steps: readonly number[]): void => {
+    unfolded.value = new Set([...unfolded.peek(), ...steps]);
+  };
+  // A step that the user has visited keeps its row, so that the list does not shift at the next click.
+  useSignalEffect(() => {
+    if (outline !== null) reveal([session.at.value]);
+  });
   const rows = useComputed(() => {
     session.timeline.value;
     const filter = session.filter.value.trim();
-    return filter === '' ? foldedRows(session.run, unfolded.value) : filteredRows(session.run, filter);
+    if (filter !== '') return filteredRows(session.run, filter);
+    return outline?.rows(new Set([...unfolded.value, session.at.value])) ?? foldedRows(session.run, unfolded.value);
   });
   const current = useComputed(() => placeOf(rows.value, session.at.value));
   const measure = (): void => {
@@ -59,17 +70,21 @@ export function Steps({ session }: { readonly session: Session }): VNode {
     }, 2 * SLICE_MS);
     return () => clearInterval(clock);
   }, [session.timeline.value]);
-  const reveal = (): void => {
-    const top = current.value * ROW_HEIGHT;
+  const scrollToCurrent = (): void => {
+    session.at.value;
+    session.timeline.value;
+    session.filter.value;
+    // Unfolding also moves the current row, but must not scroll the new rows out of sight.
+    const top = current.peek() * ROW_HEIGHT;
     const { current: element } = list;
     if (element === null) return;
     const isInSight = top >= element.scrollTop && top + ROW_HEIGHT <= element.scrollTop + element.clientHeight;
     if (!isInSight) element.scrollTop = top - element.clientHeight / 2;
     measure();
   };
-  useSignalEffect(reveal);
+  useSignalEffect(scrollToCurrent);
   useEffect(() => {
-    const size = new ResizeObserver(reveal);
+    const size = new ResizeObserver(scrollToCurrent);
     if (list.current !== null) size.observe(list.current);
     return () => size.disconnect();
   }, []);
@@ -77,9 +92,7 @@ export function Steps({ session }: { readonly session: Session }): VNode {
   const last = Math.ceil((view.value.top + view.value.height) / ROW_HEIGHT) + MARGIN;
   // Only one row is a tab stop (a roving tabindex), because the list may have thousands of rows.
   const stop = Math.min(Math.max(current.value, first), last - 1);
-  const unfold = (at: number): void => {
-    unfolded.value = new Set([...unfolded.value, at]);
-  };
+  const unfold = (row: StepRow): void => reveal(outline?.unfold(row) ?? [row.at]);
   return html`<section class="steps" aria-label="Steps">
     <div class="filter">
       ${icon('search')}
@@ -92,7 +105,7 @@ export function Steps({ session }: { readonly session: Session }): VNode {
     <div class="rows" style=${{ '--digits': String(session.timeline.value.numbers.at(-1) ?? 0).length }} ref=${list} onScroll=${measure}>
       <ol style=${{ height: `${rows.value.length * ROW_HEIGHT}px` }} onKeyDown=${focusBeside}>
         ${rows.value.slice(first, last).map((row, index) => {
-          return html`<${Row} key=${row.at} row=${row} place=${first + index} session=${session}
+          return html`<${Row} key=${row.at} row=${row} place=${first + index} session=${session} outline=${outline}
             isCurrent=${first + index === current.value} isStop=${first + index === stop} unfold=${unfold} />`;
         })}
       </ol>
@@ -125,28 +138,32 @@ interface RowProps {
   readonly row: StepRow;
   readonly place: number;
   readonly session: Session;
+  readonly outline: Outline | null;
   readonly isCurrent: boolean;
   readonly isStop: boolean;
-  readonly unfold: (at: number) => void;
+  readonly unfold: (row: StepRow) => void;
 }
 
-function Row({ row: { at, count }, place, session, isCurrent, isStop, unfold }: RowProps): VNode {
+function Row({ row, place, session, outline, isCurrent, isStop, unfold }: RowProps): VNode {
+  const { at, count } = row;
   const { run } = session;
   const { branch, timeline } = run;
   const isBroken = session.violations.value.some((each) => each.at >= at && each.at < at + count);
   const kind = timeline.kind[at - 1] as StepKind; // the cast is safe: `timelineOf` stores only `StepKind` values
   const style = { height: `${ROW_HEIGHT}px`, transform: `translateY(${place * ROW_HEIGHT}px)` };
-  const go = (): void => (count === 1 ? session.goTo(at) : unfold(at));
+  const go = (): void => (count === 1 ? session.goTo(at) : unfold(row));
   return html`<li style=${style} class=${isBroken ? 'broken' : ''}>
-    <button type="button" tabIndex=${isStop ? 0 : -1} aria-current=${isCurrent ? 'step' : null} title=${run.titleOf(at)} onClick=${go}>
+    <button type="button" tabIndex=${isStop ? 0 : -1} aria-current=${isCurrent ? 'step' : null} title=${count === 1 ? run.titleOf(at) : 'Unfold these steps'} onClick=${go}>
       <span class="number">${timeline.numbers[at - 1]}</span>
       ${count === 1 ? icon(isBroken ? 'crash' : signOf(kind, branch.trace.steps[at - 1])) : icon('next')}
-      ${count === 1 ? briefly(branch, at) : folded(run, at, count)}
+      ${count === 1 ? briefly(branch, at) : folded(run, row, outline)}
     </button>
   </li>`;
 }
 
-function folded({ timeline: { nodes, lane } }: Run, at: number, count: number): VNode {
+function folded({ timeline: { nodes, lane } }: Run, row: StepRow, outline: Outline | null): VNode {
+  if (outline !== null) return html`<i class="folded">${outline.describe(row)}</i>`;
+  const { at, count } = row;
   const isOfOne = lane[at - 1] === lane[at + count - 2];
   return isOfOne
     ? html`<b>${nodes[lane[at - 1] ?? -1]}</b> <i>${count} local events</i>`

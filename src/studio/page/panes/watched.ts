@@ -2,7 +2,7 @@ import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import { print } from '../../../kernel/data/print.ts';
 import { ABSENT, partAt } from '../../views/state-parts.ts';
-import { nameOf, type Session, type Watched } from '../debugger/session.ts';
+import { type Field, nameOf, type Session } from '../debugger/session.ts';
 import { icon } from '../graphics/signs.ts';
 
 /** The values of the watched fields at the current step. */
@@ -17,7 +17,7 @@ export function WatchedFields({ session }: { readonly session: Session }): VNode
   })}</ul></section>`;
 }
 
-function partNow(session: Session, { node, process, path }: Watched): unknown {
+function partNow(session: Session, { node, process, path }: Field): unknown {
   const { nodes } = session.moment.value;
   const found = nodes.find((each) => each.node === node)?.processes.find(({ name }) => name === process);
   return found === undefined ? ABSENT : partAt(found.state, path);
