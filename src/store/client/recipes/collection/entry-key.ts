@@ -1,5 +1,4 @@
 /** Checks the keys that callers pass to a collection. JavaScript would turn any value into a string without complaint. */
-import { isDate } from 'node:util/types';
 import { concatBytes } from '../../../../kernel/data/concat-bytes.ts';
 import { type Bytes, describe, toBytes, toKey, toText } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
@@ -30,7 +29,7 @@ export function entryKey(prefix: string, key: unknown, use: 'read' | 'write'): s
 /** Returns the bound `name` of a query as a string, or undefined if there is none. */
 export function keyBound(prefix: string, name: string, bound: unknown): string | undefined {
   if (bound === undefined || bound === null) return undefined;
-  if (!isDate(bound)) return entryKey(prefix, bound, 'read');
+  if (Object.prototype.toString.call(bound) !== '[object Date]') return entryKey(prefix, bound, 'read');
   const problem = `"${name}" is compared with the keys of the collection '${prefix}', so it must be a string`;
   const remedy = 'write the time as the keys have it, such as date.toISOString(), or query an index on the field';
   throw new InvalidArgumentError(`${problem}: got a Date, whose text starts with its weekday. Instead, ${remedy}`);
