@@ -6,6 +6,7 @@ import { EmbeddedBackend } from '../../../backends/embedded.ts';
 import { RefusedError } from '../../../kv/errors.ts';
 import { outliving } from '../../embedded.fixture.ts';
 import { findCollections, listCollections, openWithoutSchema, readCollection } from './catalog.ts';
+import { checkIndex } from './check.ts';
 
 const backend = await EmbeddedBackend.start(null, 'a');
 const store = new BackedStore(backend);
@@ -81,4 +82,13 @@ test('a collection without a schema maintains the stored indexes, and adds or fi
   await store.delete({ prefix: '' });
   await users.put('a', { email: 'a' });
   assert.equal(await store.count({ prefix: '_' }), 0);
+});
+
+test('a repair without the schema does not index a lock as an entry whose fields are missing', async () => {
+  const users = store.collection('u/', User, { indexes: { email: { fields: ['email'], includeMissing: true } } });
+  await users.put('a', { email: 'a' });
+  await using _ = await store.lock('u/a');
+  const options = { repair: true, onFault() {}, onProgress() {} };
+  const { faults } = await checkIndex(store, await readCollection(store, 'u/'), 'email', options);
+  assert.deepEqual([faults, await users.index('email').count()], [0, 1]);
 });

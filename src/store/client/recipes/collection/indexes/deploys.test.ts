@@ -170,6 +170,7 @@ test('an index on a field that the schema lacks warns, and one on a field that a
     [z.object(shape), 'in.city', { email: 'x' }],
     [z.looseObject(shape), 'owner', value],
     [z.any(), 'owner', value],
+    [z.any().transform(async (any) => any), 'when', value],
     [z.union(variants), 'other', { email: 'x' }],
     [z.discriminatedUnion('email', variants), 'other', { email: 'x' }],
   ]) {

@@ -82,7 +82,7 @@ export async function unknownFieldAdvice(parse: Parse, json: unknown, path: Path
   const [parentPath, name = ''] = [path.slice(0, -1), path.at(-1)];
   const parent = partAt(json, parentPath);
   if (Array.isArray(parent))
-    return `"${parentPath.join('.')}" is an array. Copy the values to an array of their own, and index that with arrayField`;
+    return `"${parentPath.join('.') || 'value'}" is an array. Copy the values to an array of their own, and index that with arrayField`;
   if (!isFields(parent)) return null;
   const known = [...(await namesRead(parse, json, parentPath)), ...Object.keys(parent)];
   if (known.includes(name) || (await namesRead(parse, withPart(json, parentPath, {}), parentPath)).includes(name))
@@ -116,7 +116,9 @@ async function hasFixedFields(parse: Parse, json: unknown, path: Path): Promise<
 async function namesRead(parse: Parse, json: unknown, parentPath: Path): Promise<string[]> {
   const paths = Array.from(await fieldsRead(parse, json), (text): Path => JSON.parse(text));
   const parent = JSON.stringify(parentPath);
-  return paths.filter((path) => JSON.stringify(path.slice(0, -1)) === parent).flatMap((path) => path.slice(-1));
+  const names = paths.filter((path) => JSON.stringify(path.slice(0, -1)) === parent).flatMap((path) => path.slice(-1));
+  // `await` looks for this one.
+  return names.filter((name) => name !== 'then');
 }
 
 function withAnotherValue(json: unknown, path: Path): unknown {

@@ -169,7 +169,7 @@ function lookupValue(index: IndexLayout, name: string, given: unknown): IndexVal
   const value = asStored(given);
   if (typeof value === 'string' || isIndexable(value)) return value;
   throw new InvalidArgumentError(
-    `in a lookup in ${index.title}, "${name}" must be a string, a number or a boolean: got ${describe(given)}. ${adviceFor(index, value)}`,
+    `in a lookup in ${index.title}, "${name}" must be a string, a number or a boolean: got ${describe(given)}. ${adviceFor(index, given)}`,
   );
 }
 

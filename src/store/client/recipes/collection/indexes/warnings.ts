@@ -194,7 +194,7 @@ function warnIfHidden({ index, hidden, fewestQueried, isMisspelled }: Findings):
 
 function warnOfNoBuild(index: IndexLayout): void {
   const problem = `${index.title} is unique, but accepts duplicates of the existing entries until it is built`;
-  warnOnce('indexNotBuilt', index.rowPrefix, `${problem}: call ${index.buildCall}`);
+  warnOnce('indexNotBuilt', index.rowPrefix, `${problem}: call ${index.buildCall}, unless it is running`);
 }
 
 function warnOfUnknownField(findings: Findings, field: string, advice: string): void {
