@@ -1,4 +1,5 @@
 /** The arguments that the `collection` commands share. */
+import { existsSync, statSync } from 'node:fs';
 import { argumentWords, shellLine } from '../../kernel/text/shell.ts';
 import { reservedFor } from '../../store/client/recipes/collection/transfer/reserved-keys.ts';
 import type { Namespace } from '../../store/client/store.ts';
@@ -19,11 +20,16 @@ export function parseTransferredPrefix(given: Arguments): string {
 export function parseFile(given: Arguments): string | null {
   const [file = '-'] = given.from(1);
   if (file === '') throw new UsageError('FILE must not be empty: leave it out to use a pipe');
-  return file === '-' ? null : file;
+  return ['-', '/dev/stdin', '/dev/stdout'].includes(file) ? null : file;
 }
 
-/** Returns a signal that Ctrl-C aborts. Its error says `outcome`. */
-export function interruptionSignal(terminal: Terminal, outcome: string): AbortSignal {
+/**
+ * Returns a signal that Ctrl-C aborts, with an error that says `outcome`. Nothing can end a read or write that waits for a
+ * named pipe, so with such a FILE, Ctrl-C keeps its default effect and kills the process.
+ */
+export function interruptionSignal(given: Arguments, terminal: Terminal, outcome: string): AbortSignal | undefined {
+  const file = parseFile(given);
+  if (file !== null && existsSync(file) && !statSync(file).isFile()) return undefined;
   const interrupted = new AbortController();
   void terminal.interrupted().then(() => interrupted.abort(new CommandFailure(`interrupted: ${outcome}`)));
   return interrupted.signal;

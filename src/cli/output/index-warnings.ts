@@ -11,7 +11,7 @@ import type { Terminal } from '../terminal.ts';
 import { printWarning } from './json.ts';
 
 /** The definitions may lie in another shard than the written key, and that shard may be down. */
-const SEARCH_TIMEOUT_MS = 2_000;
+const SEARCH_TIMEOUT_MS = 3_000;
 
 /**
  * Call this after a write has succeeded. It only reads, and says nothing of the collections that it cannot see, for lack

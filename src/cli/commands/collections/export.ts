@@ -46,7 +46,11 @@ Example:
   async run(given, terminal) {
     const prefix = parseTransferredPrefix(given);
     const file = parseFile(given);
-    const signal = interruptionSignal(terminal, file === null ? 'the output is incomplete' : 'no file was saved');
+    const signal = interruptionSignal(
+      given,
+      terminal,
+      file === null ? 'the output is incomplete' : 'no file was saved',
+    );
     const run = (write: WriteText): Promise<ExportResult> => exportTo(given, terminal, prefix, write, signal);
     const result = await (file === null ? run(stdoutWriter(terminal)) : withOutputFile(file, run));
     if (!result.isSnapshot) printWarning(given, terminal, NO_SNAPSHOT);
@@ -61,7 +65,7 @@ async function exportTo(
   terminal: Terminal,
   prefix: string,
   write: WriteText,
-  signal: AbortSignal,
+  signal: AbortSignal | undefined,
 ): Promise<ExportResult> {
   using progress = new ProgressLine(terminal, given.has('json'));
   const showsLines = terminal.isTty && parseFile(given) === null;

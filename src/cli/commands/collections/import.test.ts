@@ -126,6 +126,7 @@ test('a file of another format is a usage error, and nothing is imported', async
     assert.match(stderr, why);
     assert.equal(code, 2);
   }
+  assert.match((await cli('collection import a/', stdin('\n'))).stderr, /warning: standard input is empty/);
   assert.match((await cli('collection import a/ missing.jsonl')).stderr, /cannot read 'missing.jsonl': ENOENT/);
   assert.match((await cli('collection import a/')).stderr, /standard input is a terminal/);
   assert.match((await cli('collection import a/ one two')).stderr, /takes PREFIX and FILE: unexpected 'two'/);

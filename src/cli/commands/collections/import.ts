@@ -83,7 +83,7 @@ function standardInput(terminal: Terminal): Input {
 }
 
 async function importFrom(given: Arguments, terminal: Terminal, prefix: string, input: Input): Promise<number> {
-  const signal = interruptionSignal(terminal, 'the import is incomplete');
+  const signal = interruptionSignal(given, terminal, 'the import is incomplete');
   const counts = await withNamespace(given, terminal, async (store) => {
     const hint = await missingSlashHint(store, prefix);
     if (hint !== null) throw new UsageError(hint);
@@ -117,6 +117,8 @@ async function importFrom(given: Arguments, terminal: Terminal, prefix: string, 
       }
       throw error;
     }
+    // A failed export leaves an empty file or pipe.
+    if (running.lastLine === 0) printWarning(given, terminal, `${input.name} is empty`);
     return running.counts;
   });
   await printResult(given, terminal, counts, `${summary(counts)}\n`);
@@ -134,7 +136,7 @@ function explainHiddenIndexes(error: unknown, given: Arguments, prefix: string):
 /** An interruption also ends the wait for a pipe that has nothing to read. */
 async function* readChunks(
   { name, chunks }: Input,
-  signal: AbortSignal,
+  signal: AbortSignal | undefined,
   onRead: (bytes: number) => void,
 ): AsyncGenerator<Uint8Array> {
   const iterator = chunks[Symbol.asyncIterator]();

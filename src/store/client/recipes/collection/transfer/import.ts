@@ -14,7 +14,7 @@ import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { ttlOrForever } from '../../../kv/ttl.ts';
 import { type BatchResult, commitInBatches } from '../batches.ts';
 import { EntryCodec } from '../entry-codec.ts';
-import { keyAsText } from '../entry-key.ts';
+import { joinKey, keyAsText } from '../entry-key.ts';
 import { type EntryPut, type EntryWriter, plainWriter } from '../entry-writer.ts';
 import { ANY_JSON, findCollections, type IndexedCollection, readCollection } from '../indexes/catalog.ts';
 import { AdoptedIndexes, IndexDefinitions } from '../indexes/definitions.ts';
@@ -180,7 +180,7 @@ export class EntryImport {
     const { line, expiresAtMs } = entry;
     if (expiresAtMs !== null && expiresAtMs <= nowMs) return 'expired';
     const key = keyAsText(entry.key);
-    const stored = await this.#writer.read(transaction, entry.key, null);
+    const stored = await transaction.get(joinKey(this.#prefix, entry.key));
     if (stored !== null) {
       const { overwrite } = this.#options;
       const replacesTtl = overwrite && (stored.lease !== 0n || expiresAtMs !== null);
