@@ -109,7 +109,8 @@ function selectSteps(run: LabRun, firstOfKind: readonly number[], changes: reado
       where(all, (step) => isFault(step) && 'reason' in step).reverse(),
       history.map(({ step }) => step).reverse(),
       nodeFaults.slice(FAULTS_SHOWN_FIRST),
-      queries.toReversed(),
+      // A test may poll the status, so only its last query is worth a row.
+      queries.slice(-1),
     ]),
   ];
   const essential = [failure.step, failure.offending ?? 0, ...causesOf(run, failure.shownStep)];
