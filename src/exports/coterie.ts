@@ -96,6 +96,7 @@ export type {
   UpdateOptions,
 } from '../store/client/recipes/collection/collection.ts';
 export type {
+  AnyIndexDefinition,
   CollectionIndex,
   CollectionOptions,
   FieldPath,

@@ -1,5 +1,13 @@
 /** `npm run types` checks this file. It is never run. */
-import type { Collection, Store, Transaction } from 'coterie';
+import type {
+  Collection,
+  CollectionIndex,
+  FieldPath,
+  IndexDefinition,
+  StandardSchema,
+  Store,
+  Transaction,
+} from 'coterie';
 import { z } from 'zod';
 
 const Ticket = z.object({
@@ -100,9 +108,30 @@ export async function arraysAndMissingValuesAreTyped(store: Store): Promise<void
   store.collection('tickets/', Ticket, { indexes: { a: { fields: ['tags', 'parent.tags'], arrayField: 'tags' } } });
   // @ts-expect-error: an index on an array cannot be unique
   store.collection('tickets/', Ticket, { indexes: { a: { fields: ['tags'], arrayField: 'tags', unique: true } } });
-  // @ts-expect-error: nor can one with missing values
-  store.collection('tickets/', Ticket, { indexes: { a: { fields: ['code'], includeMissing: true, unique: true } } });
   const Order = z.object({ lines: z.array(z.object({ sku: z.string() })) });
   // @ts-expect-error: the elements are objects
   store.collection('orders/', Order, { indexes: { a: { fields: ['lines'], arrayField: 'lines' } } });
+}
+
+interface DescribedIndex<T> extends IndexDefinition<T> {
+  readonly description?: string;
+}
+
+export async function programsOfRelease05Compile(store: Store): Promise<void> {
+  const Event = z.object({ name: z.string(), at: z.string().transform((text) => new Date(text)) });
+  type Event = z.output<typeof Event>;
+  const described: DescribedIndex<Event> = { fields: ['name'], unique: Math.random() < 0.5 };
+  described.fields[0] satisfies FieldPath<Event, []>;
+  await store.collection('events/', Event, { indexes: { described } }).index('described').page({ limit: 1 });
+
+  function open<Input, Output, const Indexes extends Record<string, IndexDefinition<Output>>>(
+    schema: StandardSchema<Input, Output>,
+    indexes: Indexes,
+  ): Collection<Input, Output, Indexes> {
+    return store.collection('events/', schema, { indexes });
+  }
+  const nextPage = <T, Definition>(index: CollectionIndex<T, Definition>, cursor: string) => index.page({ cursor });
+  const indexes = { name: { fields: ['name'] } } as const satisfies Record<string, IndexDefinition<Event>>;
+  const index: CollectionIndex<Event, typeof indexes.name> = open(Event, indexes).index('name');
+  await nextPage(index, '');
 }

@@ -13,7 +13,7 @@ import { backgroundIterator, traced } from './kv/traces.ts';
 import { warnOnce } from './kv/warnings.ts';
 import { nestedPrefix, OpenNamespaces } from './namespaces.ts';
 import { type Collection, StoredCollection } from './recipes/collection/collection.ts';
-import type { CollectionOptions, IndexDefinition } from './recipes/collection/indexes/types.ts';
+import type { AnyIndexDefinition, CollectionOptions } from './recipes/collection/indexes/types.ts';
 import { type CronOptions, cron, type Run } from './recipes/cron/cron.ts';
 import { type CronStatus, removeCron, triggerCron } from './recipes/cron/cron-admin.ts';
 import { type ListOptions, listCrons, listQueues } from './recipes/listing.ts';
@@ -183,7 +183,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   collection<
     Input,
     Output,
-    const Indexes extends Readonly<Record<string, IndexDefinition<Output>>> = Record<never, never>,
+    const Indexes extends Readonly<Record<string, AnyIndexDefinition<Output>>> = Record<never, never>,
   >(
     prefix: string,
     schema: StandardSchema<Input, Output>,

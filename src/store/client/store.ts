@@ -5,7 +5,7 @@ import type { KeyValue } from './kv/key-value.ts';
 import type { KeyValueStore } from './kv/key-value-store.ts';
 import type { CallOptions } from './kv/options/call-options.ts';
 import type { Collection } from './recipes/collection/collection.ts';
-import type { CollectionOptions, IndexDefinition } from './recipes/collection/indexes/types.ts';
+import type { AnyIndexDefinition, CollectionOptions } from './recipes/collection/indexes/types.ts';
 import type { CronOptions, Run } from './recipes/cron/cron.ts';
 import type { CronStatus } from './recipes/cron/cron-admin.ts';
 import type { ListOptions } from './recipes/listing.ts';
@@ -226,7 +226,7 @@ export interface Store extends KeyValueStore, AsyncDisposable {
   collection<
     Input,
     Output,
-    const Indexes extends Readonly<Record<string, IndexDefinition<Output>>> = Record<never, never>,
+    const Indexes extends Readonly<Record<string, AnyIndexDefinition<Output>>> = Record<never, never>,
   >(
     prefix: string,
     schema: StandardSchema<Input, Output>,

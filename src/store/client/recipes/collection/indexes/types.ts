@@ -8,7 +8,7 @@ import type { Bounds } from '../query-range.ts';
 type Indexable = string | number | boolean | Date;
 
 /** The paths of the indexable fields, such as `address.city`. */
-export type FieldPath<T> = PathTo<T, Indexable>;
+export type FieldPath<T, Depth extends unknown[] = []> = PathTo<T, Indexable, Depth>;
 
 type ArrayPath<T> = PathTo<T, readonly unknown[]>;
 
@@ -46,40 +46,42 @@ type FieldValues<T, Paths extends string, Missing = never> = {
   readonly [Path in Paths]: FieldValue<T, Path> | Missing;
 };
 
-/** Declares an index. One with `arrayField` or `includeMissing` cannot be unique. */
-export type IndexDefinition<T = unknown> =
-  | {
-      /**
-       * The fields to order by, with dots for nested fields. Each holds a string, a number or a boolean. An entry is
-       * left out if one of them is missing or null, unless the index has `includeMissing`.
-       */
-      readonly fields: readonly [FieldPath<T>, ...FieldPath<T>[]];
-      /** Refuses a write with `uniqueViolation` if another entry has the same values in all fields. Default: false. */
-      readonly unique?: boolean;
-      readonly arrayField?: never;
-      readonly includeMissing?: false;
-    }
-  | NonUniqueIndex<FieldPath<T>, never>
-  | { [Path in ArrayPath<T>]: NonUniqueIndex<FieldPath<T> | Path, Path> & { readonly arrayField: Path } }[ArrayPath<T>];
-
-interface NonUniqueIndex<Field, ArrayField> {
-  readonly fields: readonly [Field, ...Field[]];
-  readonly unique?: false;
+/** Declares an index whose fields are no arrays. */
+export interface IndexDefinition<T = unknown> {
   /**
-   * The one of `fields` that holds an array, of at most 100 distinct elements. An entry is indexed under each element,
-   * and a query must give one element in `where`.
+   * The fields to order by, with dots for nested fields. Each holds a string, a number or a boolean. An entry is left
+   * out if one of them is missing or null, unless the index has `includeMissing`.
    */
-  readonly arrayField?: ArrayField;
+  readonly fields: readonly [FieldPath<T>, ...FieldPath<T>[]];
+  /** Refuses a write with `uniqueViolation` if another entry has the same values in all fields. Default: false. */
+  readonly unique?: boolean;
   /**
-   * Indexes a missing or null field, and an empty array, as null, which sorts first: `where: { deletedAt: null }`.
-   * Default: false.
+   * Indexes a missing or null field as null, which sorts first: `where: { deletedAt: null }`. Such an index cannot be
+   * unique. Default: false.
    */
   readonly includeMissing?: boolean;
 }
 
+interface ArrayIndexDefinition<T, Path> {
+  readonly fields: readonly [FieldPath<T> | Path, ...(FieldPath<T> | Path)[]];
+  /**
+   * The one of `fields` that holds an array, of at most 100 distinct elements. An entry is indexed under each element,
+   * and a query must give one element in `where`.
+   */
+  readonly arrayField: Path;
+  readonly unique?: false;
+  /** Indexes a missing or null field, and an empty array, as null. Default: false. */
+  readonly includeMissing?: boolean;
+}
+
+/** Declares an index, with or without an array field. */
+export type AnyIndexDefinition<T> =
+  | (IndexDefinition<T> & { readonly arrayField?: never })
+  | { [Path in ArrayPath<T>]: ArrayIndexDefinition<T, Path> }[ArrayPath<T>];
+
 export interface CollectionOptions<Indexes> {
   /**
-   * An `IndexDefinition` for each name. With this option, even if it is empty, every write also maintains the indexes
+   * A definition for each name. With this option, even if it is empty, every write also maintains the indexes
    * that other instances have declared. Without it, writes bypass all indexes.
    */
   readonly indexes?: Indexes;
@@ -92,17 +94,18 @@ type FieldsOf<Definition> = Definition extends { readonly fields: infer Fields e
 /** `where` gives the values of the index's first fields, and the bounds apply to the next field. */
 export type IndexQuery<T, Definition> = QueryOn<T, Definition, FieldsOf<Definition>>;
 
+/** A query without `where` must not depend on `Definition`, or generic code could not pass one. */
 type QueryOn<T, Definition, Fields extends readonly string[], Given extends string = never> =
-  | (ArrayFieldOf<Definition> extends [Given]
-      ? Bounds<Fields extends readonly [] ? never : FieldValue<T, Fields[0]>> &
-          ([Given] extends [never]
-            ? { readonly where?: Readonly<Record<string, never>> }
-            : {
-                readonly where: FieldValues<T, Given, MissingOf<Definition>> & {
-                  readonly [Path in Fields[number]]?: never;
-                };
-              })
-      : never)
+  | (Bounds<Fields extends readonly [] ? never : FieldValue<T, Fields[0]>> &
+      ([Given] extends [never]
+        ? { readonly where?: Readonly<Record<string, never>> }
+        : ArrayFieldOf<Definition> extends [Given]
+          ? {
+              readonly where: FieldValues<T, Given, MissingOf<Definition>> & {
+                readonly [Path in Fields[number]]?: never;
+              };
+            }
+          : never))
   | (Fields extends readonly [infer Next extends string, ...infer Rest extends readonly string[]]
       ? QueryOn<T, Definition, Rest, Given | Next>
       : never);
@@ -132,12 +135,14 @@ export interface IndexReader<T, Definition, Options = unknown> {
   count(query?: IndexQuery<T, Definition> & EntryCountOptions & Options): Promise<number>;
 }
 
-export interface CollectionIndex<T, Definition, Input = T>
+/** `T` is the schema's output. Only `updateMany` needs its `Input`. */
+export interface CollectionIndex<T, Definition, Input = never>
   extends IndexReader<T, Definition, GetOptions>,
     BulkWriter<Input, T, IndexQuery<T, Definition>> {
   /**
-   * Indexes the existing entries while other writes go on. After an interruption, the next call resumes. On a finished
-   * index, it reads everything again and repairs what writes without the `indexes` option have left.
+   * Indexes the existing entries while other writes go on. After an interruption, the next call resumes, unless the index
+   * has `arrayField` or `includeMissing`. On a finished index, it reads everything again and repairs what writes without
+   * the `indexes` option have left.
    * @throws IndexError `indexBuildFailed` if entries have problems. A new index then stays unusable.
    */
   build(options?: IndexBuildOptions): Promise<void>;
