@@ -87,7 +87,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
         return change(value as Output, key); // null only if the schema accepts that
       };
       try {
-        const encoded = await this.#codec.updated(key, kv, changeValue, repair);
+        const encoded = await this.#writer.normalize(await this.#codec.updated(key, kv, changeValue, repair));
         if (encoded.text === kv.valueText) return 'unchanged';
         return { put: { ...encoded, expiry: { lease: kv.lease } } };
       } catch (error) {

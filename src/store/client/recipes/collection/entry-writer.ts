@@ -9,6 +9,8 @@ export type EntryPut = EncodedValue & { readonly expiry: Pick<PutShape, 'lease' 
 
 /** Writes a collection's entries in a transaction, with or without indexes. */
 export interface EntryWriter {
+  /** Stores the schema's output for the indexed fields. `write` does so only where it would otherwise be refused. */
+  normalize(value: EncodedValue): Promise<EncodedValue>;
   /** Reads an entry that is about to be written. The same request fetches what `write` will need. */
   read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null>;
   /** Fetches what a put of `json` will need into the transaction's cache, so that concurrent puts share requests. */
@@ -19,6 +21,7 @@ export interface EntryWriter {
 
 export function plainWriter(prefix: string): EntryWriter {
   return {
+    normalize: async (value) => value,
     read: (transaction, key) => transaction.get(joinKey(prefix, key)),
     async prefetch() {},
     async write(transaction, key, put) {

@@ -207,3 +207,16 @@ test('a lone bound stays within its type, and warns if the index has others beyo
   const warnings = collectWarnings(t);
   assert.deepEqual([await index.deleteMany({ from: 0 }), codes(warnings)], [2, ['indexBoundType']]);
 });
+
+test('updateMany stores the output of an indexed field that it does not change, before and after a build', async (t) => {
+  collectWarnings(t);
+  const schema = z.object({ a: z.string().toLowerCase(), b: z.string().toLowerCase() });
+  const [old, current] = [open(schema, {}), open(schema, onA)];
+  for (const key of ['unregistered', 'ready']) {
+    await old.put(key, { a: 'X', b: 'Y' });
+    assert.equal(await current.updateMany({ all: true }, (value) => value), 1);
+    assert.deepEqual(await stored(key), { a: 'x', b: 'Y' });
+    await current.index('a').build();
+  }
+  assert.equal(await current.index('a').count({ where: { a: 'x' } }), 2);
+});

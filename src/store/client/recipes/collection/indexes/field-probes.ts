@@ -5,7 +5,7 @@ import { plainName } from '../../../kv/options/unknown-options.ts';
 import type { EncodedValue, ParsedValue } from '../entry-codec.ts';
 import { isFields, type Parse, tryParse } from '../merge-update.ts';
 import { anotherValue, fieldsRead, parsesTo } from '../stored-form.ts';
-import { fieldOf, type IndexLayout } from './layout.ts';
+import { type FieldProblem, fieldOf, type IndexLayout } from './layout.ts';
 
 type Path = readonly string[];
 
@@ -13,10 +13,16 @@ type Path = readonly string[];
 const SIMILAR_LENGTH_MIN = 4;
 
 /**
- * Stores the schema's output for those of `fields` that the caller gave as its input, if the schema reads the result back
- * the same. A field that the schema computes or strips stays as it is: a computed field may be a decrypted secret.
+ * Stores the schema's output for each field with a problem that the caller gave as its input, if the schema reads the result
+ * back the same. A field that the schema computes or strips stays as it is: a computed field may be a decrypted secret.
  */
-export async function withOutputs(parse: Parse, value: EncodedValue, fields: readonly string[]): Promise<EncodedValue> {
+export async function withOutputs(
+  parse: Parse,
+  value: EncodedValue,
+  problems: readonly FieldProblem[],
+): Promise<EncodedValue> {
+  if (problems.length === 0) return value;
+  const fields = [...new Set(problems.map(({ field }) => field))];
   const { output } = value;
   const inputs: Path[] = [];
   for (const path of fields.map((field) => field.split('.'))) if (await isInput(parse, value, path)) inputs.push(path);

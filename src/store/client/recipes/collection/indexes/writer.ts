@@ -16,7 +16,7 @@ import type { Bytes } from '../../../kv/bytes.ts';
 import { InvalidValueError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
-import { type EntryCodec, jsonOrText, type ParsedValue } from '../entry-codec.ts';
+import { type EncodedValue, type EntryCodec, jsonOrText, type ParsedValue } from '../entry-codec.ts';
 import { joinKey, keyAsText } from '../entry-key.ts';
 import type { EntryPut, EntryWriter } from '../entry-writer.ts';
 import type { IndexDefinitions } from './definitions.ts';
@@ -55,6 +55,11 @@ export class IndexedWriter implements EntryWriter {
     this.#expected = [...definitions.declared.values()];
   }
 
+  normalize(value: EncodedValue): Promise<EncodedValue> {
+    const problems = [...this.#definitions.declared.values()].flatMap((index) => this.#problems(index, value));
+    return withOutputs(this.#codec.parse, value, problems);
+  }
+
   read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null> {
     return this.#read(transaction, key, put, this.#expected);
   }
@@ -72,7 +77,7 @@ export class IndexedWriter implements EntryWriter {
     const indexes = await this.#definitions.register(transaction, given === null);
     this.#expected = indexes;
     const before = entry === null ? undefined : jsonOrText(entry);
-    const put = given && (await this.#normalized(indexes, before, given));
+    const put = given && (await this.#avoidRefusals(indexes, before, given));
     const change: EntryChange = { key: keyAsText(key), entryKey: joinKey(this.#codec.prefix, key), before, put };
     const rowChanges: RowChange[] = [];
     for (const index of indexes) rowChanges.push(await this.#plan(transaction, index, change));
@@ -102,10 +107,10 @@ export class IndexedWriter implements EntryWriter {
   }
 
   /** Stores the schema's output for the fields for which a declared index would refuse the write. */
-  async #normalized(indexes: readonly IndexLayout[], before: unknown, put: EntryPut): Promise<EntryPut> {
+  async #avoidRefusals(indexes: readonly IndexLayout[], before: unknown, put: EntryPut): Promise<EntryPut> {
     const declared = indexes.filter((index) => this.#definitions.isDeclared(index));
-    const fields = new Set(declared.flatMap((index) => this.#refusals(index, before, put)).map(({ field }) => field));
-    return fields.size === 0 ? put : { ...put, ...(await withOutputs(this.#codec.parse, put, [...fields])) };
+    const refusals = declared.flatMap((index) => this.#refusals(index, before, put));
+    return { ...put, ...(await withOutputs(this.#codec.parse, put, refusals)) };
   }
 
   async #plan(transaction: OpenTransaction, index: IndexLayout, change: EntryChange): Promise<RowChange> {
