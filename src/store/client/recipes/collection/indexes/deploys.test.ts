@@ -220,3 +220,13 @@ test('updateMany stores the output of an indexed field that it does not change, 
   }
   assert.equal(await current.index('a').count({ where: { a: 'x' } }), 2);
 });
+
+test('a write that skips an index warns, even if it keeps the field and the index is being built', async (t) => {
+  const old = open(z.object({ a: z.string().toLowerCase(), b: z.number().optional() }), {});
+  await old.put('k', { a: 'X' });
+  const indexes = { ab: { fields: ['a', 'b'], includeMissing: false } };
+  await open(z.any(), indexes).put('other', { a: 'y', b: 1 });
+  const warnings = collectWarnings(t);
+  await old.put('k', { a: 'X', b: 1 });
+  assert.deepEqual(codes(warnings), ['indexSkipped']);
+});

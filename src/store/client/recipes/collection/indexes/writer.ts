@@ -40,7 +40,7 @@ interface RowChange {
   readonly oldRows: readonly Uint8Array[];
   readonly newRows: readonly Uint8Array[];
   /** Why the write skips the index. */
-  readonly problem?: FieldProblem | undefined;
+  readonly problem?: FieldProblem;
 }
 
 export class IndexedWriter implements EntryWriter {
@@ -143,10 +143,9 @@ export class IndexedWriter implements EntryWriter {
     if (problem === undefined) return rows;
     const [refusal] = this.#refusals(index, before, put);
     if (refusal !== undefined) return { ...rows, newRows: [], problem: refusal };
-    // The field is unchanged, so the entry stays in the index if it is there. Otherwise, a build is still to check it.
+    // The field is unchanged, so the entry stays in the index if it is there.
     const [oldRow = null] = await transaction.getMany(oldRows.slice(0, 1));
-    if (oldRow !== null) return rows;
-    return { ...rows, newRows: [], problem: index.definition.state === 'ready' ? problem : undefined };
+    return oldRow === null ? { ...rows, newRows: [], problem } : rows;
   }
 
   #apply(transaction: OpenTransaction, { key, entryKey, put }: EntryChange, change: RowChange): void {
