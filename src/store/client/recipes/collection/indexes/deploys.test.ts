@@ -230,3 +230,14 @@ test('a write that skips an index warns, even if it keeps the field and the inde
   await old.put('k', { a: 'X', b: 1 });
   assert.deepEqual(codes(warnings), ['indexSkipped']);
 });
+
+test('a reader warns of an entry without a defaulted field that is older than the latest definition', async (t) => {
+  const Old = z.object({ a: z.string().optional() });
+  await open(Old, onA).put('k', {});
+  await open(Old, { ...onA, later: onA.a }).put('l', { a: 'x' });
+  const warnings = collectWarnings(t);
+  const current = open(z.object({ a: z.string().default('open') }), onA);
+  assert.equal(await current.index('a').count(), 1);
+  await current.get('k');
+  assert.deepEqual(codes(warnings), ['indexMissesDefault']);
+});

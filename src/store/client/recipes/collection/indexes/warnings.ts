@@ -24,8 +24,8 @@ interface Findings {
   isMisspelled: boolean;
   /** Number of builds that this collection is running. */
   builds: number;
-  /** A revision from which the index is known to be ready, or null. An older entry was the build's to check. */
-  readyRevision: number | null;
+  isReady: boolean;
+  /** The newest such entry that was read before the index was known to be ready. */
   latestMissed: MissedEntry | null;
   /** An entry that is left out because it lacks the field at `position`, or null. */
   hidden: { readonly key: string; readonly position: number } | null;
@@ -49,7 +49,7 @@ export class IndexWarnings {
         defaulted: new Set(),
         isMisspelled: false,
         builds: 0,
-        readyRevision: null,
+        isReady: false,
         latestMissed: null,
         hidden: null,
         // A unique index often leaves out entries on purpose, and serves only `get`.
@@ -91,8 +91,11 @@ export class IndexWarnings {
     for (const { name, state } of stored) {
       const findings = this.#byName.get(name);
       if (findings === undefined) continue;
-      findings.readyRevision = state === 'ready' ? (findings.readyRevision ?? revision) : null;
-      warnIfMissed(findings);
+      findings.isReady = state === 'ready';
+      const { index, isReady, latestMissed } = findings;
+      // An entry that is older than the definitions may have been corrected for the build since it was read.
+      if (isReady && latestMissed !== null && latestMissed.revision > revision)
+        warnOfMissedEntry(index, latestMissed.key, latestMissed.field);
     }
   }
 
@@ -100,8 +103,8 @@ export class IndexWarnings {
     for (const findings of this.#byName.values()) {
       const field = filledField(findings.index, { json, output });
       if (field !== undefined) {
-        if (revision > (findings.latestMissed?.revision ?? 0)) findings.latestMissed = { key, field, revision };
-        warnIfMissed(findings);
+        if (findings.isReady) warnOfMissedEntry(findings.index, key, field);
+        else if (revision > (findings.latestMissed?.revision ?? 0)) findings.latestMissed = { key, field, revision };
       } else if (findings.builds > 0) {
         await this.probeSchema({ json, output });
         noteIfHidden(findings, key, json);
@@ -171,11 +174,6 @@ function noteIfHidden(findings: Findings, key: string, json: unknown): void {
   if (arrayField !== '' && findings.index.encodedValues(json, arrayField)?.length === 0) return;
   findings.hidden = { key, position };
   warnIfHidden(findings);
-}
-
-function warnIfMissed({ index, readyRevision, latestMissed }: Findings): void {
-  if (readyRevision !== null && latestMissed !== null && latestMissed.revision > readyRevision)
-    warnOfMissedEntry(index, latestMissed.key, latestMissed.field);
 }
 
 function warnOfMissedEntry(index: IndexLayout, key: string, field: string): void {
