@@ -28,7 +28,7 @@ test('verify finds each kind of fault and writes nothing, and repair leaves only
   await store.put('users/e', '{"email":"d","team":[]}');
   await using _lock = await store.lock('users/a');
   const before = await revision();
-  const ofRows = ['email staleRow a', 'email staleRow b', 'email missingRow b', 'email wrongLease c'];
+  const ofRows = ['email staleRow a', 'email staleRow b', 'email wrongLease c', 'email missingRow b'];
   const ofEntries = ['email duplicate e', 'team notIndexable e'];
   assert.deepEqual(await faultsOf('verify users/'), [1, ...ofRows, ...ofEntries]);
   assert.equal(await revision(), before);

@@ -50,7 +50,7 @@ export async function checkIndex(
     (counter: 'rows' | 'entries'): BatchHandler =>
     async (batch) => {
       if (repair && !(await scan.commit(batch))) return 'failed';
-      for (const fault of faultsOf(batch, repair)) {
+      for (const fault of faultsOf(batch, counter, repair)) {
         result.faults += 1;
         if (fault.isRepaired) result.repaired += 1;
         await onFault(fault);
@@ -64,9 +64,13 @@ export async function checkIndex(
   return result;
 }
 
-function faultsOf({ fixes, problems, state }: ScannedBatch, isRepaired: boolean): IndexFault[] {
-  // A build has yet to write those rows.
-  const wrongRows = fixes.filter(({ type }) => type !== 'missingRow' || state === 'ready');
+function faultsOf(
+  { fixes, problems, state }: ScannedBatch,
+  pass: 'rows' | 'entries',
+  isRepaired: boolean,
+): IndexFault[] {
+  // Both passes find a wrong lease. And until an index is ready, its build has yet to write the missing rows.
+  const wrongRows = fixes.filter(({ type }) => pass === 'rows' || (type === 'missingRow' && state === 'ready'));
   return [
     ...wrongRows.map(({ type, key, message }) => ({ type, key, message, isRepaired })),
     ...problems.map((problem) => ({ ...problem, isRepaired: false })),

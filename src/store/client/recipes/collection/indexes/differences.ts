@@ -9,6 +9,8 @@ import type { Reader } from '../snapshot.ts';
 import { type IndexLayout, isSameKey } from './layout.ts';
 import type { IndexProblem } from './types.ts';
 
+const WRONG_LEASE = 'its row has another TTL or lease';
+
 /** A row that is wrong, with the write that corrects it. */
 export interface RowFix {
   readonly type: 'staleRow' | 'missingRow' | 'wrongLease';
@@ -35,14 +37,17 @@ export async function compareRows(reader: Reader, index: IndexLayout, rows: read
   let bytes = 0;
   for (const { row, entryKey, entry, isStale } of await index.resolve(reader, rows)) {
     bytes += entry?.value.length ?? 0;
-    if (!isStale) continue;
-    fixes.push({
-      type: 'staleRow',
-      key: row.valueText,
-      message: `stale row, whose entry ${entry === null ? 'does not exist' : 'has other values'}`,
-      write: op.delete(row.key),
-      compares: [isUnchanged(row.key, row), isUnchanged(entryKey, entry)],
-    });
+    if (!isStale && row.lease === entry.lease) continue;
+    const key = row.valueText;
+    const compares = [isUnchanged(row.key, row), isUnchanged(entryKey, entry)];
+    if (isStale) {
+      const message = `stale row, whose entry ${entry === null ? 'does not exist' : 'has other values'}`;
+      fixes.push({ type: 'staleRow', key, message, write: op.delete(row.key), compares });
+    } else {
+      // The entry may expire before `compareEntries` reaches it, and would leave this row behind.
+      const write = op.put(row.key, row.value, { lease: entry.lease });
+      fixes.push({ type: 'wrongLease', key, message: WRONG_LEASE, write, compares });
+    }
   }
   return { fixes, problems: [], count: rows.length, bytes };
 }
@@ -76,7 +81,7 @@ export async function compareEntries(
     fixes.push({
       type: isOwn ? 'wrongLease' : 'missingRow',
       key,
-      message: isOwn ? 'its row has another TTL or lease' : 'missing row',
+      message: isOwn ? WRONG_LEASE : 'missing row',
       write: op.put(rowKey, value, { lease: entry.lease }),
       compares,
     });

@@ -67,7 +67,7 @@ export class IndexScan {
     this.#options = options;
   }
 
-  /** Finds the stale rows. */
+  /** Finds the stale rows, and those with a wrong lease. */
   rows(handle: BatchHandler): Promise<void> {
     const index = this.#index;
     const pass: Pass = {

@@ -180,6 +180,15 @@ test('an interrupted build resumes, but never past a problem', async () => {
   assert.ok(!requests.some(({ key, keysOnly }) => keysOnly === false && String(Buffer.from(key)) === 'u/'));
 });
 
+test('a build leaves no row of an entry that got a lease behind its back, and expires during the build', async () => {
+  await users.put('a', { email: 'a' });
+  const lease = await other.lease(60);
+  await plain.put('a', { email: 'a' }, { lease });
+  onRequest = ({ type, key }) => type === 'range' && String(Buffer.from(key)) === 'u/' && lease.close();
+  await users.index('email').build();
+  assert.deepEqual([await plain.get('a'), await other.count({ prefix: '_coterie/index/u%2F/v1/' })], [null, 0]);
+});
+
 test('a build ends although every request meets a changed entry and a new one', async () => {
   await fill(130);
   let serial = 0;
