@@ -2,20 +2,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isCoterieError, type Store } from '../../src/exports/coterie.ts';
-import { Random } from '../../src/kernel/random.ts';
+import type { Random } from '../../src/kernel/random.ts';
 import { isTransient, retryTransient } from '../../src/store/client/recipes/retry.ts';
-import { seedCount } from '../seeds.ts';
 import { Deployment, TOPOLOGIES } from '../service-levels/deployment.ts';
-import { REQUEST_DELAY_MS_MAX, REQUEST_FAULTS, RequestFaults } from './queue/request-faults.ts';
+import { type FaultyRun, runWithFaults, SEEDS } from './faults.ts';
+import { REQUEST_DELAY_MS_MAX } from './queue/request-faults.ts';
 
 /** In the sharded store, these are in three shards. */
 const [STOCK, ORDERS, RETURNS] = ['stock', 'order/', 'account/returned'];
 const STOCK_MAX = 8;
 const BUYERS = 4;
 const FAULTS_MS = 4_000;
-
-const { SEED } = process.env;
-const SEEDS = SEED === undefined ? Array.from({ length: seedCount(1, 100) }, (_, index) => index + 1) : [Number(SEED)];
 
 interface Purchase {
   readonly key: string;
@@ -30,38 +27,22 @@ class Shop {
   readonly #purchases: Purchase[] = [];
   #isOver = false;
 
-  constructor(deployment: Deployment, random: Random) {
+  constructor({ deployment, random, observer }: FaultyRun) {
     this.#deployment = deployment;
     this.#random = random;
-    this.#observer = deployment.addInstance().store;
+    this.#observer = observer;
   }
 
-  async run(faults: RequestFaults): Promise<void> {
+  async run({ injectFaults }: FaultyRun): Promise<void> {
     const store = this.#observer;
     const { revision } = await store.put(STOCK, String(STOCK_MAX));
-    faults.exempt = store.clock;
-    faults.share = this.#random.pick([0.01, 0.03, 0.1]);
     const buyers = Array.from({ length: BUYERS }, (_, buyer) => this.#buy(buyer));
-    await this.#injectFaults();
-    faults.share = 0;
+    await injectFaults(FAULTS_MS);
     await this.#deployment.sleep(3_000);
     this.#isOver = true;
     await Promise.all(buyers);
     await this.#deployment.sleep(REQUEST_DELAY_MS_MAX);
     await this.#checkHistory(revision);
-  }
-
-  async #injectFaults(): Promise<void> {
-    const [deployment, random, { clock }] = [this.#deployment, this.#random, this.#observer];
-    for (const endMs = clock.now() + FAULTS_MS; clock.now() < endMs; ) {
-      await deployment.sleep(random.between(100, 1_000));
-      const member = random.pick([deployment.leader, ...deployment.members]);
-      const isKilled = random.chance(0.5);
-      if (isKilled) await deployment.kill(member);
-      const heal = isKilled ? null : deployment.simulation.isolate((node) => node === member.name);
-      await deployment.sleep(random.between(100, 1_500));
-      await (heal === null ? deployment.restart(member.name) : heal());
-    }
   }
 
   /** Every order is returned by a job, so the stock keeps running out and filling up. */
@@ -121,14 +102,7 @@ class Shop {
 
 for (const topology of TOPOLOGIES) {
   test(`${topology}: under faults, the stock stays within its bounds and adds up`, async () => {
-    for (const seed of SEEDS) {
-      const random = new Random(`stock/${seed}`);
-      using faults = new RequestFaults(random, REQUEST_FAULTS, 0);
-      await Deployment.run(topology, seed, (deployment) => new Shop(deployment, random).run(faults)).catch((cause) => {
-        const replay = `SEED=${seed} npm test -- test/simulation/stock.test.ts --name '${topology}'`;
-        throw new Error(`seed ${seed}: ${cause.message}\nto replay: ${replay}`, { cause });
-      });
-    }
+    for (const seed of SEEDS) await runWithFaults('stock.test.ts', topology, seed, (run) => new Shop(run).run(run));
   });
 
   test(`${topology}: the buyer of the last item gets it, even if the reply is lost`, () =>

@@ -1,13 +1,20 @@
 import { test } from 'node:test';
-import { seedCount } from '../../seeds.ts';
+import { collectWarnings } from '../../../src/store/client/kv/warnings.fixture.ts';
+import { sample } from '../../seeds.ts';
 import { TOPOLOGIES } from '../../service-levels/deployment.ts';
-import { simulateIndexes } from './run.ts';
-
-const { SEED } = process.env;
-const SEEDS = SEED === undefined ? Array.from({ length: seedCount(1, 100) }, (_, index) => index + 1) : [Number(SEED)];
+import { SEEDS } from '../faults.ts';
+import { simulateBuilds } from './builds.ts';
+import { simulateRollout } from './rollout.ts';
 
 for (const topology of TOPOLOGIES) {
   test(`${topology}: under faults, every index equals a scan and no unique value occurs twice`, async () => {
-    for (const seed of SEEDS) await simulateIndexes(topology, seed);
+    for (const seed of SEEDS) await simulateBuilds(topology, seed);
+  });
+}
+
+for (const topology of sample(TOPOLOGIES, (each) => each === 'sharded' || 'SEED' in process.env)) {
+  test(`${topology}: through a canary, a rollback and bulk calls, no lookup is wrong, and a build completes each index`, async (t) => {
+    collectWarnings(t);
+    for (const seed of SEEDS) await simulateRollout(topology, seed);
   });
 }

@@ -30,6 +30,8 @@ export class RequestFaults implements Disposable {
   share: number;
   /** The clock of the client that gets no faults. */
   exempt: Clock | null = null;
+  /** Resolves when the requests that have failed so far, but are still on their way, have arrived. */
+  lateRequests: Promise<unknown> = Promise.resolve();
   readonly #call = NativeBackend.prototype.call;
 
   constructor(random: Random, kinds: readonly RequestFault[], share: number) {
@@ -56,7 +58,8 @@ export class RequestFaults implements Disposable {
       if (fault === 'slowReply') return send(signal).finally(delay);
       if (fault === 'lostReply') await send(signal);
       await delay();
-      if (fault === 'lateRequest') void delay().then(() => send(undefined).catch(() => {}));
+      if (fault === 'lateRequest')
+        faults.lateRequests = Promise.allSettled([faults.lateRequests, delay().then(() => send(undefined))]);
       const wasNotExecuted = isIdempotent(request) || (fault === 'lostRequest' && random.chance(0.5));
       throw wasNotExecuted ? new UnavailableError(`not executed: ${fault}`) : new UnknownOutcomeError(fault);
     };
