@@ -18,7 +18,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
     regions: { question: 'What fails, and how much is sent, over slow links between regions?', peer: 'etcd' },
     jobs: { question: 'How fast is a queue, compared with BullMQ?', peer: 'redis-server' },
     indexes: {
-      question: 'Do lookups, pages and index builds slow down as a collection grows?',
+      question: 'Do lookups, index builds, imports and bulk deletes slow down as a collection grows?',
       nodeFlags: ['--expose-gc'],
     },
     startup: { question: 'What do a command, an import and an idle store cost?', peer: 'etcd' },

@@ -1,6 +1,9 @@
 /**
- * Measures an embedded store on disk with a collection of tickets, at each size: two indexes are built while another
- * task writes, and then lookups, pages and puts run one at a time. The sizes take turns.
+ * Measures a collection of tickets at each size, in two parts.
+ *
+ * - `queries`, in an embedded store on disk: two indexes are built while another task writes, and then lookups, pages and
+ *   puts run one at a time. The sizes take turns.
+ * - `bulk`: counts, imports and `deleteMany`, beside an index build. See `indexes/bulk.ts`.
  */
 import assert from 'node:assert/strict';
 import { mkdtempDisposable } from 'node:fs/promises';
@@ -8,35 +11,30 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { op } from 'coterie';
-import { z } from 'zod';
 import { BackedStore } from '../src/store/client/backed-store.ts';
 import { EmbeddedBackend } from '../src/store/client/backends/embedded.ts';
 import { median, quantile } from './etcd/quantile.ts';
-import { parseFlags, positiveInteger } from './flags.ts';
+import { parseFlags, positiveInteger, someOf } from './flags.ts';
+import { measureBulkCalls } from './indexes/bulk.ts';
+import { indexes, keyOf, OWNERS, PREFIX, Ticket, ticket } from './indexes/tickets.ts';
 import { figure, printTable } from './markdown.ts';
 
 const flags = parseFlags({
-  usage: 'indexes [--entries 100000,1000000] [--calls 500]',
+  usage: 'indexes [--entries 100000,1000000] [--calls 500] [--parts queries,bulk]',
   quick: '--entries 300 --calls 3',
-  options: { entries: { type: 'string', default: '100000,1000000' }, calls: { type: 'string', default: '500' } },
+  options: {
+    entries: { type: 'string', default: '100000,1000000' },
+    calls: { type: 'string', default: '500' },
+    parts: { type: 'string' },
+  },
 });
 const sizes = flags.entries.split(',').map((size) => positiveInteger('--entries', size));
 const calls = positiveInteger('--calls', flags.calls);
-const OWNERS = 100;
+const parts = someOf('--parts', flags.parts, ['queries', 'bulk']);
 const LOAD_BATCH = 100;
 const LOADERS = 8;
 const WRITE_GAP_MS = 10;
 const HEAP_SAMPLE_MS = 5_000;
-
-const Ticket = z.object({ code: z.string(), owner: z.number(), createdAt: z.number(), subject: z.string() });
-const indexes = { code: { fields: ['code'], unique: true }, owner: { fields: ['owner', 'createdAt'] } } as const;
-const keyOf = (number: number): string => String(number).padStart(9, '0');
-const ticket = (number: number) => ({
-  code: `T-${number}`,
-  owner: number % OWNERS,
-  createdAt: number,
-  subject: 'x'.repeat(100),
-});
 
 await using started = new AsyncDisposableStack();
 const directory = started.use(await mkdtempDisposable(join(tmpdir(), 'coterie-bench-'))).path;
@@ -45,26 +43,43 @@ let requests = 0;
 
 type Subject = Awaited<ReturnType<typeof load>>;
 const subjects: Subject[] = [];
-for (const size of sizes) {
-  const subject = await load(size);
-  await build(subject);
-  subjects.push(subject);
+if (parts.includes('queries')) {
+  await measureQueries();
+  printRecorded();
 }
-await measure('Lookup in a unique index', calls, async ({ tickets }, number) =>
-  assert(await tickets.index('code').get(`T-${number}`)),
-);
-await measure('Page of 50 by index', calls, ({ tickets }, number) =>
-  tickets.index('owner').page({ where: { owner: number % OWNERS }, to: number, order: 'descend', limit: 50 }),
-);
-await measure('Page of 50 by key', calls, ({ tickets }, number) => tickets.page({ from: keyOf(number), limit: 50 }));
-await measure('Put that changes both indexes', calls, ({ tickets, size }, number) =>
-  tickets.put(keyOf(number), ticket(size + number)),
-);
-await measure('Count of all entries', 3, async ({ tickets, size }) => assert.equal(await tickets.count(), size));
-printTable(
-  ['Entries', ...sizes.map(figure)],
-  [...table].map(([label, cells]) => [label, ...cells]),
-);
+// The embedded stores must not compete with the next part.
+await started.disposeAsync();
+if (parts.includes('bulk')) {
+  for (const size of sizes) await measureBulkCalls(size, record);
+  printRecorded();
+}
+
+async function measureQueries(): Promise<void> {
+  for (const size of sizes) {
+    const subject = await load(size);
+    await build(subject);
+    subjects.push(subject);
+  }
+  await measure('Lookup in a unique index', calls, async ({ tickets }, number) =>
+    assert(await tickets.index('code').get(`T-${number}`)),
+  );
+  await measure('Page of 50 by index', calls, ({ tickets }, number) =>
+    tickets.index('owner').page({ where: { owner: number % OWNERS }, to: number, order: 'descend', limit: 50 }),
+  );
+  await measure('Page of 50 by key', calls, ({ tickets }, number) => tickets.page({ from: keyOf(number), limit: 50 }));
+  await measure('Put that changes both indexes', calls, ({ tickets, size }, number) =>
+    tickets.put(keyOf(number), ticket(size + number)),
+  );
+  await measure('Count of all entries', 3, async ({ tickets, size }) => assert.equal(await tickets.count(), size));
+}
+
+function printRecorded(): void {
+  printTable(
+    ['Entries', ...sizes.map(figure)],
+    [...table].map(([label, cells]) => [label, ...cells]),
+  );
+  table.clear();
+}
 
 function record(label: string, cell: string): void {
   table.set(label, [...(table.get(label) ?? []), cell]);
@@ -83,12 +98,12 @@ async function load(size: number) {
     while (next < size) {
       const numbers = Array.from({ length: Math.min(LOAD_BATCH, size - next) }, () => next++);
       await store.commit({
-        success: numbers.map((each) => op.put(`tickets/${keyOf(each)}`, JSON.stringify(ticket(each)))),
+        success: numbers.map((each) => op.put(PREFIX + keyOf(each), JSON.stringify(ticket(each)))),
       });
     }
   };
   await Promise.all(Array.from({ length: LOADERS }, loader));
-  return { size, tickets: store.collection('tickets/', Ticket, { indexes }) };
+  return { size, tickets: store.collection(PREFIX, Ticket, { indexes }) };
 }
 
 async function build({ size, tickets }: Subject): Promise<void> {
