@@ -1,5 +1,6 @@
 /** Replaces the parts of Node that depend on the real world, for as long as any simulation runs in this process. */
 import { syncBuiltinESMExports } from 'node:module';
+import { replaceAbortSignals } from './abort-signals.ts';
 import { warnProcessOnce } from './io/real-call.ts';
 import { replaceThreadPool } from './io/thread-pool.ts';
 import { replaceUnsupported } from './io/unsupported.ts';
@@ -17,6 +18,7 @@ import { replaceInContexts } from './vm-contexts.ts';
 
 const PARTS: readonly ((replacements: Replacements) => void)[] = [
   replaceTime,
+  replaceAbortSignals,
   replaceThreadPool,
   replaceRandomness,
   replaceInContexts,

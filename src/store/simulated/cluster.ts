@@ -2,6 +2,7 @@
 import type { NodeId } from '../../kernel/address.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
 import { Replica } from '../../replication/replica.ts';
+import { releaseAbortSignals } from '../../runtimes/programs/abort-signals.ts';
 import { EventLoop } from '../../runtimes/programs/event-loop.ts';
 import { describeMissingServers } from '../../runtimes/programs/network/names.ts';
 import { UNIX_PORT_MIN } from '../../runtimes/programs/network/stack.ts';
@@ -259,6 +260,7 @@ class Cluster implements SimulatedCluster {
       await loop.realIo.run(() => loop.run(() => this.#onIdle()));
     } finally {
       for (const machine of this.#machines.values()) machine.end();
+      releaseAbortSignals(loop);
     }
     return {
       seed,

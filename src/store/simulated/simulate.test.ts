@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
 import { describe, it } from 'node:test';
 import { simulate } from '../../exports/testing.ts';
 import { WatchCreate } from '../api/watch_pb.ts';
@@ -215,5 +216,16 @@ describe('a simulated cluster', () => {
       return { isAborted, succeeded, isLater: next.token > lock.token };
     });
     assert.deepEqual(outcome, { isAborted: true, succeeded: false, isLater: true });
+  });
+});
+
+describe('a finished run', () => {
+  it('leaves no listener on a combined signal, with which Node would keep its memory', async () => {
+    const signal = await simulate({ seed: 1, members: 0, faults: [] }, async () => {
+      const combined = AbortSignal.any([new AbortController().signal]);
+      combined.addEventListener('abort', () => {});
+      return combined;
+    });
+    assert.deepEqual(getEventListeners(signal, 'abort'), []);
   });
 });

@@ -1,5 +1,6 @@
 import { assert } from '../../kernel/assert.ts';
 import { print } from '../../kernel/data/print.ts';
+import { printable } from '../../kernel/text/printable.ts';
 import { replacePlatform } from '../../runtimes/programs/platform.ts';
 import { currentProgram } from '../../runtimes/programs/program.ts';
 import { FAULT_KINDS } from '../../runtimes/sim/swarm.ts';
@@ -128,7 +129,7 @@ async function tryPoint(point: FaultPoint, options: SimulateOptions, program: Te
   const { record } = await runReplaced(options, program, { faults: undefined, point });
   if (record.failure !== null) throw await errorOf(record, options, program, point);
   if (record.tracked?.hasReachedPoint) return;
-  const problem = `this test does not repeat: a later run of the same seed did not come to ${point.callText}`;
+  const problem = `this test does not repeat: a later run of the same seed did not come to ${printable(point.callText)}`;
   throw new SimulationError(`seed ${options.seed}: ${problem}. Keep all state inside the test's function`, options);
 }
 
