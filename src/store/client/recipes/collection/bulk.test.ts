@@ -63,6 +63,15 @@ test('a query that may select more than was meant is refused, and changes nothin
   assert.deepEqual([await tasks.count(), await visitCounts()], [3, new Set([0])]);
 });
 
+test('a stale row does not make its type a stored one', async () => {
+  await fill(3);
+  await other.collection('t/', z.any(), { indexes }).put('old', { at: '2020' });
+  await other.delete('t/old');
+  await assert.rejects(byTime.deleteMany({ from: 0, to: new Date() }), /"to" must be a number/);
+  await other.delete({ prefix: 't/', to: `t/${keyOf(2)}` });
+  assert.equal(await byTime.deleteMany({ to: 5 }), 1);
+});
+
 test('an index that is not ready is refused, and an empty collection is not', async () => {
   assert.equal(await byTime.deleteMany({ to: new Date() }), 0);
   await other.put('t/raw', '{"at":1}');

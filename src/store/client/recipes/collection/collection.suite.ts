@@ -69,6 +69,7 @@ export function collectionTests(current: () => Store): void {
     assert.equal(await byCount.updateMany({ from: 10 }, ({ count }) => ({ count: count + 100 })), 21);
     assert.equal((await byCount.get(130))?.key, 'expiring');
     assert.equal((await current().get('bulk/expiring'))?.lease, lease);
+    assert.equal(await byCount.count({ to: 120, verify: false }), 20);
     assert.equal(await byCount.deleteMany({ to: 120 }), 20);
     assert.equal(await counts.deleteMany({ all: true }), 11);
     assert.equal(await byCount.count({ verify: false }), 0);

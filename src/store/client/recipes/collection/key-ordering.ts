@@ -30,7 +30,7 @@ export function keyOrdering(codec: EntryCodec<unknown, unknown>): Ordering {
         if (!(await codec.isLock(kv))) yield { sortKey: kv.key, kv };
     },
     async count(reader, keys, verify) {
-      if (!verify) return reader.count(keys);
+      if (!verify) return (await reader.count(keys)).count;
       // If no key has a lease, none belongs to a lock.
       return (await reader.countIfNoLease(keys)) ?? countEntries(reader, codec, keys);
     },

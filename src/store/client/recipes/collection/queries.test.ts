@@ -128,6 +128,20 @@ test('only a count that is not verified includes stale rows, and it reads no ent
   await assert.rejects(unbuilt.index('text').count({ verify: false }), { code: 'indexNotReady' });
 });
 
+test('a count by an index that is not verified takes one request, also with a lone bound or a revision', async () => {
+  const byOwner = notes.index('owner');
+  const { revision } = await notes.get('ada/2');
+  for (const [query, expected] of [
+    [{ where: { owner: 'ada' } }, 2],
+    [{ from: 'b' }, 1],
+    [{ to: 'a' }, 0],
+    [{ revision }, 2],
+  ]) {
+    const { result, requests } = await costOf(() => byOwner.count({ ...query, verify: false }));
+    assert.deepEqual([result, requests], [expected, 1]);
+  }
+});
+
 test('the last of concurrent writes to a key wins, however long the others take to validate', async () => {
   const Slow = z.object({ turns: z.number() }).refine(async ({ turns }) => {
     for (let turn = 0; turn < turns; turn += 1) await nextTurn();

@@ -1,4 +1,5 @@
 /** Reads at one revision, with the calls of a transaction, so that each query is written once for both. */
+import { assert } from '../../../../kernel/assert.ts';
 import type { Bytes } from '../../kv/bytes.ts';
 import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
@@ -12,8 +13,15 @@ import type { TransactionRangeOptions } from '../../kv/transact/transaction.ts';
 
 export type Reader = Pick<OpenTransaction, 'getMany' | 'range'>;
 
+interface CountResult {
+  readonly count: number;
+  /** The first key of each of `beside`, or null if it has none. */
+  readonly found: readonly (KeyValue | null)[];
+}
+
 export interface CountingReader extends Reader {
-  count(keys: Selection): Promise<number>;
+  /** @param beside  keys or ranges. A snapshot reads the first key of each in the same request */
+  count(keys: Selection, beside?: readonly (string | Selection)[]): Promise<CountResult>;
   /** Counts the keys without reading them. Resolves with null if one has a lease, or if that cannot be checked. */
   countIfNoLease(keys: Selection): Promise<number | null>;
 }
@@ -51,12 +59,18 @@ export function snapshotsOf(store: KeyValueStore): ReadScope {
 
 /** A transaction must read the keys that it counts, to notice a later change. */
 export function countingByReading(reader: Reader): CountingReader {
+  const firstOf = async (keys: string | Selection): Promise<KeyValue | null> => {
+    if (typeof keys === 'string') return (await reader.getMany([keys]))[0] ?? null;
+    for await (const kv of reader.range(keys, { limit: 1 })) return kv;
+    return null;
+  };
   return {
     ...reader,
-    async count(keys) {
+    async count(keys, beside = []) {
+      const found = await Promise.all(beside.map(firstOf));
       let count = 0;
       for await (const _ of reader.range(keys, { keysOnly: true, pageSize: COUNTED_PAGE_SIZE })) count += 1;
-      return count;
+      return { count, found };
     },
     countIfNoLease: async () => null,
   };
@@ -102,8 +116,14 @@ class Snapshot implements CountingReader {
     yield* this.#range(keys, options);
   }
 
-  count(keys: Selection): Promise<number> {
-    return this.#store.count(keys, { ...this.#options, revision: this.#revision });
+  async count(keys: Selection, beside: readonly (string | Selection)[] = []): Promise<CountResult> {
+    const reads = [op.count(keys), ...beside.map((each) => op.get(each, { limit: 1 }))];
+    const success = reads.map((read) => ({ ...read, revision: this.#revision }));
+    const { revision, results } = await this.#store.commit({ success }, this.#options);
+    this.#revision ||= revision;
+    const [counted, ...others] = results;
+    assert(counted?.type === 'get', 'a count has the result of a read');
+    return { count: counted.count, found: others.map((result) => keysRead(result)[0] ?? null) };
   }
 
   async countIfNoLease(keys: Selection): Promise<number | null> {

@@ -9,12 +9,13 @@ import { scan } from '../../../kv/scan.ts';
 import { toKeyRange } from '../../../kv/selection.ts';
 import type { BulkTarget } from '../bulk.ts';
 import { jsonOrText } from '../entry-codec.ts';
-import { lastKeyRead, snapshotsOf } from '../snapshot.ts';
+import type { UncheckedQuery } from '../query-range.ts';
+import { type Reader, snapshotsOf } from '../snapshot.ts';
 import type { IndexDefinitions } from './definitions.ts';
-import { asStored } from './encoding.ts';
 import type { IndexLayout } from './layout.ts';
-import { LoneBound, TYPES } from './lone-bound.ts';
+import { LoneBound } from './lone-bound.ts';
 import { indexOrdering, selectionOf } from './lookups.ts';
+import { StoredTypes, TYPES, typeOfEncoded } from './stored-types.ts';
 
 export function indexTarget(store: KeyValueStore, definitions: IndexDefinitions, index: IndexLayout): BulkTarget {
   const { optionNames, rangeOf } = indexOrdering(definitions, index);
@@ -24,22 +25,7 @@ export function indexTarget(store: KeyValueStore, definitions: IndexDefinitions,
     optionNames,
     rangeOf,
     mayRepeat: true,
-    async checkBounds(query, options) {
-      const bounds = (['from', 'to', 'prefix'] as const).filter((name) => name in query);
-      if (bounds.length === 0) return;
-      const { base, bounds: encoded } = selectionOf(index, query);
-      const stored: string[] = [];
-      for (const type of TYPES)
-        if (await lastKeyRead(store, { prefix: base + type[0] }, { limit: 1, ...options })) stored.push(type);
-      const wrong = bounds.find((name) => !stored.includes(typeof asStored(query[name])));
-      const lone = stored.length > 1 ? LoneBound.of(index, base, encoded) : null;
-      if (wrong === undefined && lone !== null)
-        await snapshotsOf(store).run(options, (reader) => lone.warnOfExcludedTypes(reader));
-      if (wrong === undefined || stored.length === 0) return;
-      throw new InvalidArgumentError(
-        `"${wrong}" must be a ${stored.join(' or a ')}, like the values of ${index.title}: got ${describe(query[wrong])}`,
-      );
-    },
+    checkBounds: (query, options) => snapshotsOf(store).run(options, (reader) => checkBounds(reader, index, query)),
     async *entryKeys(keys, options) {
       await requireReady(options);
       for await (const row of scan(store, keys, options)) yield index.entryKeyOf(row);
@@ -51,4 +37,19 @@ export function indexTarget(store: KeyValueStore, definitions: IndexDefinitions,
       return index.rowKeys(entry.key, jsonOrText(entry)).some((rowKey) => includes(span, toByteString(rowKey)));
     },
   };
+}
+
+async function checkBounds(reader: Reader, index: IndexLayout, query: UncheckedQuery): Promise<void> {
+  const { base, bounds } = selectionOf(index, query);
+  const stored = new StoredTypes(index, base);
+  for (const name of ['from', 'to', 'prefix'] as const) {
+    const bound = bounds[name];
+    if (bound === undefined || (await stored.firstOf(reader, [typeOfEncoded(bound)])) !== null) continue;
+    const type = await stored.firstOf(reader, TYPES);
+    if (type === null) return;
+    throw new InvalidArgumentError(
+      `"${name}" must be a ${type}, like the values of ${index.title}: got ${describe(query[name])}`,
+    );
+  }
+  await LoneBound.of(index, base, bounds)?.warnOfExcludedTypes(reader);
 }

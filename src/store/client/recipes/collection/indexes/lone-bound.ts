@@ -2,19 +2,21 @@
  * A query with only `from` or only `to` stays within the type of that bound. Values of all types share one order, so a
  * `Date` as `to` would otherwise select every number.
  */
+import type { Selection } from '../../../kv/selection.ts';
 import { warnOnce, wouldWarn } from '../../../kv/warnings.ts';
 import type { Bounds } from '../query-range.ts';
 import type { Reader } from '../snapshot.ts';
 import type { IndexLayout } from './layout.ts';
+import { boundsOfType, StoredTypes, TYPES, typeOfEncoded } from './stored-types.ts';
 
-/** In the order of the index. An encoded value starts with the first letter of its type. */
-export const TYPES: readonly string[] = ['boolean', 'number', 'string'];
+/** Bounds what stale rows can add to the cost of each query. */
+const CHECKED_ROWS_MAX = 16;
 
 export class LoneBound {
   /** The given bound, and the end of its type as the other. */
   readonly bounds: Bounds;
   readonly #index: IndexLayout;
-  readonly #base: string;
+  readonly #stored: StoredTypes;
   readonly #name: 'from' | 'to';
   readonly #type: string;
 
@@ -30,12 +32,17 @@ export class LoneBound {
   }
 
   private constructor(index: IndexLayout, base: string, name: 'from' | 'to', bound: string) {
-    const letter = bound.charAt(0);
-    this.bounds = { from: letter, to: letterAfter(letter), [name]: bound };
+    this.#type = typeOfEncoded(bound);
+    this.bounds = { ...boundsOfType(this.#type), [name]: bound };
     this.#index = index;
-    this.#base = base;
+    this.#stored = new StoredTypes(index, base);
     this.#name = name;
-    this.#type = typeOf(letter);
+  }
+
+  /** Returns the ranges of rows that can cause a warning. */
+  rowsOfOtherTypes(): Selection[] {
+    if (!this.#wouldWarn()) return [];
+    return [this.#lowerTypes(), this.#higherTypes()].flatMap((types) => this.#stored.rowsOf(types) ?? []);
   }
 
   /** Warns if entries of another type lie beyond the bound. Never rejects. */
@@ -58,20 +65,13 @@ export class LoneBound {
     return TYPES.slice(TYPES.indexOf(this.#type) + 1);
   }
 
-  /** Resolves with the type of the first row that has one of these consecutive types, unless that row is stale. */
   async #firstType(reader: Reader, types: readonly string[]): Promise<string | null> {
-    const [first, last] = [types[0], types.at(-1)];
-    if (first === undefined || last === undefined || !wouldWarn('indexBoundType', this.#index.rowPrefix)) return null;
-    const keys = { from: this.#base + first.charAt(0), to: this.#base + letterAfter(last.charAt(0)) };
-    try {
-      for await (const row of reader.range(keys, { limit: 1 })) {
-        const [resolved] = await this.#index.resolve(reader, [row]);
-        if (resolved?.isStale === false) return typeOf(row.keyText.charAt(this.#base.length));
-      }
-    } catch {
-      // A check for a warning must not fail the query.
-    }
-    return null;
+    // A check for a warning must not fail the query.
+    return this.#wouldWarn() ? await this.#stored.firstOf(reader, types, CHECKED_ROWS_MAX).catch(() => null) : null;
+  }
+
+  #wouldWarn(): boolean {
+    return wouldWarn('indexBoundType', this.#index.rowPrefix);
   }
 
   #warn(other: string): void {
@@ -80,12 +80,4 @@ export class LoneBound {
     const remedy = `Pass the bound in the type of the field${other === 'number' && note ? ', such as date.getTime()' : ''}. To select several types, pass both "from" and "to"`;
     warnOnce('indexBoundType', this.#index.rowPrefix, `${problem}. ${remedy}`);
   }
-}
-
-function typeOf(letter: string): string {
-  return TYPES.find((type) => type.startsWith(letter)) ?? 'value';
-}
-
-function letterAfter(letter: string): string {
-  return String.fromCharCode(letter.charCodeAt(0) + 1);
 }

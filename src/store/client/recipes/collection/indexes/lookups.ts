@@ -1,23 +1,20 @@
 /** Finds entries through an index. Each entry is checked against its row, so a stale row never gives a wrong result. */
 import { describe } from '../../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../../kv/errors.ts';
-import type { KeyValue } from '../../../kv/key-value.ts';
 import type { GetOptions } from '../../../kv/options/call-options.ts';
 import { warnOfUnknownOptions } from '../../../kv/options/unknown-options.ts';
 import type { Selection } from '../../../kv/selection.ts';
 import type { Entry, EntryCodec } from '../entry-codec.ts';
 import { isFields } from '../merge-update.ts';
-import { BOUNDS, type Match, type Ordering, PAGE_SIZE, Queries, type ScanShape } from '../queries.ts';
+import { BOUNDS, type Ordering, PAGE_SIZE, Queries } from '../queries.ts';
 import { type Bounds, QueryRange, type UncheckedQuery } from '../query-range.ts';
-import type { Reader, ReadScope } from '../snapshot.ts';
+import type { CountingReader, Reader, ReadScope } from '../snapshot.ts';
 import type { IndexDefinitions } from './definitions.ts';
 import { asStored, encodePrefix, encodeValue, type IndexValue, isIndexable } from './encoding.ts';
 import type { IndexLayout } from './layout.ts';
 import { LoneBound } from './lone-bound.ts';
+import { matchesOf, scanRows } from './matches.ts';
 import type { IndexReader } from './types.ts';
-
-/** Entries per request. Their size is unknown until they are read. */
-const BATCH_MAX = 128;
 
 interface RowSelection {
   /** The start of all rows that fit `where`. */
@@ -81,13 +78,7 @@ export function indexOrdering(definitions: IndexDefinitions, index: IndexLayout)
       if (isEmpty) await lone?.explainEmptyResult(reader);
     },
     async count(reader, keys, verify) {
-      if (!verify) {
-        await definitions.requireReady(reader, index);
-        const lone = loneBounds.get(keys);
-        const [rowCount] = await Promise.all([reader.count(keys), lone?.warnOfExcludedTypes(reader)]);
-        if (rowCount === 0) await lone?.explainEmptyResult(reader);
-        return rowCount;
-      }
+      if (!verify) return countRows(reader, definitions, index, keys, loneBounds.get(keys));
       let count = 0;
       for await (const _ of this.scan(reader, keys, { order: 'ascend', pageSize: PAGE_SIZE })) count += 1;
       return count;
@@ -95,26 +86,21 @@ export function indexOrdering(definitions: IndexDefinitions, index: IndexLayout)
   };
 }
 
-async function* scanRows(
-  reader: Reader,
+/** Takes one request, unless the index has values of other types than a lone bound. */
+async function countRows(
+  reader: CountingReader,
+  definitions: IndexDefinitions,
   index: IndexLayout,
   keys: Selection,
-  { order, pageSize }: ScanShape,
-): AsyncGenerator<Match> {
-  const rows: KeyValue[] = [];
-  let batchSize = pageSize;
-  for await (const row of reader.range(keys, { order, pageSize: Math.max(pageSize, BATCH_MAX / 2) })) {
-    rows.push(row);
-    if (rows.length < Math.min(batchSize, BATCH_MAX)) continue;
-    yield* await matchesOf(reader, index, rows.splice(0));
-    batchSize *= 2; // to get past many stale rows
+  lone: LoneBound | undefined,
+): Promise<number> {
+  const { count, found } = await reader.count(keys, [...definitions.keys, ...(lone?.rowsOfOtherTypes() ?? [])]);
+  await definitions.requireReady(reader, index, found.slice(0, definitions.keys.length));
+  if (found.slice(definitions.keys.length).some((row) => row !== null)) {
+    await lone?.warnOfExcludedTypes(reader);
+    if (count === 0) await lone?.explainEmptyResult(reader);
   }
-  yield* await matchesOf(reader, index, rows);
-}
-
-async function matchesOf(reader: Reader, index: IndexLayout, rows: readonly KeyValue[]): Promise<Match[]> {
-  const resolved = await index.resolve(reader, rows);
-  return resolved.flatMap(({ row, entry, isStale }) => (isStale ? [] : [{ sortKey: row.key, kv: entry }]));
+  return count;
 }
 
 function uniqueRowKey(index: IndexLayout, value: unknown): string {
