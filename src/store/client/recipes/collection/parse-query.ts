@@ -45,10 +45,15 @@ export function parseQuery<Options extends object>(
   if (call.unknownOptions === 'refuse') refuseUnknownOptions(call.name, given, known);
   else refuseFilters(call.name, given, known);
   const query: UncheckedQuery = pick(given, known);
-  const { order = 'ascend' } = query;
-  if (order !== 'ascend' && order !== 'descend')
-    throw new InvalidArgumentError(`order must be 'ascend' or 'descend': got ${describe(order)}`);
+  checkOrder(call, query.order);
   return { range: target.rangeOf(query), options: pick(given, call.optionNames) };
+}
+
+function checkOrder({ unknownOptions }: QueryCall, order: unknown): void {
+  if (order === undefined || order === 'ascend' || order === 'descend') return;
+  // A list by key accepts what a range read does, and that includes etcd's name for the default order.
+  if (order === 'none' && unknownOptions === 'warn') return;
+  throw new InvalidArgumentError(`order must be 'ascend' or 'descend': got ${describe(order)}`);
 }
 
 function refuseUnknownOptions(call: string, given: unknown, known: KnownNames): void {
@@ -61,7 +66,7 @@ function refuseUnknownOptions(call: string, given: unknown, known: KnownNames): 
 
 function refuseFilters(call: string, given: unknown, known: KnownNames): void {
   // A string, an array or a function in place of the options is a prefix, a list of keys or a predicate.
-  if (typeof given === 'function' || ((typeof given === 'string' || Array.isArray(given)) && given.length > 0))
+  if (typeof given === 'function' || Array.isArray(given) || (typeof given === 'string' && given !== ''))
     throw notAQuery(call, given, known);
   const filter = FILTERS.find((name) => excludesEntries(Object(given)[name]));
   if (filter !== undefined) throw new InvalidArgumentError(`${call}() has no option "${filter}": ${FILTER_ADVICE}`);
@@ -69,7 +74,7 @@ function refuseFilters(call: string, given: unknown, known: KnownNames): void {
 }
 
 function excludesEntries(filter: unknown): boolean {
-  return filter !== undefined && filter !== null && !(isFields(filter) && Object.keys(filter).length === 0);
+  return Boolean(filter) && !(isFields(filter) && Object.keys(filter).length === 0);
 }
 
 function notAQuery(call: string, given: unknown, known: KnownNames): InvalidArgumentError {

@@ -57,7 +57,7 @@ test('every call by key refuses a filter, and a Date as a bound', async () => {
     for (const bound of ['from', 'to', 'prefix'])
       await assert.rejects(call({ [bound]: new Date() }), { code: 'invalidArgument', message: /toISOString/ });
   }
-  for (const query of ['ada/', ['ada/1'], () => true])
+  for (const query of ['ada/', ['ada/1'], [], () => true])
     for (const call of ['list', 'watch']) await assert.rejects(keysOf(notes[call](query)), { code: 'invalidArgument' });
 });
 
@@ -65,6 +65,7 @@ test('list and watch accept a filter that excludes nothing, and warn of other op
   const warnings = collectWarnings(t);
   for (const call of lenient) assert.equal((await call({ where: {}, filter: undefined, owner: 'bob' }))[0], 'ada/1');
   assert.equal(warnings.filter(({ message }) => message.includes('"owner"')).length, 3);
+  for (const call of lenient) assert.equal((await call({ filter: false, order: 'none' }))[0], 'ada/1');
   assert.deepEqual(await watched({ order: 'descend', cursor: 'x' }), ['ada/1', 'ada/2']);
   for (const call of strict) await assert.rejects(call({ owner: 'bob' }), /no option "owner"/);
 });
