@@ -322,7 +322,9 @@ export class BackedKeyValueStore implements KeyValueStore {
   }
 
   async *#pages(whole: RangeRequest, size: PageSize, options: ReadOptions): AsyncGenerator<readonly KeyValue[]> {
-    const pages = readPages({ ...whole, uncounted: true }, size, (page) => this.#call(page, options));
+    // With any explicit order, etcd reads the whole range before it applies the limit.
+    const order = whole.order === 'ascend' ? 'none' : whole.order;
+    const pages = readPages({ ...whole, order, uncounted: true }, size, (page) => this.#call(page, options));
     for await (const { kvs } of pages) yield toKeyValues(kvs);
   }
 

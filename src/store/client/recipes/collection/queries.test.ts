@@ -93,6 +93,13 @@ test('a short list by key takes one request, and keeps the options of a range re
   assert.deepEqual(await keysOf(notes.list({ revision })), ['ada/1', 'ada/2']);
 });
 
+test('a list asks for no sorting, for which etcd would read the rest of the range for each page', async () => {
+  const orders = new Set();
+  const call = (request, signal) => orders.add(request.order) && backend.call(request, signal);
+  await keysOf(new BackedStore({ ...outliving(backend), call }).collection('notes/', Note).list());
+  assert.deepEqual(orders, new Set(['none']));
+});
+
 test('an array as a key causes a warning', async (t) => {
   const warnings = collectWarnings(t);
   assert.equal(await notes.delete(['ada/1', 'ada/2']), false);
