@@ -5,6 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
 import { BackedStore } from '../../backed-store.ts';
 import { EmbeddedBackend } from '../../backends/embedded.ts';
+import { UnavailableError } from '../../kv/errors.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 import { outliving } from '../embedded.fixture.ts';
 
@@ -180,4 +181,24 @@ test('a write that waits for an earlier one can be cancelled, and other keys do 
   released.resolve(true);
   await Promise.allSettled(writes);
   assert.equal((await gated.get('k')).value, 'last');
+});
+
+test('when the store is unavailable, the writes of a key do not wait for the timeout one after another', async () => {
+  let timeouts = 0;
+  let timeout = null;
+  async function call() {
+    timeout ??= nextTurn().then(() => {
+      timeouts += 1;
+      timeout = null;
+    });
+    await timeout;
+    throw new UnavailableError('no leader');
+  }
+  for (const options of [{}, { ttlMs: 600_000 }]) {
+    timeouts = 0;
+    const cutOff = new BackedStore({ ...outliving(backend), call }).collection('notes/', Note, { indexes });
+    const put = () => assert.rejects(cutOff.put('k', { owner: 'ada' }, options), { code: 'unavailable' });
+    await Promise.all(Array.from({ length: 20 }, put));
+    assert.equal(timeouts, 2);
+  }
 });
