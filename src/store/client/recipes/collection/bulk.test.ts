@@ -72,6 +72,27 @@ test('a stale row does not make its type a stored one', async () => {
   assert.equal(await byTime.deleteMany({ to: 5 }), 1);
 });
 
+test('entries are selected by an element of an array or by a missing value, and all their rows are maintained', async () => {
+  const Post = z.object({ tags: z.array(z.string()), closedAt: z.number().optional() });
+  const posts = store.namespace('blog/').collection('posts/', Post, {
+    indexes: {
+      tag: { fields: ['tags', 'closedAt'], arrayField: 'tags', includeMissing: true },
+      closed: { fields: ['closedAt'], includeMissing: true },
+    },
+  });
+  // Eight entries have more rows than one transaction can move.
+  const tags = Array.from({ length: 80 }, (_, at) => `tag${at}`);
+  for (let at = 0; at < 9; at += 1) await posts.put(keyOf(at), { tags });
+  const [byTag, byClosed] = [posts.index('tag'), posts.index('closed')];
+  assert.equal(await byClosed.deleteMany({ to: 5 }), 0);
+  await assert.rejects(byTag.deleteMany({ all: true }), /one element of the array/);
+  const close = (post, key) => (key === keyOf(0) ? post : { ...post, closedAt: 1 });
+  assert.equal(await byTag.updateMany({ where: { tags: 'tag7', closedAt: null } }, close), 8);
+  assert.equal(await byTag.deleteMany({ where: { tags: 'tag3' }, to: 5 }), 8);
+  assert.equal(await byClosed.deleteMany({ where: { closedAt: null } }), 1);
+  assert.equal(await store.count({ prefix: 'blog/_coterie/index/posts%2F/v2/' }), 0);
+});
+
 test('an index that is not ready is refused, and an empty collection is not', async () => {
   assert.equal(await byTime.deleteMany({ to: new Date() }), 0);
   await other.put('t/raw', '{"at":1}');
