@@ -84,7 +84,7 @@ export async function retryOnConflict<R>(
         () => commit?.(compares, writes, result) ?? commitIf(store, compares, writes, { signal }),
       );
     } catch (error) {
-      // etcd looks for the leases of a nested commit before its compares. A key that was read may have had that lease.
+      // The store checks the leases of a nested commit before its compares. A key that was read may have had that lease.
       const isLeaseGone = error instanceof RefusedError && error.code === 'leaseNotFound';
       if (isLeaseGone && !(await commitIf(store, [...conditions, ...attempt.compares()], [], { signal }))) return false;
       if (isTooLarge(error) && attempt.dropOptionalWrites()) return tryCommit(attempt, result);
