@@ -234,9 +234,8 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
   /** @param put  null for a delete */
   #write(key: string, put: Promise<EntryPut> | null, options: EntryPutOptions): Promise<boolean> {
     const { signal, ttlMs } = options;
-    // An indexed write reads first, and a TTL may need a new lease.
-    const isOneRequest = !(this.#writer instanceof IndexedWriter) && ttlMs === undefined;
-    return this.#order.run(key, put, (ready) => this.#send(key, ready, options), { isOneRequest, signal });
+    const isTransaction = this.#writer instanceof IndexedWriter;
+    return this.#order.run(key, put, (ready) => this.#send(key, ready, options), { isTransaction, ttlMs, signal });
   }
 
   async #send(key: string, put: EntryPut | null, options: EntryPutOptions): Promise<boolean> {

@@ -202,3 +202,19 @@ test('when the store is unavailable, the writes of a key do not wait for the tim
     assert.equal(timeouts, 2);
   }
 });
+
+test('concurrent puts of a key with the same TTL do not wait for each other, and the last wins', async () => {
+  let [inFlight, inFlightMax] = [0, 0];
+  const observed = new BackedStore({
+    ...outliving(backend),
+    async call(request, signal) {
+      inFlightMax = Math.max(inFlightMax, ++inFlight);
+      await nextTurn();
+      inFlight -= 1;
+      return backend.call(request, signal);
+    },
+  });
+  const sessions = observed.collection('sessions/', z.number());
+  await Promise.all(Array.from({ length: 20 }, (_, at) => sessions.put('k', at, { ttlMs: 600_000 })));
+  assert.deepEqual([inFlightMax, (await sessions.get('k')).value], [20, 19]);
+});
