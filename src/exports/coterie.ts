@@ -85,6 +85,7 @@ export type { Selection } from '../store/client/kv/selection.ts';
 export type { Transaction, TransactionRangeOptions, TransactOptions } from '../store/client/kv/transact/transaction.ts';
 export type { TxnBuilder } from '../store/client/kv/txn-builder.ts';
 export { type OpenOptions, open } from '../store/client/open.ts';
+export type { BulkOptions, BulkWriter } from '../store/client/recipes/collection/bulk-types.ts';
 export type {
   Collection,
   CollectionInTransaction,
@@ -107,7 +108,7 @@ export type {
   IndexQuery,
   IndexReader,
 } from '../store/client/recipes/collection/indexes/types.ts';
-export type { Page, PageOptions } from '../store/client/recipes/collection/queries.ts';
+export type { EntryCountOptions, Page, PageOptions } from '../store/client/recipes/collection/queries.ts';
 export type { Bounds } from '../store/client/recipes/collection/query-range.ts';
 export type { CronOptions, Run } from '../store/client/recipes/cron/cron.ts';
 export type { CronStatus } from '../store/client/recipes/cron/cron-admin.ts';

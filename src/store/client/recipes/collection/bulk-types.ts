@@ -24,7 +24,7 @@ export interface BulkWriter<Input, Output, Query> {
    * entries whose stored value has changed. Make `change` idempotent, so that an interrupted call can be repeated.
    */
   updateMany(
-    query: Query & BulkUpdateOptions,
+    query: Query & BulkOptions & InvalidEntryOptions & Pick<UpdateOptions, 'repair'>,
     change: (value: Output, key: string) => Input | Promise<Input>,
   ): Promise<number>;
 }
