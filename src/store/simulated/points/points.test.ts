@@ -136,6 +136,23 @@ for (const [name, members] of [
   });
 }
 
+describe('the fault points of a write', () => {
+  it('come before it is sent, and before the program sees its result', async (t) => {
+    const results = [];
+    await verdictOf(t, { members: 1, faultKinds: ['crashes'] }, async ({ run }) => {
+      const seen = [];
+      await run('app', async (store) => {
+        await store.get('n');
+        await store.put('warm', 'the session is open');
+        seen.push(await store.increment('n'));
+      });
+      results.push(seen.join());
+    });
+    // Only the crash after the increment repeats it.
+    assert.deepEqual(results, ['1', '1', '1', '1', '2']);
+  });
+});
+
 describe('the fault points of requests', () => {
   it('come before the request leaves, and after it has been served', async (t) => {
     const counts = [];
