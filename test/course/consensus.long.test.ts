@@ -374,3 +374,12 @@ testMistakes('consensus', 'java', [
     fails: { 'retry-after-snapshot': 'linearizability' },
   },
 ]);
+
+testMistakes('consensus', 'raft', [
+  {
+    what: 'acknowledges all entries of an append that starts below its snapshot',
+    edits: [['this.acknowledge(src, true, state.applied)', 'this.acknowledge(src, true, after + entries.length)']],
+    fails: { 'catch-up': 'progress' },
+    needsFaultPoint: true,
+  },
+]);

@@ -208,3 +208,41 @@ testMistakes('primary-backup', 'typescript', [
     fails: { 'changing-views': 'linearizability' },
   },
 ]);
+
+// Mistakes that need a fault just after one message of a view change has arrived.
+
+testMistakes('primary-backup', 'typescript', [
+  {
+    what: 'reads without asking the backup until the state transfer is acknowledged',
+    edits: [
+      [
+        ENQUEUE,
+        `if (call.request.type === 'get' && state.syncedView !== state.view.number) return node.send(call.client, { type: 'result', seq: call.seq, result: execute(state.store, call) }); ${ENQUEUE}`,
+      ],
+    ],
+    fails: { 'earlier-views': 'linearizability' },
+    needsFaultPoint: true,
+  },
+  {
+    what: 'takes a copy of the acknowledgement of the state transfer for that of the first operation',
+    edits: [
+      [
+        'else if (body.index === state.index + 1) completeFirst',
+        'else if (state.queue.length > 0 && Math.max(1, body.index) === state.index + 1) completeFirst',
+      ],
+    ],
+    fails: { 'earlier-views': 'linearizability' },
+    needsFaultPoint: true,
+  },
+  {
+    what: 'forgets the number of the latest view when it becomes a spare',
+    edits: [
+      [
+        "    } else if (hasRole(node, state, 'primary')) onPrimaryMessage",
+        "else if (!hasRole(node, state, 'backup')) Object.assign(state, { view: NO_VIEW, store: { values: {}, replies: {} }, syncedView: 0 }); } else if (hasRole(node, state, 'primary')) onPrimaryMessage",
+      ],
+    ],
+    fails: { 'changing-views': 'linearizability' },
+    needsFaultPoint: true,
+  },
+]);

@@ -299,3 +299,35 @@ testMistakes('sharding', 'typescript', [
     fails: { 'restart-after-checkpoint': 'linearizability' },
   },
 ]);
+
+// Mistakes that need a fault just after one message has arrived.
+
+const RECEIPT = "sendToAll(node, node.config.groups[from], { type: 'received', id: shard.id, version });";
+
+testMistakes('sharding', 'typescript', [
+  {
+    what: 'takes an old transfer for the one that it waits for',
+    edits: [
+      [
+        INSTALL_ONCE,
+        `const isAwaited = data.configuration.owners[shard.id] === node.config.group && !(shard.id in data.shards);
+         if (shard.id in data.shards || version < data.versions[shard.id] + (isAwaited ? 0 : 1)) return;`,
+      ],
+    ],
+    fails: { 'interrupted-migration': 'linearizability' },
+    needsFaultPoint: true,
+  },
+  {
+    what: 'acknowledges a transfer before its log has committed it',
+    edits: [
+      [RECEIPT, ''],
+      [
+        'answer: (_node, data, _src, message) =>',
+        `answer: (node, data, _src, message) =>
+           message.type === 'transfer' ? (({ from, shard, version }) => { ${RECEIPT} })(message) :`,
+      ],
+    ],
+    fails: { 'replicated-groups': 'progress' },
+    needsFaultPoint: true,
+  },
+]);

@@ -91,3 +91,7 @@ export function runUntilCompacted(cluster: Cluster, node: NodeId, clients: reado
 export function runWhileBusy(cluster: Cluster, clients: readonly NodeId[], withinMs: number): void {
   cluster.runUntil(() => !clients.some((client) => cluster.isBusy(client)), withinMs);
 }
+
+export function without(nodes: readonly NodeId[], ...excluded: readonly NodeId[]): NodeId[] {
+  return nodes.filter((node) => !excluded.includes(node));
+}

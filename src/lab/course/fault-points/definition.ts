@@ -9,6 +9,7 @@
  */
 import type { Random } from '../../../kernel/random.ts';
 import type { Cluster, ObservedMessage } from '../cluster.ts';
+import type { NodeConfig } from '../lab.ts';
 
 /** @typeParam Context  what a scenario passes on to a fault */
 export interface FaultPoints<Context = unknown> {
@@ -16,6 +17,13 @@ export interface FaultPoints<Context = unknown> {
   readonly faults: readonly PointFault<Context>[];
   /** For how long after a scenario's event arrivals are points. */
   readonly withinMs: number;
+  /** Whether an arrival may be a point. Default: every arrival between two servers. */
+  readonly isPoint?: (arrival: {
+    readonly sender: NodeConfig;
+    readonly receiver: NodeConfig;
+    /** Whether the receiver has sent a message or written to its disk. */
+    readonly hasEffects: boolean;
+  }) => boolean;
   /** Maximum number of runs with a fault. Each scenario has one more run, which lists its points. */
   readonly runsMax: number;
 }

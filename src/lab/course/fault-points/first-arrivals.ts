@@ -19,6 +19,8 @@ export interface Arrival {
   readonly kind: string;
   /** The forms of the message and of the responses. Arrivals on different links and in different scenarios share it. */
   readonly category: string;
+  /** Whether the receiver has sent a message or written to its disk. */
+  readonly hasEffects: boolean;
 }
 
 /** The latest message of each type at each node, by node, and then by type and peer. */
@@ -67,7 +69,8 @@ export class FirstArrivals {
     if (diskWrites.length === 0 && changes.every((fields) => fields === '')) return null;
     const responses = new Set([...sends.map((send) => formOf(send.message)), ...diskWrites]);
     const category = `${formOf(message)} ${[...responses]}`;
-    return { from, to, message, category, kind: `${from} ${to} ${category} ${[...new Set(changes)].join(';')}` };
+    const kind = `${from} ${to} ${category} ${[...new Set(changes)].join(';')}`;
+    return { from, to, message, kind, category, hasEffects: responses.size > 0 };
   }
 
   #remember(step: TraceStep): void {

@@ -20,7 +20,7 @@ export function* faultPointRuns(
   gradingSeed: number | undefined,
 ): Generator<{ readonly seed: number; readonly script: Script }> {
   if (faultPoints === undefined) return;
-  const { scenarios, faults, withinMs, runsMax } = faultPoints;
+  const { scenarios, faults, withinMs, isPoint = () => true, runsMax } = faultPoints;
   const isServer = (node: NodeId): boolean => (nodes[node]?.role ?? 'client') !== 'client';
   const watch: Watch = { isServer, withinMs };
 
@@ -33,7 +33,10 @@ export function* faultPointRuns(
       arrivals = runUntilArrival(cluster, watch, null);
     };
     yield { seed, script };
-    points.push(...arrivals.map(({ kind, category }) => ({ seed, scenario, kind, category })));
+    for (const { from, to, hasEffects, kind, category } of arrivals) {
+      const [sender, receiver] = [nodes[from], nodes[to]];
+      if (sender && receiver && isPoint({ sender, receiver, hasEffects })) points.push({ seed, scenario, kind, category });
+    }
   }
   for (const { point, fault } of selectPairs(points, faults, runsMax, new Random(`${name}/${gradingSeed ?? ''}`)))
     yield { seed: point.seed, script: withFault(point.scenario, watch, point.kind, fault) };

@@ -1,14 +1,15 @@
 /** The elections and recoveries whose messages are the fault points of lab 3. The faults are in point-faults.ts. */
 import type { NodeId } from '../../../../kernel/address.ts';
-import { reboot } from '../../adversary.ts';
+import { reboot, without } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { FaultPoints, FaultScenario } from '../../fault-points/definition.ts';
 import { kv } from '../../key-value.ts';
 import { READER, writePastCheckpoint } from './handover.ts';
-import { POINT_FAULTS } from './point-faults.ts';
+import { LASTING_FAULTS, POINT_FAULTS } from './point-faults.ts';
 import {
   ELECTION_MS,
   FIVE,
+  HEARTBEAT_MS,
   perform,
   proposerOf,
   ROUND_TRIP_MS,
@@ -18,6 +19,8 @@ import {
   WRITERS,
   warmUpAll,
 } from './steps.ts';
+
+const WRITES_AFTER_SNAPSHOT = 8;
 
 /** The servers of a system in which every client knows the leader. Each minority leaves a bare majority. */
 interface Roles {
@@ -57,7 +60,7 @@ const LEADER_RETURNS: Change = {
   event: 'a former leader has returned, and other followers were cut off',
   cause(cluster, roles) {
     const next = replaceLeader(cluster, roles);
-    const followers = roles.servers.filter((server) => server !== next && !roles.withLeader.includes(server));
+    const followers = without(roles.servers, next, ...roles.withLeader);
     cluster.isolate(...followers.slice(0, roles.followers.length));
   },
 };
@@ -83,11 +86,24 @@ function snapshotNeeded(event: string, cause: (cluster: Cluster, leader: NodeId,
       cluster.crash(...followers);
       writePastCheckpoint(cluster, leader, WRITERS);
       cluster.restart(...followers);
-      const others = servers.filter((server) => server !== leader && !followers.includes(server));
+      const others = without(servers, leader, ...followers);
       cause(cluster, leader, others);
     },
   };
 }
+
+/** A follower that has installed a snapshot takes its own at other places in the log than the leader. */
+const LEADER_TRUNCATES: Change = {
+  event: 'the leader has taken a snapshot, and a follower has not',
+  cause(cluster, { leader, followers }) {
+    cluster.crash(...followers);
+    writePastCheckpoint(cluster, leader, WRITERS);
+    for (let count = 0; count < WRITES_AFTER_SNAPSHOT; count += 1) perform(cluster, READER, kv.put('y', `${count}`));
+    cluster.restart(...followers);
+    cluster.runFor(HEARTBEAT_MS);
+    writePastCheckpoint(cluster, leader, [READER]);
+  },
+};
 
 const OF_THREE: readonly Change[] = [
   { event: 'a follower was cut off', cause: (cluster, { followers }) => cluster.isolate(...followers) },
@@ -117,12 +133,19 @@ export const THREE_SERVER_POINTS: FaultPoints<readonly NodeId[]> = {
   scenarios: OF_THREE.map((change) => scenarioOf(THREE, change)),
   faults: POINT_FAULTS,
   withinMs: ELECTION_MS,
-  runsMax: 140,
+  runsMax: 126,
+};
+
+export const TRUNCATION_POINTS: FaultPoints<readonly NodeId[]> = {
+  scenarios: [scenarioOf(THREE, LEADER_TRUNCATES)],
+  faults: LASTING_FAULTS,
+  withinMs: ELECTION_MS,
+  runsMax: 6,
 };
 
 export const FIVE_SERVER_POINTS: FaultPoints<readonly NodeId[]> = {
   scenarios: [LEADER_CUT_OFF, LEADER_RETURNS, LEADERS_SWAP].map((change) => scenarioOf(FIVE, change)),
   faults: POINT_FAULTS,
   withinMs: ELECTION_MS,
-  runsMax: 28,
+  runsMax: 21,
 };

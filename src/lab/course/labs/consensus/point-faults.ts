@@ -4,10 +4,11 @@
  */
 import type { NodeId } from '../../../../kernel/address.ts';
 import { oneWay } from '../../../../runtimes/sim/faults.ts';
-import { deliver, reboot, runWhileBusy, sampleMessages } from '../../adversary.ts';
+import { deliver, reboot, runWhileBusy, sampleMessages, without } from '../../adversary.ts';
 import type { Cluster, ObservedMessage } from '../../cluster.ts';
 import type { FaultPoint, PointFault } from '../../fault-points/definition.ts';
 import { kv } from '../../key-value.ts';
+import { writeUntilCheckpoint } from './handover.ts';
 import { CLIENTS, ELECTION_MS, HEARTBEAT_MS, KEYS, REPLY_WITHIN_MS, ROUND_TRIP_MS } from './steps.ts';
 
 type Servers = readonly NodeId[];
@@ -32,7 +33,7 @@ interface Fault {
   readonly pivot?: Part;
 }
 
-const FAULTS: readonly Fault[] = [
+export const POINT_FAULTS: readonly PointFault<Servers>[] = pointFaults([
   {
     description: 'the receiver restarts, and the sender is cut off when it has the response',
     weight: 3,
@@ -94,14 +95,30 @@ const FAULTS: readonly Fault[] = [
     },
     leaving: 'receiver',
   },
-];
+]);
 
-export const POINT_FAULTS: readonly PointFault<Servers>[] = FAULTS.map((fault) => ({
-  description: fault.description,
-  weight: fault.weight,
-  run: (cluster, point, servers) =>
-    runFault({ cluster, servers, point, sender: point.message.from, receiver: point.message.to }, fault),
-}));
+/** Faults that last until a server has truncated its log. They take many writes, so they have few runs. */
+export const LASTING_FAULTS: readonly PointFault<Servers>[] = pointFaults([
+  {
+    description: 'nobody hears the receiver until it has taken a snapshot, and a third server is cut off',
+    weight: 1,
+    inject({ cluster, servers, receiver }) {
+      cluster.cut(oneWay({ from: [receiver], to: servers }));
+      writeUntilCheckpoint(cluster, receiver, ['c2', 'c4']);
+    },
+    leaving: 'other',
+    pivot: 'receiver',
+  },
+]);
+
+function pointFaults(faults: readonly Fault[]): PointFault<Servers>[] {
+  return faults.map((fault) => ({
+    description: fault.description,
+    weight: fault.weight,
+    run: (cluster, point, servers) =>
+      runFault({ cluster, servers, point, sender: point.message.from, receiver: point.message.to }, fault),
+  }));
+}
 
 function restartReceiver({ cluster, receiver }: Moment): void {
   // While the receiver is down, its response arrives, and nothing can repair it.
@@ -116,10 +133,6 @@ function writeForAMoment(cluster: Cluster): void {
 
 function replayTo(cluster: Cluster, receivers: Servers, messages: readonly ObservedMessage[]): void {
   deliver(cluster, sampleMessages(messages.filter(({ to }) => receivers.includes(to))));
-}
-
-function without(servers: Servers, ...excluded: Servers): NodeId[] {
-  return servers.filter((server) => !excluded.includes(server));
 }
 
 function runFault(moment: Moment, fault: Fault): void {

@@ -4,6 +4,7 @@ import { reboot } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
+import { TRUNCATION_POINTS } from './fault-scenarios.ts';
 import { writePastCheckpoint } from './handover.ts';
 import {
   ELECTION_MS,
@@ -57,8 +58,9 @@ export const truncationTests: readonly LabTest[] = [
   },
   {
     name: 'catch-up',
-    description: 'A server misses 300 writes. Then it is needed for a majority, restarts, and is needed again.',
+    description: 'A server misses 300 writes. Then it is needed for a majority, restarts, and is needed again. Has fault points.',
     points: 4,
+    faultPoints: TRUNCATION_POINTS,
     stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
     run(cluster) {

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../../kernel/address.ts';
 import { type DirectedLink, linksBetween } from '../../../../runtimes/sim/faults.ts';
+import { without } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { Deployment, type Roles, VIEW_SERVICE } from './deployment.ts';
 
@@ -55,7 +56,7 @@ export class Outage {
 
   /** Cuts a server's links to the view service and the other servers. Clients still reach it. */
   isolate(server: NodeId): void {
-    this.cut(linksBetween([server], [VIEW_SERVICE, ...this.servers.filter((other) => other !== server)]));
+    this.cut(linksBetween([server], [VIEW_SERVICE, ...without(this.servers, server)]));
   }
 
   /** Ends all faults. */

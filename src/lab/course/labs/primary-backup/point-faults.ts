@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../../../../kernel/address.ts';
 import { linksBetween } from '../../../../runtimes/sim/faults.ts';
-import { deliver, runWhileBusy, sampleMessages } from '../../adversary.ts';
+import { deliver, runWhileBusy, sampleMessages, sentBy, without } from '../../adversary.ts';
 import type { Cluster, ObservedMessage } from '../../cluster.ts';
 import type { FaultPoint, PointFault } from '../../fault-points/definition.ts';
 import { kv } from '../../key-value.ts';
@@ -31,14 +31,18 @@ interface Target {
   readonly backup: NodeId;
   readonly sender: NodeId;
   readonly receiver: NodeId;
+  /** The receiver, or the sender if the receiver is the view service. */
+  readonly server: NodeId;
 }
 
 interface Fault {
   readonly description: string;
   readonly weight: number;
   readonly inject: (outage: Outage, target: Target) => void;
-  /** The messages that arrive again at once. Those of the current view may repair what older ones break. */
-  readonly replays: 'beforeEvent' | 'beforePoint';
+  /** The messages that arrive again at once. Those of the current view may repair what older ones break. Default: none. */
+  readonly replays?: 'beforeEvent' | 'beforePoint';
+  /** The server that the clients use after it has lost its role. Default: the primary. */
+  readonly stranded?: 'server';
   /** When the primary is replaced: by the fault itself, while the fault lasts, or after the system has recovered. */
   readonly failover: 'caused' | 'during' | 'afterwards';
 }
@@ -52,6 +56,13 @@ const ISOLATION = {
 const FAULTS: readonly Fault[] = [
   { ...ISOLATION, weight: 4, replays: 'beforePoint' },
   { ...ISOLATION, weight: 3, replays: 'beforeEvent' },
+  {
+    description: 'the receiver, or the server that has sent to the view service, is isolated, while clients still reach it',
+    weight: 1,
+    inject: (outage, { server }) => outage.isolate(server),
+    stranded: 'server',
+    failover: 'caused',
+  },
   {
     description: 'the primary loses the view service',
     weight: 1,
@@ -113,16 +124,18 @@ export const POINT_FAULTS: readonly PointFault<Outage>[] = FAULTS.map((fault) =>
   run: (cluster, point, outage) => runFault(cluster, point, outage, fault),
 }));
 
-function runFault(cluster: Cluster, point: FaultPoint, outage: Outage, { inject, replays, failover }: Fault): void {
+function runFault(cluster: Cluster, point: FaultPoint, outage: Outage, fault: Fault): void {
+  const { inject, replays, stranded = 'primary', failover } = fault;
+  const old = replays === undefined ? [] : point[replays];
   const target = targetOf(outage, point.message);
   inject(outage, target);
-  replayAll(cluster, point[replays]);
+  replayAll(cluster, old);
   if (failover === 'caused') {
-    useBothPrimaries(cluster, outage, target.primary, point.beforePoint);
+    useBothPrimaries(cluster, outage, target[stranded], point.beforePoint);
   } else {
     cluster.submit(WRITER, [kv.append('x', 'during;')]);
     cluster.runFor(ROUND_TRIP_MS);
-    replayAll(cluster, point[replays]);
+    replayAll(cluster, old);
     cluster.runFor(RETRY_MS);
     if (failover === 'afterwards') recover(cluster, outage, 'settled');
     const { primary } = targetOf(outage, point.message);
@@ -136,13 +149,30 @@ function runFault(cluster: Cluster, point: FaultPoint, outage: Outage, { inject,
 
 function targetOf({ deployment, servers }: Outage, { from, to }: ObservedMessage): Target {
   const view = deployment.view();
-  const primary = view.primary ?? (to === VIEW_SERVICE ? from : to);
-  const backup = view.backup ?? servers.find((server) => server !== primary) ?? primary;
-  return { primary, backup, sender: from, receiver: to };
+  const server = to === VIEW_SERVICE ? from : to;
+  const primary = servers.find((each) => each === view.primary) ?? server;
+  const others = without(servers, primary);
+  const backup = others.find((other) => other === view.backup) ?? others[0] ?? primary;
+  return { primary, backup, sender: from, receiver: to, server };
 }
 
 function replayAll(cluster: Cluster, messages: readonly ObservedMessage[]): void {
   deliver(cluster, sampleMessages(messages, RECENT_MESSAGES));
+}
+
+/** Takes a server through its past, oldest message first. A client's request follows each, and may meet any old role. */
+function replayBetweenRetries(
+  cluster: Cluster,
+  messages: readonly ObservedMessage[],
+  client: NodeId,
+  server: NodeId,
+): void {
+  const request = cluster.messages.findLast(sentBy([client], [server]));
+  const oldestFirst = sampleMessages(messages, RECENT_MESSAGES).toReversed();
+  deliver(
+    cluster,
+    oldestFirst.flatMap((message) => (request === undefined ? [message] : [message, request])),
+  );
 }
 
 /** If the view service replaces the primary, one client writes at the new one. The others then use the old one. */
@@ -171,6 +201,12 @@ function useBothPrimaries(cluster: Cluster, outage: Outage, old: NodeId, earlier
     cluster,
     cluster.messages.filter(({ atMs, from }) => from === old && atMs >= faultAtMs - ROUND_TRIP_MS),
   );
+
+  // The old primary learns of its new role, while the read still waits for it.
+  outage.end();
+  cluster.partition([READER], [VIEW_SERVICE, ...without(outage.servers, old)]);
+  cluster.runFor(RETRY_MS);
+  replayBetweenRetries(cluster, answers, READER, old);
   cluster.runFor(ROUND_TRIP_MS);
 }
 

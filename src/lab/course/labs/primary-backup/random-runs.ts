@@ -1,4 +1,5 @@
 /** Runs under random faults. The first two stay within what the handout requires a solution to survive. */
+import { runWhileBusy } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { type RandomFaultOptions, randomFaults } from '../../random-faults.ts';
 import { CLIENTS, type Deployment, type Scenario, SERVERS, SETTLING_MS, VIEW_SERVICE } from './deployment.ts';
@@ -66,7 +67,7 @@ export const RANDOM_RUNS: readonly Scenario[] = [
         { nodes: SERVERS, kinds: ['crash', 'crash', 'pause'], meanGapMs: 1_000, meanLengthMs: 300 },
       ]);
       deployment.submitRandom(3);
-      cluster.runUntil(() => !CLIENTS.some((client) => cluster.isBusy(client)), SETTLING_MS);
+      runWhileBusy(cluster, CLIENTS, SETTLING_MS);
     },
   },
 ];

@@ -1,3 +1,4 @@
+import { runWhileBusy } from '../../adversary.ts';
 import type { LabTest } from '../../lab.ts';
 import { admin, checkRebalancing, configurationIn, SHARDS } from './configuration.ts';
 import {
@@ -8,7 +9,6 @@ import {
   perform,
   REPLY_WITHIN_MS,
   randomChanges,
-  runWhileBusy,
   SINGLE_SERVERS,
 } from './scenario.ts';
 import { INITIAL } from './service.ts';
@@ -64,7 +64,7 @@ export const controllerTests: readonly LabTest[] = [
       }
       cluster.inject([{ type: 'crash', nodes: [CONTROLLER], atMs: 200 * cluster.seed, forMs: 100 }]);
       cluster.runFor(200 * cluster.seed + 100);
-      runWhileBusy(cluster, 3_000);
+      runWhileBusy(cluster, [...CLIENTS, OPERATOR], 3_000);
       cluster.setNetwork({});
       cluster.finish(REPLY_WITHIN_MS);
       cluster.crash(CONTROLLER);

@@ -4,102 +4,138 @@ import type { FaultPoints, FaultScenario } from '../../fault-points/definition.t
 import { kv } from '../../key-value.ts';
 import type { Body } from '../../lab.ts';
 import { admin } from './configuration.ts';
-import { type Activity, POINT_FAULTS } from './point-faults.ts';
-import { appendToAll, CONTROLLER, GROUPS, OPERATOR, recoveryDeadline, serversOf } from './scenario.ts';
+import { type Activity, FAULTS_OF_REPLICATED_GROUPS, FAULTS_OF_SINGLE_SERVERS } from './point-faults.ts';
+import { appendToAll, CONTROLLER, change, GROUPS, OPERATOR, readAll, recoveryDeadline, serversOf } from './scenario.ts';
 import { transactionalKey } from './service.ts';
 
 const { join, leave, move } = admin;
-/** One shard of g1 and one of g2, in the first configuration. */
-const PAIR = [0, 5] as const;
-const [LEFT, RIGHT] = [transactionalKey(0), transactionalKey(5)];
 /** Enough for groups that poll as the handout recommends to learn of a change, and to act on it. */
-const MIGRATION_MS = 700;
+const MIGRATION_MS = 350;
+/** Enough to be unfinished when the groups learn of a change. */
+const BUSY_REQUESTS = 30;
+/** The join, and the four moves of `makeHistory`. */
+const CHANGES_IN_HISTORY = 5;
+
+/** One shard each of g1, g2 and g3. */
+type Shards = readonly [number, number, number];
 
 interface Plan {
   readonly event: string;
-  /** Changes that finish first, each followed by a transaction. Their messages can arrive again later. */
-  readonly history?: readonly Body[];
-  /** The changes of the event. */
-  readonly changes?: readonly Body[];
+  readonly changes?: (shards: Shards) => readonly Body[];
   /** The clients' requests from the event on. */
-  readonly requests?: Readonly<Record<string, readonly Body[]>>;
-  /** See `Activity`. */
-  readonly nextOwner: string;
+  readonly requests?: (shards: Shards) => Readonly<Record<string, readonly Body[]>>;
 }
 
-const THERE_AND_BACK = [move(0, 'g2'), move(0, 'g1')];
-/** Enough to be unfinished when the groups learn of a change. */
-const BUSY_REQUESTS = 40;
-const BUSY = Array.from({ length: BUSY_REQUESTS }, (_, count) =>
-  count % 2 === 0 ? appendToAll(PAIR, `${count};`) : kv.append(LEFT, `${count};`),
-);
+const MOVE: Plan = { event: 'a move', changes: ([first]) => [move(first, 'g2')] };
 
-const MOVE: Plan = { event: 'a move', changes: [move(0, 'g2')], nextOwner: 'g1' };
 const TRANSACTION: Plan = {
   event: 'the start of a transaction',
-  requests: { c3: [appendToAll(PAIR, 'one;')] },
-  nextOwner: 'g2',
+  requests: (shards) => ({ c3: [appendToAll(shards, 'one;')] }),
 };
 
 const MIGRATIONS: readonly Plan[] = [
-  { ...MOVE, event: 'the second move of a shard to the same group', history: THERE_AND_BACK },
-  { event: 'the return of a shard', history: [move(0, 'g2')], changes: [move(0, 'g1')], nextOwner: 'g2' },
-  { ...MOVE, event: 'a move of a shard that is in use', requests: { c3: BUSY } },
-  { event: 'a swap of two shards', changes: [move(0, 'g2'), move(5, 'g1')], nextOwner: 'g1' },
-  { event: 'a join and a leave', changes: [join('g3'), leave('g1')], nextOwner: 'g3' },
+  MOVE,
+  {
+    ...MOVE,
+    event: 'a move of a shard that is in use',
+    requests: ([first, second]) => ({
+      c3: Array.from({ length: BUSY_REQUESTS }, (_, count) =>
+        count % 2 === 0 ? appendToAll([first, second], `${count};`) : kv.append(transactionalKey(first), `${count};`),
+      ),
+    }),
+  },
+  { event: 'a swap of two shards', changes: ([first, second]) => [move(first, 'g2'), move(second, 'g1')] },
+  { event: 'a leave', changes: () => [leave('g1')] },
 ];
 
 const TRANSACTIONS: readonly Plan[] = [
-  { ...TRANSACTION, history: THERE_AND_BACK },
+  TRANSACTION,
+  { event: 'the start of a transaction that only reads', requests: (shards) => ({ c3: [readAll(shards)] }) },
   {
     event: 'the start of two conflicting transactions',
-    requests: {
-      c3: [appendToAll(PAIR, 'one;'), appendToAll(PAIR, 'two;')],
-      [OPERATOR]: [appendToAll(PAIR.toReversed(), 'other;'), kv.append(RIGHT, 'single;')],
-    },
-    nextOwner: 'g2',
-  },
-  {
-    event: 'the start of a transaction over three groups',
-    history: [join('g3'), move(0, 'g1'), move(5, 'g2'), move(9, 'g3')],
-    requests: { c3: [appendToAll([...PAIR, 9], 'one;')] },
-    nextOwner: 'g3',
+    requests: ([first, second]) => ({
+      c3: [appendToAll([first, second], 'one;'), appendToAll([first, second], 'two;')],
+      [OPERATOR]: [appendToAll([second, first], 'other;')],
+    }),
   },
 ];
 
-function scenarioOf(replicas: 1 | 3, groupNames: readonly string[], plan: Plan): FaultScenario<Activity> {
-  const { event, history = [], changes = [], requests = {}, nextOwner } = plan;
-  const groups = [CONTROLLER, ...groupNames].map((group) => serversOf(group, replicas));
-  const deadline = recoveryDeadline(history.length);
-  const transact = (cluster: Cluster, client: string): void =>
-    void cluster.perform(client, appendToAll(PAIR, `${client};`), deadline);
+/** Lets g3 join, and g1 and g2 swap two shards and swap them back, between transactions. Their messages can arrive again. */
+function makeHistory(cluster: Cluster): Shards {
+  const perform = (client: string, request: Body): Body =>
+    cluster.perform(client, request, recoveryDeadline(CHANGES_IN_HISTORY));
+  const { owners } = change(cluster, join('g3'));
+  // The test `rebalancing` judges the assignment. Here, a group without shards only makes the run easier.
+  const shardOf = (group: string): number => Math.max(0, owners.indexOf(group));
+  const shards: Shards = [shardOf('g1'), shardOf('g2'), shardOf('g3')];
+  cluster.runFor(MIGRATION_MS);
+  perform(OPERATOR, appendToAll(shards, 'first;'));
+  for (const [first, second] of [
+    ['g2', 'g1'],
+    ['g1', 'g2'],
+  ] as const) {
+    perform(OPERATOR, move(shards[0], first));
+    perform(OPERATOR, move(shards[1], second));
+    cluster.runFor(MIGRATION_MS);
+    perform('c3', appendToAll(shards, `${first};`));
+  }
+  perform('c1', readAll(shards));
+  return shards;
+}
+
+function startPlan(cluster: Cluster, plan: Plan, shards: Shards, changesBefore: number): number {
+  const changes = plan.changes?.(shards) ?? [];
+  for (const request of changes) cluster.perform(OPERATOR, request, recoveryDeadline(changesBefore + changes.length));
+  for (const [client, requests] of Object.entries(plan.requests?.(shards) ?? {})) cluster.submit(client, requests);
+  return changesBefore + changes.length;
+}
+
+function withSingleServers(plan: Plan): FaultScenario<Activity> {
   return {
-    event,
+    event: plan.event,
     start(cluster) {
-      transact(cluster, 'c3');
-      for (const request of history) {
-        cluster.perform(OPERATOR, request, deadline);
-        cluster.runFor(MIGRATION_MS / 2);
-        transact(cluster, 'c3');
-      }
-      transact(cluster, 'c1');
-      for (const request of changes) cluster.perform(OPERATOR, request, deadline);
-      for (const [client, list] of Object.entries(requests)) cluster.submit(client, list);
-      return { groups, shards: PAIR, changes: history.length + changes.length, nextOwner };
+      const shards = makeHistory(cluster);
+      const changes = startPlan(cluster, plan, shards, CHANGES_IN_HISTORY);
+      const groups = [CONTROLLER, ...GROUPS].map((group) => serversOf(group, 1));
+      return { groups, shards, changes, nextMoves: [move(shards[0], 'g3'), move(shards[1], 'g3')] };
     },
   };
 }
 
-function pointsOf(
-  replicas: 1 | 3,
-  groups: readonly string[],
-  plans: readonly Plan[],
-  runsMax: number,
-): FaultPoints<Activity> {
-  const scenarios = plans.map((plan) => scenarioOf(replicas, groups, plan));
-  return { scenarios, faults: POINT_FAULTS, withinMs: MIGRATION_MS, runsMax };
+/** These runs have no history and no further move, because their steps cost several times as much. */
+function withReplicatedGroups(plan: Plan): FaultScenario<Activity> {
+  return {
+    event: plan.event,
+    start(cluster) {
+      const shards: Shards = [0, 5, 9];
+      cluster.perform('c1', appendToAll(shards, 'first;'), recoveryDeadline(0));
+      const changes = startPlan(cluster, plan, shards, 0);
+      const groups = [CONTROLLER, 'g1', 'g2'].map((group) => serversOf(group, 3));
+      return { groups, shards, changes, nextMoves: [] };
+    },
+  };
 }
 
-export const MIGRATION_POINTS: FaultPoints<Activity> = pointsOf(1, GROUPS, MIGRATIONS, 90);
-export const TRANSACTION_POINTS: FaultPoints<Activity> = pointsOf(1, GROUPS, TRANSACTIONS, 60);
-export const REPLICATED_POINTS: FaultPoints<Activity> = pointsOf(3, ['g1', 'g2'], [MOVE, TRANSACTION], 14);
+export const MIGRATION_POINTS: FaultPoints<Activity> = {
+  scenarios: MIGRATIONS.map(withSingleServers),
+  faults: FAULTS_OF_SINGLE_SERVERS,
+  withinMs: 2 * MIGRATION_MS,
+  runsMax: 56,
+};
+
+export const TRANSACTION_POINTS: FaultPoints<Activity> = {
+  scenarios: TRANSACTIONS.map(withSingleServers),
+  faults: FAULTS_OF_SINGLE_SERVERS,
+  withinMs: MIGRATION_MS,
+  runsMax: 42,
+};
+
+export const REPLICATED_POINTS: FaultPoints<Activity> = {
+  scenarios: [MOVE, TRANSACTION].map(withReplicatedGroups),
+  faults: FAULTS_OF_REPLICATED_GROUPS,
+  withinMs: 2 * MIGRATION_MS,
+  // Lab 3 has tested the messages within a group, and most that reach a group are ignored by its followers.
+  isPoint: ({ sender, receiver, hasEffects }) =>
+    hasEffects && receiver.role === 'server' && sender['group'] !== receiver['group'],
+  runsMax: 12,
+};

@@ -1,5 +1,6 @@
 import { linksBetween, oneWay } from '../../../../runtimes/sim/faults.ts';
 import { kv, randomRequests } from '../../key-value.ts';
+import { runWhileBusy } from '../../adversary.ts';
 import type { LabTest } from '../../lab.ts';
 import { caseOf } from '../cases.ts';
 import { admin, type Configuration, SHARDS } from './configuration.ts';
@@ -22,7 +23,6 @@ import {
   recoveryDeadline,
   repair,
   runUntilSent,
-  runWhileBusy,
   SINGLE_SERVERS,
   UNRELIABLE,
 } from './scenario.ts';
@@ -204,7 +204,7 @@ export const migrationTests: readonly LabTest[] = [
       cluster.submit(OPERATOR, changes, 200);
       for (const client of CLIENTS)
         cluster.submit(client, randomRequests(cluster, client, 4 * cluster.seed, shards.map(plainKey)), 50);
-      runWhileBusy(cluster, 1_000 * cluster.seed);
+      runWhileBusy(cluster, [...CLIENTS, OPERATOR], 1_000 * cluster.seed);
       cluster.setNetwork({});
       cluster.finish(recoveryDeadline(changes.length));
       for (const request of gets(shards)) cluster.perform('c1', request, recoveryDeadline(changes.length));

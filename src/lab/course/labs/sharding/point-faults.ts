@@ -1,54 +1,54 @@
 /**
  * The faults at the fault points of lab 4. While a fault lasts, clients with the new and the old configuration read and
- * write. Afterwards the shards move once more, because a copy, a lock or a version that is left behind shows only then.
+ * write. The shards then move once more, because a copy, a lock or a version that is left behind shows only then.
  */
 import type { NodeId } from '../../../../kernel/address.ts';
 import { oneWay } from '../../../../runtimes/sim/faults.ts';
-import { deliver, reboot, replay, runWhileBusy, sampleMessages } from '../../adversary.ts';
+import { deliver, reboot, runWhileBusy, sampleMessages, without } from '../../adversary.ts';
 import type { Cluster, ObservedMessage } from '../../cluster.ts';
 import type { FaultPoint, PointFault } from '../../fault-points/definition.ts';
 import { kv } from '../../key-value.ts';
-import { admin } from './configuration.ts';
-import { appendToAll, CLIENTS, OPERATOR, readAll, recoveryDeadline } from './scenario.ts';
+import type { Body } from '../../lab.ts';
+import { appendToAll, OPERATOR, ROUND_TRIP_MS, recoveryDeadline } from './scenario.ts';
 import { transactionalKey } from './service.ts';
 
 /** What a scenario has set in motion. */
 export interface Activity {
   /** The servers of each group, and of the controller, which comes first. */
   readonly groups: readonly (readonly NodeId[])[];
-  /** Two shards that migrate or are in a transaction. */
-  readonly shards: readonly [number, number];
+  /** The shards that migrate or are in a transaction. */
+  readonly shards: readonly [number, number, number];
   /** Number of changes so far, none of which need have settled. */
   readonly changes: number;
-  /** A member that did not own the first shard after the last change. */
-  readonly nextOwner: string;
+  /** The changes that follow the fault. */
+  readonly nextMoves: readonly Body[];
 }
 
-interface Moment {
+interface Moment extends Activity {
   readonly cluster: Cluster;
   readonly point: FaultPoint;
+  readonly servers: readonly NodeId[];
   readonly sender: NodeId;
   readonly receiver: NodeId;
-  readonly servers: readonly NodeId[];
-  /** The servers that share a log with this one, including itself. */
-  readonly groupOf: (server: NodeId) => readonly NodeId[];
 }
 
 interface Fault {
   readonly description: string;
   readonly weight: number;
   readonly inject: (moment: Moment) => void;
+  /** Whether the next moves start while the fault lasts. Default: they start after it. */
+  readonly overlapsMoves?: true;
 }
 
-/** Enough for a message and its answer on a network without faults. */
-const ROUND_TRIP_MS = 10;
-/** Enough for a client to learn a configuration and retry, with the usual timers. */
-const RETRIES_MS = 400;
+/** Enough for a node to learn a configuration and retry, with the usual timers. */
+const RETRIES_MS = 350;
+/** Enough for most elections, with the timeouts that lab 3 recommends. */
+const ELECTION_MS = 1_000;
 
-const FAULTS: readonly Fault[] = [
+export const FAULTS_OF_SINGLE_SERVERS: readonly PointFault<Activity>[] = pointFaults([
   {
     description: 'the receiver crashes, and restarts when its messages have arrived',
-    weight: 2,
+    weight: 1,
     inject({ cluster, receiver }) {
       cluster.crash(receiver);
       cluster.runFor(ROUND_TRIP_MS);
@@ -56,110 +56,107 @@ const FAULTS: readonly Fault[] = [
     },
   },
   {
-    description: 'the receiver restarts, cut off from the other servers',
-    weight: 2,
-    inject(moment) {
-      cutFromServers(moment);
-      reboot(moment.cluster, moment.receiver);
-    },
-  },
-  {
-    description: "the sender's and the receiver's groups restart, and get old messages",
-    weight: 2,
-    inject({ cluster, point, sender, receiver, groupOf }) {
-      reboot(cluster, ...new Set([...groupOf(sender), ...groupOf(receiver)]));
-      replayToServers(cluster, point.beforePoint);
-    },
-  },
-  {
-    description: 'the receiver is cut off from the other servers, which all get old messages',
-    weight: 3,
-    inject(moment) {
-      const { cluster, point } = moment;
-      cutFromServers(moment);
-      replayToServers(cluster, point.random.pick([point.beforeEvent, point.beforePoint]));
-    },
-  },
-  {
-    description: "nobody hears the receiver's group",
-    weight: 2,
-    inject({ cluster, servers, receiver, groupOf }) {
-      const others = servers.filter((server) => !groupOf(receiver).includes(server));
-      cluster.cut(oneWay({ from: groupOf(receiver), to: [...others, 'c3'] }));
-    },
-  },
-  {
-    description: "the receiver's group hears no other server, and gets old messages",
-    weight: 2,
-    inject({ cluster, point, servers, receiver, groupOf }) {
-      const others = servers.filter((server) => !groupOf(receiver).includes(server));
-      cluster.cut(oneWay({ from: others, to: groupOf(receiver) }));
-      replayToServers(cluster, point.beforePoint);
-    },
-  },
-  {
-    description: 'the sender crashes, and the other servers get old messages',
+    description: 'the sender and the receiver restart, and the receiver is cut off from the other servers',
     weight: 1,
-    inject({ cluster, point, sender }) {
-      cluster.crash(sender);
-      replayToServers(cluster, point.beforePoint);
+    inject({ cluster, servers, sender, receiver }) {
+      cluster.partition([receiver], without(servers, receiver));
+      reboot(cluster, sender, receiver);
     },
   },
-];
+  {
+    description: 'the receiver is cut off from the other servers',
+    weight: 2,
+    inject(moment) {
+      const { cluster, point, servers, receiver } = moment;
+      cluster.partition([receiver], without(servers, receiver));
+      replayToServers(moment, point.random.pick([point.beforeEvent, point.beforePoint]));
+    },
+  },
+  {
+    description: 'neither the other servers nor a client hear the receiver, while the shards move on',
+    weight: 1.5,
+    inject: ({ cluster, servers, receiver }) => cluster.cut(oneWay({ from: [receiver], to: [...servers, 'c3'] })),
+    overlapsMoves: true,
+  },
+  {
+    description: 'the link to the sender is cut, while the shards move on',
+    weight: 1.5,
+    inject(moment) {
+      moment.cluster.cut([[moment.receiver, moment.sender]]);
+      replayToServers(moment, moment.point.beforePoint);
+    },
+    overlapsMoves: true,
+  },
+]);
 
-export const POINT_FAULTS: readonly PointFault<Activity>[] = FAULTS.map((fault) => ({
-  description: fault.description,
-  weight: fault.weight,
-  run: (cluster, point, activity) => runFault(cluster, point, activity, fault),
-}));
+export const FAULTS_OF_REPLICATED_GROUPS: readonly PointFault<Activity>[] = pointFaults([
+  {
+    description: 'the receiver is cut off from its own group, and crashes when its other messages have arrived',
+    weight: 5,
+    inject({ cluster, groups, receiver }) {
+      const group = groups.find((servers) => servers.includes(receiver)) ?? [];
+      cluster.partition([receiver], without(group, receiver));
+      cluster.runFor(RETRIES_MS / 2);
+      cluster.crash(receiver);
+      cluster.runFor(ELECTION_MS / 2);
+    },
+  },
+  {
+    description: 'all servers restart',
+    weight: 1,
+    inject: ({ cluster, servers }) => reboot(cluster, ...servers),
+  },
+]);
 
-function cutFromServers({ cluster, servers, receiver }: Moment): void {
-  cluster.partition(
-    [receiver],
-    servers.filter((server) => server !== receiver),
-  );
+function pointFaults(faults: readonly Fault[]): PointFault<Activity>[] {
+  return faults.map((fault) => ({
+    description: fault.description,
+    weight: fault.weight,
+    run(cluster, point, activity) {
+      const { from: sender, to: receiver } = point.message;
+      runFault({ ...activity, cluster, point, servers: activity.groups.flat(), sender, receiver }, fault);
+    },
+  }));
 }
 
-function replayToServers(cluster: Cluster, messages: readonly ObservedMessage[]): void {
-  deliver(cluster, sampleMessages(messages.filter(({ to }) => to !== OPERATOR && !CLIENTS.includes(to))));
+/** Replays a sample of those of the messages that went from one group to another, or to or from the controller. */
+function replayToServers({ cluster, groups, servers }: Moment, messages: readonly ObservedMessage[]): void {
+  const isWithinGroup = (from: NodeId, to: NodeId): boolean =>
+    groups.some((group) => group.includes(from) && group.includes(to));
+  deliver(cluster, sampleMessages(messages.filter(({ from, to }) => servers.includes(to) && !isWithinGroup(from, to))));
 }
 
-function runFault(cluster: Cluster, point: FaultPoint, activity: Activity, { inject }: Fault): void {
-  const { groups, shards, changes, nextOwner } = activity;
-  const { from: sender, to: receiver } = point.message;
-  const servers = groups.flat();
-  const groupOf = (server: NodeId): readonly NodeId[] => groups.find((group) => group.includes(server)) ?? [server];
-  const moveOn = (): void => cluster.submit(OPERATOR, [admin.move(shards[0], nextOwner)]);
-  const movesDuringFault = point.random.chance(0.3);
-  const deadline = recoveryDeadline(changes + 1);
+function runFault(moment: Moment, { inject, overlapsMoves }: Fault): void {
+  const { cluster, point, servers, shards, changes, nextMoves } = moment;
+  const deadline = recoveryDeadline(changes + nextMoves.length);
+  const moveOn = (): void => {
+    if (nextMoves.length === 0) return;
+    cluster.submit(OPERATOR, nextMoves);
+    cluster.runFor(RETRIES_MS);
+    cluster.submit('c2', [kv.append(transactionalKey(shards[0]), 'moved;')]);
+    runWhileBusy(cluster, ['c2'], RETRIES_MS / 2);
+  };
 
-  inject({ cluster, point, sender, receiver, servers, groupOf });
-  if (movesDuringFault) moveOn();
-  useBothSides(cluster, point, activity);
+  inject(moment);
+  // This transaction may commit between two steps of an interrupted one. It may also wait, which would delay the moves.
+  if (!overlapsMoves) cluster.submit(OPERATOR, [appendToAll(shards.slice(1), 'others;')]);
+  useBothSides(moment);
+  replayToServers(moment, point.beforePoint);
+  if (overlapsMoves) moveOn();
   cluster.heal();
   cluster.restart(...servers);
   cluster.finish(deadline);
-
-  cluster.submit('c2', [appendToAll(shards, 'healed;')]);
-  cluster.finish(deadline);
-  if (!movesDuringFault) moveOn();
-  cluster.runFor(RETRIES_MS);
-  cluster.submit('c2', [appendToAll(shards, 'moved;')]);
-  cluster.finish(deadline);
-  replay(cluster, ({ from, to }) => servers.includes(to) && from !== to && !groupOf(to).includes(from));
-  for (const client of ['c1', 'c2']) cluster.submit(client, [readAll(shards)]);
+  if (!overlapsMoves) moveOn();
+  cluster.submit('c2', [appendToAll(shards, 'last;')]);
   cluster.finish(deadline);
 }
 
-/** c2 writes wherever the shards are now. c1 does not hear of changes, and then reads and writes where they were. */
-function useBothSides(cluster: Cluster, point: FaultPoint, { groups: [controllers = []], shards }: Activity): void {
-  const [first = '', second = ''] = point.random.shuffle(shards.map(transactionalKey));
+/** c2 writes wherever the first shard is now. c1 does not hear of changes, and then reads and writes where it was. */
+function useBothSides({ cluster, groups: [controllers = []], shards: [first, ...others] }: Moment): void {
+  const key = transactionalKey(first);
   cluster.partition(['c1'], controllers);
-  cluster.submit('c2', [kv.append(first, 'new;'), kv.get(second), kv.append(second, 'new;')]);
+  cluster.submit('c2', [kv.append(key, 'new;'), ...others.map((shard) => kv.get(transactionalKey(shard)))]);
   runWhileBusy(cluster, ['c2'], RETRIES_MS);
-  const key = cluster.isBusy('c2') ? point.random.pick([first, second]) : transactionalKey(shards[0]);
-  cluster.submit('c1', [kv.get(key), kv.append(key, 'old;'), readAll(shards)]);
-  runWhileBusy(cluster, ['c1'], RETRIES_MS / 2);
-  if (point.random.chance(0.5)) replayToServers(cluster, point.beforePoint);
-  cluster.runFor(ROUND_TRIP_MS);
+  cluster.submit('c1', [kv.get(key), kv.append(key, 'old;')]);
+  runWhileBusy(cluster, ['c1'], 2 * ROUND_TRIP_MS);
 }

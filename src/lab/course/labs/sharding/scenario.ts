@@ -14,6 +14,8 @@ export const REPLY_WITHIN_MS = 5_000;
 export const SETTLE_MS = 3_000;
 /** The handout's time to recover after faults have ended. */
 export const RECOVERY_MS = 5_000;
+/** Enough for a message and its answer on a network without faults. */
+export const ROUND_TRIP_MS = 10;
 
 /** Returns the deadline for a reply after the last fault, if this many changes may not have settled. */
 export function recoveryDeadline(changes: number): Deadline {
@@ -105,11 +107,6 @@ export function randomChanges(
     const move = admin.move(random.pick(shards), group);
     return random.pick([admin.join(group), admin.join(group), admin.leave(group), move, move]);
   });
-}
-
-/** Runs until all clients are idle, for at most `withinMs`. */
-export function runWhileBusy(cluster: Cluster, withinMs: number): void {
-  cluster.runUntil(() => ![...CLIENTS, OPERATOR].some((client) => cluster.isBusy(client)), withinMs);
 }
 
 export function bypassesController({ from, to }: ObservedMessage): boolean {
