@@ -62,7 +62,7 @@ function brokenTest({ name }: LabTest, cause: unknown): LabError {
   return new LabError(`the lab's test '${name}' is broken, so nothing was graded: ${why}`, { cause });
 }
 
-/** The `options` in the header of a failed run's trace. Its `subject` names the lab and the test, and its `seed` the run. */
+/** The `options` in the header of a failed run's trace. Its `subject` names the lab and the test, and its `seed` is the run's. */
 interface LabTraceOptions {
   readonly gradingSeed?: number;
   readonly failure: { readonly property: string; readonly message: string };

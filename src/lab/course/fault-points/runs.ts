@@ -35,7 +35,8 @@ export function* faultPointRuns(
     yield { seed, script };
     for (const { from, to, hasEffects, kind, category } of arrivals) {
       const [sender, receiver] = [nodes[from], nodes[to]];
-      if (sender && receiver && isPoint({ sender, receiver, hasEffects })) points.push({ seed, scenario, kind, category });
+      if (sender && receiver && isPoint({ sender, receiver, hasEffects }))
+        points.push({ seed, scenario, kind, category });
     }
   }
   for (const { point, fault } of selectPairs(points, faults, runsMax, new Random(`${name}/${gradingSeed ?? ''}`)))

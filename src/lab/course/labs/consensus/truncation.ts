@@ -58,7 +58,8 @@ export const truncationTests: readonly LabTest[] = [
   },
   {
     name: 'catch-up',
-    description: 'A server misses 300 writes. Then it is needed for a majority, restarts, and is needed again. Has fault points.',
+    description:
+      'A server misses 300 writes. Then it is needed for a majority, restarts, and is needed again. Has fault points.',
     points: 4,
     faultPoints: TRUNCATION_POINTS,
     stepsMax: MANY_WRITES_STEPS_MAX,

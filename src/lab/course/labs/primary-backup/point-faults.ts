@@ -57,7 +57,8 @@ const FAULTS: readonly Fault[] = [
   { ...ISOLATION, weight: 4, replays: 'beforePoint' },
   { ...ISOLATION, weight: 3, replays: 'beforeEvent' },
   {
-    description: 'the receiver, or the server that has sent to the view service, is isolated, while clients still reach it',
+    description:
+      'the receiver, or the server that has sent to the view service, is isolated, while clients still reach it',
     weight: 1,
     inject: (outage, { server }) => outage.isolate(server),
     stranded: 'server',

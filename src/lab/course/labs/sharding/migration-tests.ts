@@ -1,6 +1,6 @@
 import { linksBetween, oneWay } from '../../../../runtimes/sim/faults.ts';
-import { kv, randomRequests } from '../../key-value.ts';
 import { runWhileBusy } from '../../adversary.ts';
+import { kv, randomRequests } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
 import { caseOf } from '../cases.ts';
 import { admin, type Configuration, SHARDS } from './configuration.ts';
