@@ -85,7 +85,7 @@ test("Gradescope gets no score unless the failure is the student's", async (t) =
   };
   const assertNotGraded = async (expected, directory, ...flags) => {
     const { output, ...others } = await resultOf(directory, ...flags);
-    assert.deepEqual(others, {}, output);
+    assert.deepEqual(others, { tests: [] }, output);
     assert.match(output, /^NOT GRADED/);
     assert.match(output, expected);
   };
@@ -96,6 +96,13 @@ test("Gradescope gets no score unless the failure is the student's", async (t) =
   await assertNotGraded(/cannot start 'ruby solution\.rb'/, python, '--exec', 'ruby solution.rb');
   await assertNotGraded(/unknown lab/, python, '--lab', 'rcp');
   assert.equal((await resultOf(temporaryDirectory(t), '--lab', 'rpc')).score, 0);
+});
+
+test('a solution that exits like a shell without a command is graded', async (t) => {
+  const directory = await skeleton(t, 'rpc');
+  writeFileSync(join(directory, 'solution.ts'), 'process.exit(127);');
+  const { code, stdout } = await runRecorded(['lab', 'test', directory, '--gradescope', '--only', 'one-client']);
+  assert.deepEqual([code, JSON.parse(stdout).score], [1, 0]);
 });
 
 test('lab.json cannot name a command', async (t) => {

@@ -48,22 +48,24 @@ for (const [language, file] of Object.entries(FILES)) {
   });
 }
 
-test('a compiler that lacks a cache, a release or a library gives Gradescope no score', {
+test('a failed build gives Gradescope no score only if a skeleton fails too', {
   skip: skipFor('go') || skipFor('java'),
 }, async (t) => {
   const [go, java] = [await skeleton(t, 'rpc', 'go'), await skeleton(t, 'rpc', 'java')];
-  const assertNotGraded = async (directory, env, expected) => {
+  const assertScore = async (directory, env, expectedScore, expectedOutput) => {
     const { score, output } = JSON.parse((await coterie([...TEST, '--gradescope'], directory, env)).stdout);
-    assert.equal(score, undefined, output);
-    assert.match(output, expected);
+    assert.equal(score, expectedScore, output);
+    assert.match(output, expectedOutput);
   };
-  await assertNotGraded(go, { GOCACHE: 'off' }, /'go' does not work on this machine/);
+  await assertScore(go, { GOCACHE: 'off' }, undefined, /^NOT GRADED.*GOCACHE/s);
   edit(join(go, 'go.mod'), 'go 1.23', 'go 1.999');
-  await assertNotGraded(go, { GOTOOLCHAIN: 'local' }, /requires go >= 1\.999/);
-  const offline = { MAVEN_OPTS: `-Dmaven.repo.local=${temporaryDirectory(t)}` };
-  mkdirSync(join(java, '.mvn'));
-  writeFileSync(join(java, '.mvn/maven.config'), '--offline');
-  await assertNotGraded(java, { ...offline, XDG_CACHE_HOME: temporaryDirectory(t) }, /'mvn' cannot build/);
+  await assertScore(go, { GOTOOLCHAIN: 'local' }, 0, /requires go >= 1\.999/);
+  const home = temporaryDirectory(t);
+  mkdirSync(join(home, '.m2'));
+  writeFileSync(join(home, '.m2/settings.xml'), '<settings><offline>true</offline></settings>');
+  await assertScore(java, { MAVEN_OPTS: `-Duser.home=${home}`, XDG_CACHE_HOME: home }, undefined, /offline/);
+  writeFileSync(join(java, FILES.java), 'class Solution { int reason = "put: permission denied"; }');
+  await assertScore(java, {}, 0, /incompatible types/);
 });
 
 wideTest('Maven is needed for the first build in Java, and not afterwards', { skip: skipFor('java') }, async (t) => {

@@ -126,8 +126,8 @@ export function resultsToGradescope(report: Report): object {
 const NOT_GRADED =
   'NOT GRADED: the grader could not run, so this submission has no score. Please show this message to the course staff.';
 
-/** Only an error that is known to be the student's gets a score. Any other must not enter the gradebook as a result. */
+/** Only an error that is known to be the student's gets a score. Without one, Gradescope's format requires `tests`. */
 export function errorToGradescope(error: unknown): object {
   if (error instanceof SubmissionError) return { score: 0, output: error.message, tests: [] };
-  return { output: `${NOT_GRADED}\n\n${errorMessage(error)}` };
+  return { output: `${NOT_GRADED}\n\n${errorMessage(error)}`, tests: [] };
 }

@@ -1,4 +1,4 @@
-/** Runs compilers and interpreters, and tells a mistake in a submission from a problem of the machine. */
+/** Runs compilers and interpreters, and reports their failures. */
 import { spawnSync } from 'node:child_process';
 import { stripVTControlCharacters } from 'node:util';
 import { printableLines } from '../../kernel/text/printable.ts';
@@ -17,10 +17,6 @@ const PACKAGES: Readonly<Record<Tool, string>> = {
   python3: PYTHON,
 };
 
-/** A compiler reports these with the same exit code as a mistake in the source. */
-const MACHINE_FAILURE =
-  /no space left on device|disk quota exceeded|cannot allocate memory|insufficient memory|signal: killed|: permission denied|error: error reading /i;
-
 /** A tool's unsuccessful run. `status` is null if a signal ended it. */
 interface ToolFailure {
   readonly status: number | null;
@@ -28,11 +24,11 @@ interface ToolFailure {
 }
 
 /** The messages of these two have a tool's output, whose lines must stay as they are. */
-class CompileError extends SubmissionError {
+export class CompileError extends SubmissionError {
   readonly isVerbatim = true;
 }
 
-class ToolError extends LabError {
+export class ToolError extends LabError {
   readonly isVerbatim = true;
 }
 
@@ -43,19 +39,12 @@ export function requireTool(tool: Tool, words: readonly string[], cwd: string): 
     throw new ToolError(`'${tool}' does not work on this machine, which needs ${PACKAGES[tool]}:\n${failure.text}`);
 }
 
-/** Runs one step of a build. If it fails, `isMistake` says whether the submission is the cause. */
-export function buildWith(
-  tool: Tool,
-  words: readonly string[],
-  cwd: string,
-  isMistake: (failure: ToolFailure) => boolean,
-): void {
+/** Runs one step of a build. */
+export function buildWith(tool: Tool, words: readonly string[], cwd: string): void {
   const failure = run(tool, words, cwd);
   if (failure === null) return;
-  const { status, text } = failure;
-  if (status !== null && !MACHINE_FAILURE.test(text) && isMistake(failure))
-    throw new CompileError(`'${tool}' cannot build the solution in ${cwd}:\n${text}`);
-  throw new ToolError(`'${tool}' cannot build the solution in ${cwd} with what this machine has:\n${text}`);
+  const message = `'${tool}' cannot build the solution in ${cwd}:\n${failure.text}`;
+  throw failure.status === null ? new ToolError(message) : new CompileError(message);
 }
 
 function run(tool: Tool, words: readonly string[], cwd: string): ToolFailure | null {

@@ -10,15 +10,16 @@ import {
   mkdtempSync,
   readFileSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { errorMessage } from '../../kernel/realms.ts';
 import { withoutText } from '../source-text.ts';
-import { buildWith, requireTool } from './build-tools.ts';
+import { buildWith, CompileError, requireTool, ToolError } from './build-tools.ts';
 import { LabError, SubmissionError } from './lab.ts';
-import { courseFile, type Language, TOOLCHAINS } from './workspace.ts';
+import { type Language, TOOLCHAINS, writeSkeleton } from './workspace.ts';
 
 /** Disposing removes what was compiled. */
 export interface Executable extends Disposable {
@@ -36,12 +37,6 @@ const LOG_TO_STDERR = ['-Xlog:disable', '-Xlog:all=warning:stderr'];
 
 const PYTHON_VERSION_CHECK =
   "import sys; sys.exit('this is Python ' + sys.version if sys.version_info < (3, 8) else 0)";
-/** Go's messages about a library or a newer toolchain that the machine does not have, and cannot get. */
-const GO_DOWNLOAD_FAILURE =
-  /^go: download go|requires go >= |module lookup disabled|: (?:Get|reading) "?(?:https?|file):\/\//m;
-const MAVEN_POM_ERROR = /ProjectBuildingException/;
-/** Its other exit codes report a problem of its own, such as an unsupported release. */
-const JAVAC_SOURCE_ERROR = 1;
 
 export function uncompiled(command: Executable['command']): Executable {
   return { command, [Symbol.dispose]() {} };
@@ -56,7 +51,7 @@ export function buildSolution(directory: string, language: Language): Executable
   if (language === 'other')
     throw new LabError('a solution in another language needs the command that runs it: add --exec COMMAND');
   const { marker } = TOOLCHAINS[language];
-  if (!existsSync(join(directory, marker)))
+  if (!isFile(join(directory, marker)))
     throw new SubmissionError(
       `${join(directory, marker)} does not exist: restore it, or name your program with --exec COMMAND`,
     );
@@ -75,10 +70,35 @@ export function buildSolution(directory: string, language: Language): Executable
     rmSync(output, { recursive: true, force: true });
   };
   try {
-    if (language === 'go') return { command: buildGo(directory, output), [Symbol.dispose]: remove };
-    return { command: buildJava(directory, output), restartLine: 'restart', [Symbol.dispose]: remove };
+    const command = compile(language, directory, output);
+    return { command, ...(language === 'java' && { restartLine: 'restart' }), [Symbol.dispose]: remove };
   } catch (error) {
     remove();
+    throw error;
+  }
+}
+
+function isFile(path: string): boolean {
+  return existsSync(path) && statSync(path).isFile();
+}
+
+/**
+ * A compiler has one exit code for a mistake and for a full disk, and its output quotes the submission. So the machine
+ * is at fault only if it cannot build a skeleton either.
+ */
+function compile(language: 'go' | 'java', directory: string, output: string): string[] {
+  const build = language === 'go' ? buildGo : buildJava;
+  try {
+    return build(directory, output);
+  } catch (error) {
+    if (!(error instanceof CompileError)) throw error;
+    const skeleton = mkdtempSync(join(output, 'skeleton-'));
+    writeSkeleton(skeleton, language);
+    try {
+      build(skeleton, skeleton);
+    } catch (cause) {
+      throw new ToolError(`this machine cannot build even a skeleton: ${errorMessage(cause)}`, { cause });
+    }
     throw error;
   }
 }
@@ -97,14 +117,10 @@ function pythonCommand(directory: string): string[] {
 
 function buildGo(directory: string, output: string): string[] {
   const program = join(output, 'solution.exe');
-  const build = ['build', '-buildvcs=false'];
-  buildWith('go', [...build, '-buildmode=exe', '-o', program, '.'], directory, ({ text }) => {
-    // Go has one exit code for all failures. If it cannot build our own copy of the library either, it is broken.
-    requireTool('go', [...build, './coterie'], fileURLToPath(courseFile('common/go')));
-    return !GO_DOWNLOAD_FAILURE.test(text);
-  });
+  buildWith('go', ['build', '-buildvcs=false', '-buildmode=exe', '-o', program, '.'], directory);
   // The library finds goroutines, but this one would start only after a test in virtual time is over.
   for (const file of globSync('**/*.go', { cwd: directory, exclude: ['vendor', '**/*_test.go'] })) {
+    if (!isFile(join(directory, file))) continue;
     const lines = withoutText(readFileSync(join(directory, file), 'utf8')).split('\n');
     const line = lines.findIndex((code) => /\btime\.AfterFunc\(/.test(code)) + 1;
     if (line > 0)
@@ -131,13 +147,13 @@ function buildJava(directory: string, output: string): string[] {
     '-XDstringConcat=inline',
     ...['-g', '-encoding', 'UTF-8', '-cp', classpath, '-d', output],
   ];
-  buildWith('javac', [...flags, ...sources], directory, ({ status }) => status === JAVAC_SOURCE_ERROR);
+  buildWith('javac', [...flags, ...sources], directory);
   if (!existsSync(join(output, 'Solution.class'))) throw new SubmissionError(noSolution);
   // Java 17 would generate code for each reflective constructor, again after each restart.
   const reflection = '-Dsun.reflect.inflationThreshold=2147483647';
   const words = [...QUICK_START, ...LOG_TO_STDERR, reflection, '-ea', '-cp', classpath, 'coterie.Coterie'];
   // A JVM that is older than javac, or cannot reserve its memory, would look like a solution that exits.
-  requireTool('java', ['--dry-run', ...words], directory);
+  buildWith('java', ['--dry-run', ...words], directory);
   return ['java', ...words];
 }
 
@@ -149,7 +165,9 @@ function mavenClasspath(directory: string, pom: string, output: string): string 
   if (cached.split(delimiter).every((jar) => jar.endsWith('.jar') && existsSync(jar))) return cached;
   const file = join(output, 'classpath');
   const words = ['--batch-mode', '--quiet', LIST_DEPENDENCIES, `-Dmdep.outputFile=${file}`];
-  buildWith('mvn', words, directory, ({ text }) => MAVEN_POM_ERROR.test(text));
+  // A skeleton's classpath may be cached, so building one would not show that Maven is broken.
+  requireTool('mvn', ['--version'], output);
+  buildWith('mvn', words, directory);
   const classpath = readFileSync(file, 'utf8');
   try {
     mkdirSync(dirname(cache), { recursive: true });

@@ -64,15 +64,28 @@ export function createWorkspace(directory: string, lab: Lab, manifest: Manifest,
     ['.gitignore', `${FAILURES_DIRECTORY}/\n${language === 'other' ? '' : `${TOOLCHAINS[language].ignored}\n`}`],
   ]);
   if (language !== 'other') {
-    const { skeleton } = TOOLCHAINS[language];
-    files.set(skeleton, read(lab.skeletons?.[language] ?? courseFile(`common/${basename(skeleton)}`)));
-    for (const [path, source] of Object.entries(libraryOf(language))) files.set(path, read(source));
+    for (const [path, text] of skeletonFiles(language, lab.skeletons?.[language])) files.set(path, text);
   }
+  writeFiles(directory, files);
+  return [...files.keys()];
+}
+
+/** Writes a solution that does nothing, and builds wherever the language's tools work. */
+export function writeSkeleton(directory: string, language: keyof typeof TOOLCHAINS): void {
+  writeFiles(directory, skeletonFiles(language));
+}
+
+function skeletonFiles(language: keyof typeof TOOLCHAINS, source?: TextSource): ReadonlyMap<string, string> {
+  const { skeleton } = TOOLCHAINS[language];
+  const sources = { [skeleton]: source ?? courseFile(`common/${basename(skeleton)}`), ...libraryOf(language) };
+  return new Map(Object.entries(sources).map(([path, each]) => [path, read(each)]));
+}
+
+function writeFiles(directory: string, files: ReadonlyMap<string, string>): void {
   for (const [name, text] of files) {
     mkdirSync(dirname(join(directory, name)), { recursive: true });
     writeFileSync(join(directory, name), text, { flag: 'wx' });
   }
-  return [...files.keys()];
 }
 
 /** Returns the sections of the manual that specify the line protocol. */

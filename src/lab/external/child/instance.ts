@@ -171,7 +171,8 @@ export class Instance {
       }
       case 'exit': {
         const { code, signal } = ending;
-        if (!running.hasReplied && code !== null && CANNOT_RUN.includes(code)) {
+        const hasShell = typeof command === 'string';
+        if (hasShell && !running.hasReplied && code !== null && CANNOT_RUN.includes(code)) {
           return new ProgramError('spawn', `${cannotStart}: exit code ${code}${tail}`);
         }
         const how = code === null ? `was killed by ${signal}` : `exited with code ${code}`;
