@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { withFaultPointNote } from '../../lab/course/fault-points/description.ts';
+import { LabRun } from './lab-run.ts';
 import { Outline } from './outline.ts';
 import { pingingRun, SYNCED_AT } from './run.fixture.ts';
 
@@ -18,4 +20,15 @@ test('a row unfolds to one round of its steps, and then to their repetitions', (
   const repeated = outline.rows(new Set(once))[6];
   assert.deepEqual(repeated, { at: 7, count: 197 });
   assert.equal(outline.unfold(repeated).length, 197);
+});
+
+test('the arrival at a fault point is shown, although it changes only a counter', () => {
+  const { recorded, explanation } = pingingRun();
+  const point = { stepsBefore: 50, atMs: 23, arrival: '', event: '', fault: '' };
+  const trace = { ...recorded.trace, steps: withFaultPointNote(point, recorded.trace.steps) };
+  const rows = new Outline(new LabRun(trace, explanation, null)).rows(new Set());
+  assert.deepEqual(rows.slice(1, 3), [
+    { at: 50, count: 1 },
+    { at: 51, count: 1 },
+  ]);
 });

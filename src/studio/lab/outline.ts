@@ -113,7 +113,7 @@ function selectSteps(run: LabRun, firstOfKind: readonly number[], changes: reado
       queries.slice(-1),
     ]),
   ];
-  const essential = [failure.step, failure.offending ?? 0, ...causesOf(run, failure.shownStep)];
+  const essential = [failure.step, failure.offending ?? 0, ...causesOf(run, failure.shownStep), ...faultPointIn(steps)];
   const shown = new Set(essential.filter((at) => at > 0));
   for (const at of candidates) {
     if (rowsOf(shown, steps.length).length >= ROWS_MAX) break;
@@ -131,6 +131,12 @@ function causesOf({ recorded: { trace, timeline } }: LabRun, last: number): numb
     if (step === undefined || !('process' in step) || step.event.type !== 'message') break;
   }
   return chain;
+}
+
+/** Returns the note of a fault point, and the arrival just before it. */
+function faultPointIn(steps: readonly TraceStep[]): number[] {
+  const note = steps.findIndex((step) => 'text' in step && step.text.startsWith('fault point:')) + 1;
+  return note === 0 ? [] : [note - 1, note];
 }
 
 /** Returns the steps in which a message or a timer changes a field that is no tick counter. */
