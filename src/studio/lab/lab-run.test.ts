@@ -10,6 +10,7 @@ test("the state panel and the filter name a solution's fields as its code does",
   assert.deepEqual(found('views .synced'), [2, SYNCED_AT]);
   assert.deepEqual(found('.view.number'), [2, SYNCED_AT]);
   assert.deepEqual(found('.number'), [SYNCED_AT]);
-  assert.deepEqual(found('.sync'), []);
+  assert.deepEqual(found('.Sync'), [SYNCED_AT]);
+  assert.deepEqual(found('.term'), []);
   assert.deepEqual(found('s1 .synced'), []);
 });

@@ -80,14 +80,21 @@ export function filteredRows(run: Searched, filter: string): readonly StepRow[] 
   return rows;
 }
 
+/** If no field has the name, finds those that contain it, so `.synced` also matches `isSynced` and `Synced`. */
 function changedIn(run: Searched, field: string): ReadonlySet<number> {
-  const steps = new Set(run.changes(field.slice(1).split('.')).map(({ at }) => at));
-  // A trace with recorded states lists each step's changes, so a nested field is cheap to find by its name alone.
-  for (const [index, step] of run.branch.trace.steps.entries()) {
-    if ('process' in step && step.updates?.some(([path]) => `.${path.join('.')}.`.includes(`${field}.`)))
-      steps.add(index + 1);
-  }
-  return steps;
+  const exact = [
+    ...run.changes(field.slice(1).split('.')).map(({ at }) => at),
+    ...stepsUpdating(run, (path) => `.${path}.`.includes(`${field}.`)),
+  ];
+  const part = field.slice(1).toLowerCase();
+  return new Set(exact.length > 0 ? exact : stepsUpdating(run, (path) => path.toLowerCase().includes(part)));
+}
+
+/** A trace with recorded states lists each step's changes, so a nested field is cheap to find by its name alone. */
+function stepsUpdating(run: Searched, matches: (path: string) => boolean): number[] {
+  return run.branch.trace.steps.flatMap((step, index) =>
+    'process' in step && step.updates?.some(([path]) => matches(path.join('.'))) ? index + 1 : [],
+  );
 }
 
 /**
