@@ -26,7 +26,7 @@ write('src/queue/job.ts', `export const title = 'a job runs';`);
 write('src/queue/job.test.ts', `import { title } from './job.ts';\n${testFile('title')}`);
 write('src/queue/job.long.test.ts', testFile(`'many jobs run'`));
 write('src/queue/untested.ts', '');
-write('src/queue-2/broken.test.ts', testFile(`'it breaks'`, `throw new Error('broken')`));
+write('src/queue-2/broken.test.ts', testFile(`'it breaks'`, `throw new Error('broken\\u2028\\u2029')`));
 write('test/soak/soak.long.test.ts', testFile(`'it lasts'`));
 write('docs/page.md', '');
 

@@ -28,7 +28,9 @@ const ROOT = process.cwd();
 const { writeSync } = fs;
 
 export function send(message: WorkerMessage): void {
-  const bytes = Buffer.from(`${JSON.stringify(message)}\n`);
+  // The runner reads with `readline`, which also ends a line at these two characters.
+  const line = JSON.stringify(message).replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029');
+  const bytes = Buffer.from(`${line}\n`);
   for (let written = 0; written < bytes.length; ) written += writeSync(RESULTS_FD, bytes, written);
 }
 
