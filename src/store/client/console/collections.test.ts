@@ -8,6 +8,7 @@ import { hashPassword } from '../../server/services/auth/passwords.ts';
 import { BackedStore } from '../backed-store.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
 import { prefixEnd } from '../kv/bytes.ts';
+import { UnavailableError } from '../kv/errors.ts';
 import { ANY_JSON } from '../recipes/collection/indexes/catalog.ts';
 import { rowsOf, usersOf } from './collections.suite.ts';
 import { actionOf, linkTo, listen, type Reply, send, toForm, visitor } from './console.fixture.ts';
@@ -112,6 +113,31 @@ test('an edit loses a unique value to a concurrent write, and reports an index t
   beforeNextWrite(store, () => usersOf(store, 'late/').index('email').build());
   const saved = await visit(actionOf(await visit('edit?key=late/ada')), 'POST', '{"email":"new"}');
   assert.equal(noticeOf(saved), 'saved-unchecked');
+});
+
+test('while the index keys are unavailable, only a value that is no JSON object can be changed', async (t) => {
+  await using store = await open(':memory:');
+  const visit = visitor(() => store);
+  await usersOf(store, 'users/').put('ada', { email: 'a' });
+  for (const key of ['refused', 'silent']) await store.put(key, 'off');
+  const saveEntry = actionOf(await visit('edit?key=users/ada'));
+  const { commit } = store;
+  let fail = (_signal: AbortSignal): Promise<never> => Promise.reject(new UnavailableError('the shard is down'));
+  store.commit = (txn, options) =>
+    txn.success?.some(({ key }) => Buffer.from(key).includes('_coterie/'))
+      ? fail(options?.signal)
+      : commit.call(store, txn, options);
+  const saveFlag = actionOf(await visit('edit?key=refused'));
+  assert.equal((await visit(saveEntry, 'POST', 'text')).status, 503);
+  assert.equal((await visit(saveFlag, 'POST', '{"email":"b"}')).status, 503);
+  assert.equal(noticeOf(await visit(saveFlag, 'POST', 'on')), 'saved');
+
+  const timers = t.mock.method(store.clock, 'after', () => () => {});
+  fail = async (signal) => {
+    timers.mock.calls.at(-1).arguments[1]();
+    throw signal.reason;
+  };
+  assert.equal(noticeOf(await visit(actionOf(await visit('delete?key=silent')), 'POST')), 'deleted');
 });
 
 test('the console changes no index key, no index outside its namespace, and nothing when it is read-only', async (t) => {

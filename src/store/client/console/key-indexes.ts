@@ -3,6 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { toByteString } from '../../api/byte-string.ts';
 import { INDEXES_PREFIX } from '../../api/index-keys.ts';
 import { SLASH } from '../../api/lock-keys.ts';
+import { UnavailableError } from '../kv/errors.ts';
 import { findCollections, type IndexedCollection } from '../recipes/collection/indexes/catalog.ts';
 import type { ConsoleStore, PageContext, Viewer } from './context.ts';
 
@@ -19,8 +20,28 @@ export interface KeyIndexes {
 }
 
 const SEARCHES_MAX = 8;
+const OPTIONAL_SEARCH_MS_MAX = 3_000;
 
-export async function findKeyIndexes(context: PageContext, key: Uint8Array): Promise<KeyIndexes> {
+/** Only a JSON object has fields, so a change between other values cannot hide an entry from a lookup. */
+export function mayHaveFields(value: Uint8Array | null): boolean {
+  return value !== null && /^\s*\{/.test(Buffer.from(value).toString());
+}
+
+/** Like `findKeyIndexes`, but finds nothing if the shard with the definitions is down. */
+export async function findKeyIndexesIfAvailable(context: PageContext, key: Uint8Array): Promise<KeyIndexes> {
+  const timeout = new AbortController();
+  const cancel = context.store.clock.after(OPTIONAL_SEARCH_MS_MAX, () => timeout.abort());
+  try {
+    return await findKeyIndexes(context, key, timeout.signal);
+  } catch (error) {
+    if (timeout.signal.aborted || error instanceof UnavailableError) return { collections: [], isComplete: false };
+    throw error;
+  } finally {
+    cancel();
+  }
+}
+
+export async function findKeyIndexes(context: PageContext, key: Uint8Array, signal?: AbortSignal): Promise<KeyIndexes> {
   const { store, trustedStore = store.root } = context;
   const whole = wholeKey(context, key);
   const starts = [...new Set([0, store.prefix.length, ...afterBinarySegments(whole)])];
@@ -32,7 +53,8 @@ export async function findKeyIndexes(context: PageContext, key: Uint8Array): Pro
     const onDenied = (namespace: string): void => {
       if (!isOutsideConsole(context, inWhole(namespace))) isComplete = false;
     };
-    for (const collection of await findCollections(viewOf(trustedStore, base), whole.subarray(start), { onDenied })) {
+    const view = viewOf(trustedStore, base);
+    for (const collection of await findCollections(view, whole.subarray(start), { onDenied, signal })) {
       const namespace = inWhole(collection.namespace);
       found.set(`${namespace.length} ${collection.prefix}`, { collection, namespace });
     }

@@ -21,9 +21,11 @@ import { mayWrite, orRefusal, type PageContext } from './context.ts';
 import {
   type ContainingCollection,
   findKeyIndexes,
+  findKeyIndexesIfAvailable,
   isIndexKey,
   isOutsideConsole,
   type KeyIndexes,
+  mayHaveFields,
   viewOf,
   wholeKey,
 } from './key-indexes.ts';
@@ -58,14 +60,14 @@ export async function writeKey(
     const current = await orRefusal('permissionDenied', context.store.get(key));
     if (current === 'permissionDenied') throw new RefusedError(current, NOT_PERMITTED);
     if (current?.modRevision !== revision) return { type: 'conflict', current };
-    const indexes = await findKeyIndexes(context, key);
+    const isPlain = !mayHaveFields(current.value) && !mayHaveFields(value);
+    const indexes = await (isPlain ? findKeyIndexesIfAvailable : findKeyIndexes)(context, key);
     const refusal = refusalOf(context, key, indexes);
     if (refusal !== null) throw new InvalidArgumentError(refusal);
     const change = { kv: { ...current, key: wholeKey(context, key) }, value };
     const isCommitted = await orRefusal('permissionDenied', tryCommit(context, indexes, change));
     if (isCommitted === 'permissionDenied') throw new RefusedError(isCommitted, neededPermissions(indexes, change));
     if (!isCommitted) continue;
-    const isPlain = !mayHaveFields(current.value) && (value === null || !mayHaveFields(value));
     return { type: 'written', isChecked: isPlain || (await isStillComplete(context, key, indexes)) };
   }
   throw new InvalidArgumentError('the indexes of this key kept changing: try again');
@@ -83,11 +85,6 @@ export function refusalOf(context: PageContext, key: Uint8Array, { collections }
       return `the collection '${collection.prefix}' has indexes, so its keys must be UTF-8: use coterie put or coterie del`;
   }
   return null;
-}
-
-/** Only a JSON object has fields, so a change between other values cannot hide an entry from a lookup. */
-export function mayHaveFields(value: Uint8Array): boolean {
-  return /^\s*\{/.test(Buffer.from(value).toString());
 }
 
 async function tryCommit(context: PageContext, { collections }: KeyIndexes, change: Change): Promise<boolean> {

@@ -5,9 +5,9 @@ import { note } from '../../pages/elements.ts';
 import { IndexError, InvalidArgumentError, InvalidValueError, RefusedError } from '../kv/errors.ts';
 import type { KeyValue } from '../kv/key-value.ts';
 import { mayWrite, numberParameter, type PageContext } from './context.ts';
-import { findKeyIndexes, type KeyIndexes } from './key-indexes.ts';
+import { findKeyIndexes, findKeyIndexesIfAvailable, type KeyIndexes, mayHaveFields } from './key-indexes.ts';
 import { keySpan } from './key-scan.ts';
-import { mayHaveFields, refusalOf } from './key-write.ts';
+import { refusalOf } from './key-write.ts';
 import { inline } from './text.ts';
 
 type Target =
@@ -29,7 +29,7 @@ export async function readTarget(context: PageContext, key: Uint8Array): Promise
   if (!mayWrite(context, keySpan(key))) return { status: 403, refusal: 'Your roles do not allow changing this key.' };
   const kv = await context.store.get(key);
   if (kv === null) return { status: 404, refusal: 'This key does not exist.' };
-  const indexes = await findKeyIndexes(context, key);
+  const indexes = await (mayHaveFields(kv.value) ? findKeyIndexes : findKeyIndexesIfAvailable)(context, key);
   const refusal = refusalOf(context, key, indexes);
   return refusal === null ? { kv, indexes } : { status: 400, refusal: `No change is possible here: ${refusal}.` };
 }
