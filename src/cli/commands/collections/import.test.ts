@@ -36,7 +36,7 @@ test('an import maintains the indexes, names each line that it refuses, and writ
     [3, 'uniqueViolation'],
     [4, 'uniqueViolation'],
     [5, 'exists'],
-    [6, 'exists'],
+    [6, 'duplicateKey'],
     [7, 'malformed'],
     [8, 'notIndexable'],
     [9, 'malformed'],
@@ -50,15 +50,26 @@ test('an import maintains the indexes, names each line that it refuses, and writ
   assert.equal(await users.index('team').count({ where: { team: 'red' } }), 2);
 });
 
-test('--overwrite replaces values, index rows and TTLs, and the last line of a key wins', async () => {
+test('--overwrite replaces values, index rows and TTLs', async () => {
   await users.put('u1', { email: 'a' });
   await users.put('u2', { email: 'b' }, { ttlMs: 3_600_000 });
-  const input = entries(['u1', { email: 'x' }], ['u1', { email: 'y' }], ['u2', { email: 'b' }], ['u3', { email: 'a' }]);
+  const input = entries(['u1', { email: 'y' }], ['u2', { email: 'b' }], ['u3', { email: 'a' }]);
   const { code, stdout } = await cli('collection import users/ --overwrite', input);
-  assert.deepEqual([code, stdout], [0, 'imported 4 entries, 3 of them over an existing one\n']);
-  assert.deepEqual(await Promise.all(['a', 'b', 'x', 'y'].map(ownerOf)), ['u3', 'u2', undefined, 'u1']);
+  assert.deepEqual([code, stdout], [0, 'imported 3 entries, 2 of them over an existing one\n']);
+  assert.deepEqual(await Promise.all(['a', 'b', 'y'].map(ownerOf)), ['u3', 'u2', 'u1']);
   assert.equal(await store.count({ prefix: '_coterie/index/users%2F/v1/' }), 3);
   assert.equal((await store.get('users/u2')).lease, 0n);
+});
+
+test('a key that an earlier line has is refused with both lines, in every run and with --overwrite', async () => {
+  const between = Array.from({ length: 20 }, (_, at) => [`k${at}`, at] as const);
+  const input = entries(['7', 'first'], ['7', 'first'], ...between, ['7', 'last']);
+  for (const flags of [' --overwrite', ' --overwrite', '']) {
+    const { code, stderr } = await cli(`collection import a/${flags}`, input);
+    assert.match(stderr, /^coterie: line 2 .*duplicate key '7', which line 1 .*\ncoterie: line 23 .* line 1 .*\n$/);
+    const { valueText, version } = await store.get('a/7');
+    assert.deepEqual([code, valueText, version], [1, '"first"', 1]);
+  }
 });
 
 test('an interrupted import says how far it came, and the next one writes only the rest, in batches', async () => {

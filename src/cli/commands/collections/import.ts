@@ -54,8 +54,9 @@ or with -, reads standard input.
 The command does not know the collection's schema. It checks only that each value is JSON and fits the indexes
 that the store has.
 
-A line is refused if it is malformed, duplicates the value of a unique index, or has a key that exists with
-another value. The command names each such line on standard error, goes on, and exits with 1.
+A line is refused if it is malformed, repeats the key of an earlier line, duplicates the value of a unique index,
+or has a key that exists with another value. The command names each such line on standard error, goes on, and
+exits with 1.
 
 Entries are written in batches, each of which is atomic. An entry that already has its value is left unchanged,
 so after an interruption or a correction you can run the same command again.

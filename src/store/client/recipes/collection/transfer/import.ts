@@ -2,7 +2,8 @@
  * Writes the lines of an export to a collection, without its schema, and maintains the indexes that the store has.
  *
  * Each batch is one transaction, and has the effect of writing its lines one after another. A line that is refused does
- * not affect the others. An import keeps no state: it can be run again because it skips the entries that it has written.
+ * not affect the others. An import stores no progress: it can be run again because it skips the entries that it has
+ * written, and because only the first line of a key counts.
  */
 
 import { IndexError, InvalidValueError, RefusedError } from '../../../kv/errors.ts';
@@ -21,6 +22,7 @@ import { AdoptedIndexes, IndexDefinitions } from '../indexes/definitions.ts';
 import { IndexedWriter } from '../indexes/writer.ts';
 import { EntryLineError, isSameJson, type ParsedEntryLine, parseEntryLine, toLineText } from './entry-line.ts';
 import { reservedFor } from './reserved-keys.ts';
+import { SeenKeys } from './seen-keys.ts';
 
 /** A TTL is rounded up by at most this share. Each distinct TTL in a transaction costs a request. */
 const TTL_STEP_SHARE = 1 / 32;
@@ -38,14 +40,23 @@ export interface ImportProblem {
   /**
    * - `malformed`: the line is no entry
    * - `foreignKey`: the key is reserved, or belongs to another collection that has indexes
+   * - `duplicateKey`: the earlier line `otherLine` has the same key
    * - `exists`: the key has another value
    * - `uniqueViolation`: the entry `otherKey` has the same value in a unique index
    * - `notIndexable`: a field does not fit its index
    * - `tooLarge`: the entry and its index rows do not fit one transaction
    */
-  readonly code: 'malformed' | 'foreignKey' | 'exists' | 'uniqueViolation' | 'notIndexable' | 'tooLarge';
+  readonly code:
+    | 'malformed'
+    | 'foreignKey'
+    | 'duplicateKey'
+    | 'exists'
+    | 'uniqueViolation'
+    | 'notIndexable'
+    | 'tooLarge';
   readonly key?: string;
   readonly otherKey?: string | undefined;
+  readonly otherLine?: number;
   readonly message: string;
 }
 
@@ -91,6 +102,7 @@ export class EntryImport {
   /** The collections with indexes that overlap this one, or are this one. The longest prefix comes first. */
   readonly #overlapping: readonly IndexedCollection[];
   readonly #options: ImportOptions;
+  readonly #seenKeys = new SeenKeys();
   /** The size of the largest batch of the latest call, from which the next call starts. */
   #batchSize: number | undefined;
 
@@ -143,7 +155,11 @@ export class EntryImport {
       this.hasSeenEntry = true;
       const key = keyAsText(entry.key);
       const message = this.#keyProblem(this.#prefix + key);
-      return message === null ? { ...entry, line } : { line, code: 'foreignKey', key, message };
+      if (message !== null) return { line, code: 'foreignKey', key, message };
+      const otherLine = this.#seenKeys.add(entry.key, line);
+      if (otherLine === null) return { ...entry, line };
+      const duplicate = `duplicate key '${key}', which line ${otherLine} also has: remove one of the two lines`;
+      return { line, code: 'duplicateKey', key, otherLine, message: duplicate };
     } catch (error) {
       if (error instanceof EntryLineError) return { line, code: 'malformed', message: error.message };
       throw error;
