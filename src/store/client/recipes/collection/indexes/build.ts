@@ -22,6 +22,7 @@ import { type BatchOutcome, IndexScan, type ScannedBatch } from './index-scan.ts
 import type { IndexLayout } from './layout.ts';
 import { resumePoint } from './resume-point.ts';
 import type { IndexBuildOptions, IndexProblem } from './types.ts';
+import { REWRITE } from './warnings.ts';
 
 const PROBLEMS_SHOWN = 10;
 
@@ -37,6 +38,7 @@ export class IndexBuild {
   readonly #reported = new Set<string>();
   readonly #firstProblems: string[] = [];
   #problemCount = 0;
+  #needsRewrite = false;
 
   constructor(
     store: KeyValueStore,
@@ -66,7 +68,8 @@ export class IndexBuild {
     await retryOnConflict(this.#store, (transaction) => this.#finish(transaction), this.#options);
     if (this.#problemCount === 0) return;
     const problem = `cannot be built (problems: ${this.#problemCount})`;
-    const remedy = 'Correct the entries and build again; the option onProblem gets each problem';
+    const rewrite = this.#needsRewrite ? `. To store the schema's output, call ${REWRITE}` : '';
+    const remedy = `Correct the entries and build again; the option onProblem gets each problem${rewrite}`;
     throw this.#index.error('indexBuildFailed', `${problem}: ${this.#firstProblems.join('; ')}. ${remedy}`);
   }
 
@@ -83,8 +86,9 @@ export class IndexBuild {
     if (!(await this.#scan.commit(batch, savesProgress ? [op.put(this.#index.progressKey, next)] : [])))
       return 'failed';
     for (const { keyText } of kvs) this.#reported.delete(keyText.slice(this.#codec.prefix.length));
-    for (const { key, message } of problems) {
+    for (const { type, key, message } of problems) {
       this.#problemCount += 1;
+      this.#needsRewrite ||= type === 'changedBySchema';
       if (this.#problemCount <= PROBLEMS_SHOWN) this.#firstProblems.push(`'${key}': ${message}`);
     }
     return 'done';

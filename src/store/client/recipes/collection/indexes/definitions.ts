@@ -140,7 +140,8 @@ export class IndexDefinitions {
   /** Writes the keys whose definitions have changed. */
   #save(transaction: OpenTransaction, kvs: StoredDefinitions, after: readonly StoredIndex[]): void {
     const before = parseDefinitions(kvs);
-    transaction.afterCommit(() => this.warnings.onDefinitions(after, revisionOf(kvs)));
+    // The new definitions are later than every entry that has been read.
+    transaction.afterCommit(() => this.warnings.onDefinitions(after, Number.POSITIVE_INFINITY));
     for (const version of VERSIONS) {
       const textOf = (all: readonly StoredIndex[]): string =>
         JSON.stringify({ version, indexes: all.filter((each) => versionOf(each) === version) });

@@ -241,3 +241,21 @@ test('a reader warns of an entry without a defaulted field that is older than th
   await current.get('k');
   assert.deepEqual(codes(warnings), ['indexMissesDefault']);
 });
+
+test('a build names the rewrite that keeps TTLs, and does not warn of the entries that it has corrected', async (t) => {
+  const Old = z.object({ n: z.number() });
+  const current = open(Old.extend({ a: z.string().default('open') }), onA);
+  await open(Old, {}).put('older', { n: 0 });
+  await current.put('canary', { n: 1 });
+  await open(Old, {}).put('during the deploy', { n: 2 });
+  const warnings = collectWarnings(t);
+  const { message } = await current
+    .index('a')
+    .build()
+    .then(assert.fail, (error) => error);
+  await current.updateMany({ all: true }, (value) => value);
+  await current.index('a').build();
+  assert.deepEqual([await current.index('a').count(), warnings], [3, []]);
+  assert.match(message, /updateMany\(/);
+  assert.doesNotMatch(message, /put\(/);
+});

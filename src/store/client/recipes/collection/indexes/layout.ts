@@ -151,9 +151,8 @@ export class IndexLayout {
       const stored = this.encodedValues(json, field);
       if (stored === null) return [{ type: 'notIndexable', field, message: this.#requirement(json, field) }];
       if (isDeepStrictEqual(stored, this.encodedValues(output, field))) return [];
-      const problem = `the schema ${fieldOf(json, field) === undefined ? 'fills in' : 'changes'} this field, but ${this.title} uses what is stored`;
-      const remedy = 'normalize the value first, as in put(key, schema.parse(value))';
-      return [{ type: 'changedBySchema', field, message: `${problem}: ${remedy}` }];
+      const message = `the schema ${fieldOf(json, field) === undefined ? 'fills in' : 'changes'} this field, but ${this.title} uses what is stored`;
+      return [{ type: 'changedBySchema', field, message }];
     });
   }
 

@@ -33,7 +33,8 @@ interface Findings {
   fewestQueried: number;
 }
 
-const REWRITE = 'collection.updateMany({ all: true }, (value) => value)';
+/** Stores the entries in the form that the indexes need, and keeps their TTLs. */
+export const REWRITE = 'collection.updateMany({ all: true }, (value) => value)';
 
 export class IndexWarnings {
   readonly #parse: Parse;

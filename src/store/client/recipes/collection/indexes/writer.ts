@@ -119,10 +119,7 @@ export class IndexedWriter implements EntryWriter {
     if (put === null) return rows;
     if (this.#maySkip(index)) return this.#skipIfUnfit(transaction, rows, before, put);
     const [problem] = this.#refusals(index, before, put);
-    if (problem !== undefined)
-      throw new InvalidValueError(this.#codec.prefix + key, [
-        { path: problem.field.split('.'), message: problem.message },
-      ]);
+    if (problem !== undefined) throw refusalOf(this.#codec.prefix + key, problem);
     const [oldRow = null, newRow = null] = [rows.oldRows[0], rows.newRows[0]];
     const otherKey = newRow && (await otherHolder(transaction, index, newRow, entryKey));
     if (otherKey === null) return rows;
@@ -192,6 +189,11 @@ export class IndexedWriter implements EntryWriter {
       return problems;
     return problems.filter(({ field }) => !isDeepStrictEqual(fieldOf(before, field), fieldOf(put.json, field)));
   }
+}
+
+function refusalOf(key: string, { type, field, message }: FieldProblem): InvalidValueError {
+  const remedy = type === 'changedBySchema' ? ': normalize the value first, as in put(key, schema.parse(value))' : '';
+  return new InvalidValueError(key, [{ path: field.split('.'), message: message + remedy }]);
 }
 
 /** Returns the key of another entry that has the unique value of `rowKey`, or null. */
