@@ -186,3 +186,22 @@ test('an entry whose lease ends during its batch is not brought back', async () 
   assert.equal(await byTime.updateMany({ all: true }, visit), 2);
   assert.equal(await tasks.get('leased'), null);
 });
+
+test('options after the query are refused, not ignored', async () => {
+  await fill(3);
+  const refusal = { code: 'invalidArgument', message: /takes its options in the query/ };
+  for (const target of [tasks, byTime]) {
+    await assert.rejects(target.deleteMany({ all: true }, { dryRun: true }), refusal);
+    await assert.rejects(target.updateMany({ all: true }, visit, { signal: AbortSignal.abort() }), refusal);
+  }
+  assert.deepEqual([await tasks.count(), await visitCounts()], [3, new Set([0])]);
+});
+
+test('a function that returns nothing is told what to return, and for which entry', async () => {
+  await fill(1);
+  const refusal = { code: 'invalidArgument', message: new RegExp(`must return the new value of 't/${keyOf(0)}'`) };
+  await assert.rejects(
+    tasks.updateMany({ all: true }, () => {}),
+    refusal,
+  );
+});

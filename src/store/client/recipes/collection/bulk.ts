@@ -65,7 +65,8 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
     this.#target = target;
   }
 
-  async deleteMany(query: UncheckedQuery & BulkOptions = {}): Promise<number> {
+  async deleteMany(query: UncheckedQuery & BulkOptions = {}, extra?: unknown): Promise<number> {
+    refuseExtraArgument(DELETE_MANY, extra);
     const call = { ...this.#parse(DELETE_MANY, query), skipsRepeats: false, decide: async () => ({ put: null }) };
     return await asWrite(this.#store, 'deleteMany() or updateMany()', () => this.#run(call));
   }
@@ -73,18 +74,24 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
   async updateMany(
     query: UncheckedQuery & BulkUpdateOptions,
     change: (value: Output, key: string) => Input | Promise<Input>,
+    extra?: unknown,
   ): Promise<number> {
     if (typeof change !== 'function')
       throw new InvalidArgumentError(
         `updateMany() takes a query, and a function that returns an entry's new value: got ${describe(change)}`,
       );
+    refuseExtraArgument(UPDATE_MANY, extra);
     const parsed = this.#parse(UPDATE_MANY, query);
     const { onInvalid, repair } = parsed.options;
     const decide: BulkCall['decide'] = async (key, kv) => {
       let isStoredValueValid = false;
-      const changeValue = (value: Output | null): Input | Promise<Input> => {
+      const changeValue = async (value: Output | null): Promise<Input> => {
         isStoredValueValid = true;
-        return change(value as Output, key); // null only if the schema accepts that
+        const changed = await change(value as Output, key); // null only if the schema accepts that
+        if (changed !== undefined) return changed;
+        throw new InvalidArgumentError(
+          `the function of updateMany() must return the new value of '${kv.keyText}', or the old one to keep it: got undefined`,
+        );
       };
       try {
         const encoded = await this.#writer.normalize(await this.#codec.updated(key, kv, changeValue, repair));
@@ -156,6 +163,14 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
   #invalidEntry(kv: KeyValue): Entry<unknown> {
     return { key: this.#keyOf(kv), value: jsonOrText(kv), revision: kv.modRevision };
   }
+}
+
+/** Other libraries take options such as a limit after the query. To ignore them would change more than was meant. */
+function refuseExtraArgument({ name }: QueryCall, extra: unknown): void {
+  if (extra === undefined) return;
+  throw new InvalidArgumentError(
+    `${name}() takes its options in the query, as in { prefix, signal }: got ${describe(extra)} as a further argument`,
+  );
 }
 
 /** A missing variable must not widen a delete, as `{ to: undefined }` or `{ prefix: '' }` would. */

@@ -156,15 +156,16 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     await asWrite(this.#store, 'collection.update()', () => retryOnConflict(this.#store, body, { signal }));
   }
 
-  deleteMany(query: Bounds & BulkOptions): Promise<number> {
-    return this.#bulk(keyTarget(this.#store, this.#codec)).deleteMany(query);
+  deleteMany(query: Bounds & BulkOptions, extra?: unknown): Promise<number> {
+    return this.#bulk(keyTarget(this.#store, this.#codec)).deleteMany(query, extra);
   }
 
   updateMany(
     query: Bounds & BulkUpdateOptions,
     change: (value: Output, key: string) => Input | Promise<Input>,
+    extra?: unknown,
   ): Promise<number> {
-    return this.#bulk(keyTarget(this.#store, this.#codec)).updateMany(query, change);
+    return this.#bulk(keyTarget(this.#store, this.#codec)).updateMany(query, change, extra);
   }
 
   in(transaction: Transaction): CollectionInTransaction<Input, Output, Indexes> {
@@ -176,8 +177,8 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     const bulk = this.#bulk(indexTarget(this.#store, this.#definitions, this.#definitions.named(name)));
     return {
       ...indexReader<Output, Indexes[Name]>(snapshotsOf(this.#store), this.#codec, this.#definitions, name),
-      deleteMany: (query) => bulk.deleteMany(query),
-      updateMany: (query, change) => bulk.updateMany(query, change),
+      deleteMany: (...given) => bulk.deleteMany(...given),
+      updateMany: (...given) => bulk.updateMany(...given),
       build: async (options = {}) => {
         checkWriteOptions('index.build', options, BUILD_OPTIONS);
         const build = new IndexBuild(this.#store, this.#codec, this.#definitions, name, options);
