@@ -77,13 +77,15 @@ test('a collection or an index that does not exist is a usage error, and unreada
   await users.put('a', { email: 'a' });
   await users.dropIndex('team');
   for (const [line, why] of [
-    ['verify users', /'users' has no indexes: see 'coterie collection list'/],
+    ['verify posts/', /'posts\/' has no indexes: see 'coterie collection list'/],
+    ['verify users', /did you mean 'users\/'/],
     ['repair users/ --index team', /which has email: got 'team'/],
   ] as const) {
     const { code, stderr } = await cli(`collection ${line}`);
     assert.match(stderr, why);
     assert.equal(code, 2);
   }
+  assert.match((await cli('collection list users')).stderr, /did you mean 'users\/'/);
   await store.put('_coterie/index/users%2F/definitions', 'damaged');
   for (const line of ['list', 'list users/', 'verify users/']) {
     const { code, stderr } = await cli(`collection ${line}`);

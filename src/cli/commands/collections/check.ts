@@ -9,6 +9,7 @@ import {
 import type { IndexLayout } from '../../../store/client/recipes/collection/indexes/layout.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';
+import { missingSlashHint } from '../../flags/collection-access.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { counted } from '../../output/columns.ts';
 import { toJsonLine } from '../../output/json.ts';
@@ -64,6 +65,8 @@ function check(given: Arguments, terminal: Terminal, isRepair: boolean): Promise
   return withNamespace(given, terminal, async (store) => {
     using progress = new ProgressLine(terminal, given.has('json'));
     const collection = await readCollection(store, given.at(0));
+    const hint = collection.indexes.length === 0 ? await missingSlashHint(store, collection.prefix) : null;
+    if (hint !== null) throw new UsageError(hint);
     let faultsLeft = 0;
     for (const { definition } of selectedIndexes(given, collection)) {
       const index = definition.name;

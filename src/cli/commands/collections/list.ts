@@ -5,6 +5,7 @@ import {
 } from '../../../store/client/recipes/collection/indexes/catalog.ts';
 import type { StoredIndex } from '../../../store/client/recipes/collection/indexes/layout.ts';
 import { type Command, EXIT } from '../../command.ts';
+import { missingSlashHint } from '../../flags/collection-access.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { printWarning } from '../../output/json.ts';
 import { printListing } from '../../output/listing.ts';
@@ -27,9 +28,13 @@ Example:
 `,
   async run(given, terminal) {
     const [prefix] = given.from(0);
-    const collections = await withNamespace(given, terminal, async (store) =>
-      prefix === undefined ? await listCollections(store) : [await readCollection(store, prefix)],
-    );
+    const collections = await withNamespace(given, terminal, async (store) => {
+      if (prefix === undefined) return await listCollections(store);
+      const collection = await readCollection(store, prefix);
+      const hint = collection.indexes.length === 0 ? await missingSlashHint(store, prefix) : null;
+      if (hint !== null) printWarning(given, terminal, hint);
+      return [collection];
+    });
     await printListing(given, terminal, collections.flatMap(indexesOf), {
       header: ['COLLECTION', 'INDEX', 'FIELDS', 'KIND', 'STATE'],
       toRow: (index) => [index.collection, index.name, index.fields.join(', '), kindOf(index), index.state],
