@@ -111,7 +111,7 @@ async function tryPoints(
   { tracked }: RunRecord,
   { faults, runsMax, only }: PointSettings,
   summary: PointSummary,
-  tryOne: (point: FaultPoint) => Promise<void>,
+  tryOne: (point: FaultPoint) => Promise<boolean>,
 ): Promise<void> {
   assert(tracked !== null && tracked !== undefined, 'a run with faultPoints must list its calls');
   const points = listPoints(tracked.calls, faults);
@@ -121,14 +121,16 @@ async function tryPoints(
       `this run has no fault point "${only}": a name holds only for the same code and options, so use faultPoints: true`,
     );
   }
-  for (const point of chosen) await tryOne(point);
-  summary.add(points, chosen, tracked.lateCount);
+  summary.addRun(points, tracked.lateCount);
+  for (const point of chosen) summary.addTrial(point, await tryOne(point));
 }
 
-async function tryPoint(point: FaultPoint, options: SimulateOptions, program: TestFunction<unknown>): Promise<void> {
+/** Resolves with false if the test has ended before the fault could start. */
+async function tryPoint(point: FaultPoint, options: SimulateOptions, program: TestFunction<unknown>): Promise<boolean> {
   const { record } = await runReplaced(options, program, { faults: undefined, point });
   if (record.failure !== null) throw await errorOf(record, options, program, point);
-  if (record.tracked?.hasReachedPoint) return;
+  if (record.tracked?.hasReachedPoint)
+    return record.events.some((event) => event.type === 'fault' && 'point' in event.fault);
   const problem = `this test does not repeat: a later run of the same seed did not come to ${printable(point.callText)}`;
   throw new SimulationError(`seed ${options.seed}: ${problem}. Keep all state inside the test's function`, options);
 }

@@ -214,6 +214,19 @@ describe('the option faultPoints', () => {
     assert.match(verdict, /^simulate: found no fault points: .*; 1 call after faultsUntilMs got no fault$/);
   });
 
+  it('does not count a fault that the end of the test has prevented', async (t) => {
+    const verdict = await verdictOf(t, { members: 1 }, async ({ run }) => {
+      await run('app', async (store) => {
+        await store.put('awaited', '1');
+        store.put('forgotten', '1').catch(() => {});
+      }).catch(() => {});
+    });
+    assert.equal(
+      verdict,
+      'simulate: survived a crash at 2 of 4 points, and a lost reply at the only point; the test ended before 2 faults could start, so await healed()',
+    );
+  });
+
   it('only loses the replies of a client that the test calls', async (t) => {
     const codes = [];
     const verdict = await verdictOf(t, { members: 1, seeds: 2 }, async ({ connect, store }) => {
