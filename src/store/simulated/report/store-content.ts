@@ -2,6 +2,7 @@
 import { toByteString } from '../../api/byte-string.ts';
 import { describeKey } from '../../api/calls/describe-key.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
+import { INDEXES_PREFIX } from '../../api/index-keys.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { isAddition } from '../../machine/txn/numbers.ts';
 import { asLabel, type Content, previewBytes, shorten } from './transfer.ts';
@@ -43,7 +44,10 @@ function describeRequest(request: StoreRequest): string {
     return isAddition(request) ? `add ${value} to ${keysOf(request)}` : `put ${keysOf(request)} = ${value}`;
   }
   if (request.type === 'txn') {
-    return `txn [${(request.success.length > 0 ? request.success : request.failure).map(describeRequest).join(', ')}]`;
+    const operations = (request.success.length > 0 ? request.success : request.failure).map(describeRequest);
+    // The text is shortened, and the program's own keys say more than those of an index.
+    const isOfIndex = (operation: string): number => Number(operation.includes(INDEXES_PREFIX));
+    return `txn [${operations.sort((a, b) => isOfIndex(a) - isOfIndex(b)).join(', ')}]`;
   }
   return titleOf(request);
 }
