@@ -314,7 +314,7 @@ testMistakes('sharding', 'typescript', [
          if (shard.id in data.shards || version < data.versions[shard.id] + (isAwaited ? 0 : 1)) return;`,
       ],
     ],
-    fails: { 'interrupted-migration': 'linearizability' },
+    fails: { 'moving-transaction': 'linearizability' },
     needsFaultPoint: true,
   },
   {

@@ -116,6 +116,7 @@ function withReplicatedGroups(plan: Plan): FaultScenario<Activity> {
   };
 }
 
+/** These runs use transactions, so they do not belong to a test of migration alone. */
 export const MIGRATION_POINTS: FaultPoints<Activity> = {
   scenarios: MIGRATIONS.map(withSingleServers),
   faults: FAULTS_OF_SINGLE_SERVERS,

@@ -4,7 +4,6 @@ import { kv, randomRequests } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
 import { caseOf } from '../cases.ts';
 import { admin, type Configuration, SHARDS } from './configuration.ts';
-import { MIGRATION_POINTS } from './fault-scenarios.ts';
 import {
   appends,
   CLIENTS,
@@ -103,10 +102,9 @@ export const migrationTests: readonly LabTest[] = [
   {
     name: 'interrupted-migration',
     description:
-      'After each message of a migration in turn, the groups are cut apart, and one may crash. Clients keep writing. Has fault points.',
+      'After each message of a migration in turn, the groups are cut apart, and one may crash. Clients keep writing.',
     points: 4,
     seeds: 4 * INTERRUPTIONS.length,
-    faultPoints: MIGRATION_POINTS,
     nodes: SINGLE_SERVERS,
     run(cluster) {
       const { chosen: crashing, round } = caseOf(cluster, INTERRUPTIONS);

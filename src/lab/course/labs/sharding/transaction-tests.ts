@@ -3,7 +3,7 @@ import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
 import { caseOf } from '../cases.ts';
 import { admin, SHARDS } from './configuration.ts';
-import { TRANSACTION_POINTS } from './fault-scenarios.ts';
+import { MIGRATION_POINTS, TRANSACTION_POINTS } from './fault-scenarios.ts';
 import {
   appends,
   appendToAll,
@@ -183,9 +183,10 @@ export const transactionTests: readonly LabTest[] = [
   {
     name: 'moving-transaction',
     description:
-      'A transaction is stuck in each phase in turn, or its reply is lost, while its groups are replaced by another.',
+      'A transaction is stuck in each phase in turn, or its reply is lost, while its groups are replaced by another. Has fault points.',
     points: 4,
     seeds: 7,
+    faultPoints: MIGRATION_POINTS,
     nodes: SINGLE_SERVERS,
     run(cluster) {
       perform(cluster, 'c1', kv.append(LEFT, 'a'), kv.append(RIGHT, 'a'));
