@@ -42,7 +42,8 @@ export function collectionTests(current: () => Store): void {
     for (const key of ['', 'a', 'b1', 'b2', 'c', 'é']) await counts.put(key, { count: 1 });
     assert.equal(await counts.count({ from: 'a', to: 'c' }), 3);
     await using _ = await current().lock('paged/b2');
-    assert.equal(await counts.count(), 6);
+    // The second count knows the lock's key.
+    assert.deepEqual([await counts.count(), await counts.count()], [6, 6]);
     const keysOf = ({ entries }: Page<Count>): string => entries.map(({ key }) => key).join();
     const first = await counts.page({ order: 'descend', limit: 3 });
     await counts.delete('b2');

@@ -9,14 +9,13 @@ import type { Selection } from '../../kv/selection.ts';
 import type { BulkTarget } from './bulk.ts';
 import type { EntryCodec } from './entry-codec.ts';
 import { keyBound } from './entry-key.ts';
+import { KeyCounter } from './key-count.ts';
 import { BOUNDS, type Ordering, type ScanShape } from './queries.ts';
 import { QueryRange } from './query-range.ts';
-import { COUNTED_PAGE_SIZE, type Reader } from './snapshot.ts';
-
-/** Keys per request, when their values decide whether they belong to locks. */
-const LOCK_CANDIDATES_MAX = 128;
+import type { Reader } from './snapshot.ts';
 
 export function keyOrdering(codec: EntryCodec<unknown, unknown>): Ordering {
+  const counter = new KeyCounter(codec);
   return {
     optionNames: BOUNDS,
     rangeOf(query) {
@@ -30,9 +29,7 @@ export function keyOrdering(codec: EntryCodec<unknown, unknown>): Ordering {
         if (!(await codec.isLock(kv))) yield { sortKey: kv.key, kv };
     },
     async count(reader, keys, verify) {
-      if (!verify) return (await reader.count(keys)).count;
-      // If no key has a lease, none belongs to a lock.
-      return (await reader.countIfNoLease(keys)) ?? countEntries(reader, codec, keys);
+      return verify ? counter.count(reader, keys) : (await reader.count(keys)).count;
     },
   };
 }
@@ -55,23 +52,6 @@ export function keyTarget(store: KeyValueStore, codec: EntryCodec<unknown, unkno
     },
     isInRange: () => true,
   };
-}
-
-/** Reads only the keys, and the values of those that are named like a lock's. */
-async function countEntries(reader: Reader, codec: EntryCodec<unknown, unknown>, keys: Selection): Promise<number> {
-  let count = 0;
-  const candidates: Uint8Array[] = [];
-  const subtractLocks = async (): Promise<void> => {
-    for (const kv of await reader.getMany(candidates.splice(0)))
-      if (kv !== null && (await codec.isLock(kv))) count -= 1;
-  };
-  for await (const kv of reader.range(keys, { keysOnly: true, pageSize: COUNTED_PAGE_SIZE })) {
-    count += 1;
-    if (isWaiter(kv)) candidates.push(kv.key);
-    if (candidates.length === LOCK_CANDIDATES_MAX) await subtractLocks();
-  }
-  await subtractLocks();
-  return count;
 }
 
 /** Returns at least `shape.limit` keys that do not belong to locks, if there are that many. */

@@ -119,6 +119,23 @@ test('a count by key reads no entry, also beside TTLs and locks', async () => {
   assert.deepEqual(await costOf(() => texts.count({ verify: false })), { result: 4, requests: 1, valueBytes: 0 });
 });
 
+test('a count by key remembers a few keys with a TTL, and is right whatever has become of them', async () => {
+  const texts = store.collection('leased/', Note);
+  const expiring = { ttlMs: 600_000 };
+  for (const key of ['', 'a', 'b', 'b\0', 'c']) await texts.put(key, { owner: key }, key === 'a' ? {} : expiring);
+  assert.equal(await texts.count(), 5);
+  assert.deepEqual(await costOf(() => texts.count()), { result: 5, requests: 1, valueBytes: 0 });
+  assert.deepEqual(await costOf(() => texts.count({ from: 'b', to: 'c' })), { result: 2, requests: 1, valueBytes: 0 });
+  await texts.delete('b');
+  for (const name of ['0', 'b', 'z']) {
+    await using _ = await store.lock(`leased/${name}`);
+    assert.deepEqual([await texts.count(), await texts.count()], [4, 4]);
+  }
+  assert.equal(await texts.count(), 4);
+  for (let at = 0; at < 200; at += 1) await texts.put(`many ${at}`, { owner: '' }, expiring);
+  assert.deepEqual([await texts.count(), await texts.count()], [204, 204]);
+});
+
 test('only a count that is not verified includes stale rows, and it reads no entry', async () => {
   const texts = store.collection('counted/', Note, { indexes });
   for (const key of ['a', 'b', 'c']) await texts.put(key, { owner: 'ada', text: 'x'.repeat(1_000) });

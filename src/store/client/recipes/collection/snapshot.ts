@@ -1,12 +1,14 @@
 /** Reads at one revision, with the calls of a transaction, so that each query is written once for both. */
 import { assert } from '../../../../kernel/assert.ts';
+import { compareBytes } from '../../../api/byte-string.ts';
+import { isUnbounded, successor } from '../../../api/span.ts';
 import type { Bytes } from '../../kv/bytes.ts';
 import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op, wholeNumber } from '../../kv/operations.ts';
 import { type CallOptions, GET_OPTIONS, type GetOptions, type ReadOptions } from '../../kv/options/call-options.ts';
-import { keysRead } from '../../kv/results.ts';
+import { keysRead, type OperationResult } from '../../kv/results.ts';
 import { type Selection, toKeyRange } from '../../kv/selection.ts';
 import type { OpenTransaction } from '../../kv/transact/transact.ts';
 import type { TransactionRangeOptions } from '../../kv/transact/transaction.ts';
@@ -22,8 +24,11 @@ interface CountResult {
 export interface CountingReader extends Reader {
   /** @param beside  keys or ranges. A snapshot reads the first key of each in the same request */
   count(keys: Selection, beside?: readonly (string | Selection)[]): Promise<CountResult>;
-  /** Counts the keys without reading them. Resolves with null if one has a lease, or if that cannot be checked. */
-  countIfNoLease(keys: Selection): Promise<number | null>;
+  /**
+   * Counts the keys without reading them. Resolves with null if one has a lease, or if that cannot be checked.
+   * @param except  keys of the range, in ascending order, that may have a lease. They are `found` without their values
+   */
+  countIfNoLease(keys: Selection, except: readonly Uint8Array[]): Promise<CountResult | null>;
 }
 
 /** Keys per request, when they are read without their values to count them. */
@@ -121,18 +126,17 @@ class Snapshot implements CountingReader {
     const success = reads.map((read) => ({ ...read, revision: this.#revision }));
     const { revision, results } = await this.#store.commit({ success }, this.#options);
     this.#revision ||= revision;
-    const [counted, ...others] = results;
-    assert(counted?.type === 'get', 'a count has the result of a read');
-    return { count: counted.count, found: others.map((result) => keysRead(result)[0] ?? null) };
+    return toCountResult(results);
   }
 
-  async countIfNoLease(keys: Selection): Promise<number | null> {
+  async countIfNoLease(keys: Selection, except: readonly Uint8Array[]): Promise<CountResult | null> {
     // A compare sees only the latest revision.
     if (this.#revision > 0) return null;
-    const txn = { compares: [compare.lease(keys).equals(0n)], success: [op.count(keys)] };
-    const { revision, results } = await this.#store.commit(txn, this.#options);
+    const compares = rangesAround(keys, except).map((range) => compare.lease(range).equals(0n));
+    const success = [op.count(keys), ...except.map((key) => op.get(key, { keysOnly: true }))];
+    const { revision, succeeded, results } = await this.#store.commit({ compares, success }, this.#options);
     this.#revision = revision;
-    return results[0]?.type === 'get' ? results[0].count : null;
+    return succeeded ? toCountResult(results) : null;
   }
 
   /** Lets `store.range` choose the revision of a first read, because it can then outlast a compaction. */
@@ -143,4 +147,20 @@ class Snapshot implements CountingReader {
   #range(keys: Selection, options: TransactionRangeOptions = {}): AsyncIterable<KeyValue> {
     return this.#store.range(keys, { ...options, ...this.#options, revision: this.#revision });
   }
+}
+
+function toCountResult([counted, ...others]: readonly OperationResult[]): CountResult {
+  assert(counted?.type === 'get', 'a count has the result of a read');
+  return { count: counted.count, found: others.map((result) => keysRead(result)[0] ?? null) };
+}
+
+/** Returns the parts of a range that remain without the keys `except`, which are in ascending order. */
+function rangesAround(keys: Selection, except: readonly Uint8Array[]): Selection[] {
+  const { key, end } = toKeyRange(keys);
+  const starts = [key, ...except.map(successor)];
+  return starts.flatMap((from, at): Selection[] => {
+    const to = except[at] ?? (isUnbounded(end) ? null : end);
+    if (to === null) return [{ from }];
+    return compareBytes(from, to) < 0 ? [{ from, to }] : [];
+  });
 }
