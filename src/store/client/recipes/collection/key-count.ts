@@ -17,6 +17,8 @@ import { COUNTED_PAGE_SIZE, type CountingReader, type Reader } from './snapshot.
 
 /** Each takes a compare and a read in the request of step 1. */
 const REMEMBERED_KEYS_MAX = 64;
+/** That request has each key three times, and its size is limited. */
+const REMEMBERED_BYTES_MAX = 64 * 1024;
 /** Keys per request, when their values decide whether they belong to locks. */
 const LOCK_CANDIDATES_MAX = 128;
 
@@ -39,7 +41,8 @@ export class KeyCounter {
     }
     const { count, leased } = await this.#scan(reader, keys);
     const remembered = [...this.#leased.filter((key) => !includes(span, key)), ...leased];
-    this.#leased = remembered.length <= REMEMBERED_KEYS_MAX ? remembered.sort() : [];
+    const fits = remembered.length <= REMEMBERED_KEYS_MAX && remembered.join('').length <= REMEMBERED_BYTES_MAX;
+    this.#leased = fits ? remembered.sort() : [];
     return count;
   }
 

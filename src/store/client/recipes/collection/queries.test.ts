@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
+import { StoreRequest } from '../../../api/command_pb.ts';
+import { DEFAULT_REQUEST_LIMITS } from '../../../machine/validate.ts';
 import { BackedStore } from '../../backed-store.ts';
 import { EmbeddedBackend } from '../../backends/embedded.ts';
 import { UnavailableError } from '../../kv/errors.ts';
@@ -134,6 +136,17 @@ test('a count by key remembers a few keys with a TTL, and is right whatever has 
   assert.equal(await texts.count(), 4);
   for (let at = 0; at < 200; at += 1) await texts.put(`many ${at}`, { owner: '' }, expiring);
   assert.deepEqual([await texts.count(), await texts.count()], [204, 204]);
+});
+
+test('a count by key does not remember more keys than fit a request', async () => {
+  // Only a server limits the size of a read.
+  const call = (request, signal) => {
+    assert.ok(StoreRequest.encode(request).length <= DEFAULT_REQUEST_LIMITS.requestBytesMax);
+    return backend.call(request, signal);
+  };
+  const texts = new BackedStore({ ...outliving(backend), call }).collection('long/', Note);
+  for (let at = 0; at < 60; at += 1) await texts.put(`${at}`.padEnd(10_000), { owner: '' }, { ttlMs: 600_000 });
+  assert.deepEqual([await texts.count(), await texts.count()], [60, 60]);
 });
 
 test('only a count that is not verified includes stale rows, and it reads no entry', async () => {
