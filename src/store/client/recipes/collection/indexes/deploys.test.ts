@@ -231,6 +231,16 @@ test('a write that skips an index warns, even if it keeps the field and the inde
   assert.deepEqual(codes(warnings), ['indexSkipped']);
 });
 
+test('a write does not warn of a skipped index in which its entry needs no row', async (t) => {
+  const old = open(z.object({ a: z.string().toLowerCase(), b: z.array(z.number()).optional() }), {});
+  await open(z.any(), { ab: { fields: ['a', 'b'], arrayField: 'b' } }).put('k', { a: 'x', b: [1] });
+  const warnings = collectWarnings(t);
+  for (const value of [{ a: 'X' }, { a: 'X' }, { a: 'Y', b: [] }]) await old.put('k', value);
+  assert.deepEqual([await store.count({ prefix: '_coterie/index/c%2F/v' }), warnings], [0, []]);
+  await old.put('k', { a: 'X', b: [1] });
+  assert.deepEqual(codes(warnings), ['indexSkipped']);
+});
+
 test('a reader warns of an entry without a defaulted field that is older than the latest definition', async (t) => {
   const Old = z.object({ a: z.string().optional() });
   await open(Old, onA).put('k', {});

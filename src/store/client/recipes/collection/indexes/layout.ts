@@ -126,6 +126,13 @@ export class IndexLayout {
     return encoded.size === 0 && includeMissing ? [encodeValue(null)] : [...encoded].sort();
   }
 
+  /** Whether an entry needs no row, because a field has no value either as it is stored or in the schema's `output`. */
+  leavesOut(json: unknown, output: unknown): boolean {
+    return this.definition.fields.some((field) =>
+      [json, output].every((value) => this.encodedValues(value, field)?.length === 0),
+    );
+  }
+
   rowValue(entryKey: Uint8Array): Uint8Array {
     return entryKey.subarray(this.#collection.length);
   }

@@ -137,7 +137,7 @@ export class IndexedWriter implements EntryWriter {
   ): Promise<RowChange> {
     const { index, oldRows } = rows;
     const [problem] = this.#problems(index, put);
-    if (problem === undefined) return rows;
+    if (problem === undefined || index.leavesOut(put.json, put.output)) return rows;
     const [refusal] = this.#refusals(index, before, put);
     if (refusal !== undefined) return { ...rows, newRows: [], problem: refusal };
     // The field is unchanged, so the entry stays in the index if it is there.
