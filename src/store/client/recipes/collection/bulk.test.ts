@@ -205,3 +205,13 @@ test('a function that returns nothing is told what to return, and for which entr
     refusal,
   );
 });
+
+test('a transaction refuses a bulk call, and says what to do instead', async () => {
+  const refusal = { code: 'invalidArgument', message: /cannot be part of a transaction/ };
+  await store.transact((tx) => {
+    for (const target of [tasks.in(tx), tasks.in(tx).index('at')]) {
+      assert.throws(() => target.deleteMany({ all: true }), refusal);
+      assert.throws(() => target.updateMany({ all: true }, visit), refusal);
+    }
+  });
+});

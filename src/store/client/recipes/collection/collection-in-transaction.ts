@@ -6,6 +6,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expectedRead } from '../../kv/conditional-writes.ts';
+import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { OptionNames } from '../../kv/options/unknown-options.ts';
 import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
 import type { OpenTransaction } from '../../kv/transact/transact.ts';
@@ -64,12 +65,16 @@ const PUT_OPTIONS: OptionNames<Omit<EntryPutOptions, 'signal'>> = {
 };
 const UPDATE_OPTIONS: OptionNames<Omit<UpdateOptions, 'signal'>> = { ttlMs: true, lease: true, repair: true };
 const LIST = keyListCall('collection.in(tx).list', { pageSize: true });
+/** The types lack these methods, but JavaScript can call them. */
+const BULK_REFUSALS = { deleteMany: refuseBulkCall, updateMany: refuseBulkCall };
 
 const orders = new WeakMap<OpenTransaction, WriteOrder>();
 /** Calls that the function of an `update` makes have their own order, or they would wait for that `update` forever. */
 const orderInUpdate = new AsyncLocalStorage<WriteOrder>();
 
 export class JoinedCollection<Input, Output, Indexes> implements CollectionInTransaction<Input, Output, Indexes> {
+  readonly deleteMany: () => never = refuseBulkCall;
+  readonly updateMany: () => never = refuseBulkCall;
   readonly #transaction: OpenTransaction;
   readonly #codec: EntryCodec<Input, Output>;
   readonly #writer: EntryWriter;
@@ -114,7 +119,8 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   }
 
   index<Name extends keyof Indexes & string>(name: Name): IndexReader<Output, Indexes[Name]> {
-    return indexReader<Output, Indexes[Name]>(this.#scope, this.#codec, this.#definitions, name);
+    const reader = indexReader<Output, Indexes[Name]>(this.#scope, this.#codec, this.#definitions, name);
+    return { ...reader, ...BULK_REFUSALS };
   }
 
   put(given: string, value: Input, options: Omit<EntryPutOptions, 'signal'> = {}): Promise<boolean> {
@@ -197,4 +203,10 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     orders.set(transaction, order);
     return order;
   }
+}
+
+function refuseBulkCall(): never {
+  throw new InvalidArgumentError(
+    'deleteMany() and updateMany() cannot be part of a transaction: call them after it, or list the entries and change each one',
+  );
 }
