@@ -1,4 +1,4 @@
-/** Tells a student at which point a failed run had its fault. */
+/** Describes for a student at which point a failed run had its fault. */
 import type { TraceNote, TraceStep } from '../../../kernel/traces/trace.ts';
 
 /** The point that a run has reached. The texts complete the sentences of `describeFaultPoint`. */

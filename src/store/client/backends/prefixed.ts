@@ -156,7 +156,7 @@ export function prefixedRange<Range extends KeyRange>(prefix: Uint8Array, range:
   return { ...range, key, end: isUnbounded(range.end) ? prefixEnd(prefix) : prefixedKey(prefix, range.end) };
 }
 
-/** The store finds a job's id by its place in the key, so it must be told how much of the key is the prefix. */
+/** The store finds a job's id by its place in the key, so the request must give the length of the prefix. */
 function withWorkerFilter(prefix: Uint8Array, request: RangeRequest): RangeRequest {
   if (request.workerCount === undefined) return request;
   const { workerCount, ...others } = request;

@@ -127,7 +127,7 @@ export class Deployment {
   }
 
   /**
-   * Runs until the view service has told a node of a view that meets a condition, for at most `withinMs`. Returns whether
+   * Runs until the view service has sent a node a view that meets a condition, for at most `withinMs`. Returns whether
    * it has. It queries the view only after a message with new content, so that queries do not fill a counterexample.
    */
   awaitAnnouncedView(condition: (view: View) => boolean, withinMs: number): boolean {

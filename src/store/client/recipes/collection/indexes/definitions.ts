@@ -33,7 +33,7 @@ export type StoredDefinitions = readonly (KeyValue | null)[];
 export class IndexDefinitions {
   readonly keys: readonly string[];
   readonly declared: ReadonlyMap<string, IndexLayout>;
-  /** Without the schema, a program cannot tell whether an index is complete. So it adds none, and makes none ready. */
+  /** Without the schema, a program cannot check whether an index is complete. So it adds none, and makes none ready. */
   readonly isAdopted: boolean;
   readonly warnings: IndexWarnings;
   readonly #codec: EntryCodec<unknown, unknown>;
