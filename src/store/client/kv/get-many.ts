@@ -7,7 +7,7 @@ import type { KeyValueStore } from './key-value-store.ts';
 import { op, wholeNumber } from './operations.ts';
 import type { GetOptions, ReadOptions } from './options/call-options.ts';
 import { keysRead, type OperationResult } from './results.ts';
-import { inGroups } from './transact/commit-if.ts';
+import { inGroups, isTooLarge } from './transact/commit-if.ts';
 
 /** Bytes of keys per request, well below the request size limit. */
 const BATCH_BYTES_MAX = 512 * 1024;
@@ -34,8 +34,7 @@ export async function getMany(
     try {
       return await readAtOnce(store, batches.flat(), { consistency, signal });
     } catch (error) {
-      if (!(error instanceof RefusedError && ['tooManyOperations', 'requestTooLarge'].includes(error.code)))
-        throw error;
+      if (!isTooLarge(error)) throw error;
     }
   }
 }
