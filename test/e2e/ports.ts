@@ -1,4 +1,5 @@
 import { createServer, type Server } from 'node:net';
+import { until } from './until.ts';
 
 // The system gives ports from 32,768 up to any socket, also the port of a member that is stopped for a moment.
 const PORTS = { first: 24_000, end: 32_000, perBlock: 100 };
@@ -7,6 +8,17 @@ const own = ownPorts();
 /** Finds ports that nobody listens on, and that no other test gets while this process lives. */
 export function freePorts(count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, async () => (await own.next()).value));
+}
+
+/** Ports for fixtures that store their members' addresses. They are in a block that `freePorts` never uses. */
+export const FIXED_PORTS = [1, 2, 3, 4].map((offset) => PORTS.end + offset);
+
+/** Waits until this process owns `FIXED_PORTS`. */
+export async function holdFixedPorts(): Promise<void> {
+  await until(
+    () => listen(createServer().unref(), PORTS.end).catch(() => undefined),
+    () => `another process holds port ${PORTS.end}`,
+  );
 }
 
 /** A process owns a block of ports by listening on the first of them. */

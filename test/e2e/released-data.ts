@@ -5,7 +5,14 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
-import { FORMAT, FORMAT_0_2, FORMAT_0_3, FORMAT_0_4, FORMAT_0_5 } from '../../src/runtimes/host/directory/format.ts';
+import {
+  FORMAT,
+  FORMAT_0_2,
+  FORMAT_0_3,
+  FORMAT_0_4,
+  FORMAT_0_5,
+  FORMAT_0_6,
+} from '../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../src/store/client/connect.ts';
 import { type Commit, unpack } from '../releases/archives.ts';
 import {
@@ -19,6 +26,7 @@ import {
 } from '../releases/contents.ts';
 import { verifyContents04 } from '../releases/contents-0.4.ts';
 import { verifyContents05 } from '../releases/contents-0.5.ts';
+import { verifyContents06 } from '../releases/contents-0.6.ts';
 import { verifyLaterContents } from '../releases/later-contents.ts';
 import { operatorOf } from '../releases/operator.ts';
 import { storedGroups } from '../releases/stored-groups.ts';
@@ -50,6 +58,7 @@ export async function verifyFeatures({ endpoints, nodes }: TestCluster, format: 
   await verifyJobs(store);
   if (format >= FORMAT_0_4) await verifyContents04(store);
   if (format >= FORMAT_0_5) await verifyContents05(store);
+  if (format >= FORMAT_0_6) await verifyContents06(store);
   if (format >= FORMAT_0_2) await verifyUsers((login) => connect(endpoints, { ...OPTIONS, ...login }));
   await until(
     async () => (await store.get(SHORT_LIVED)) === null || undefined,
@@ -94,12 +103,14 @@ export const RELEASE_0_2 = { version: '0.2', commit: 'bb9b3f3', format: FORMAT_0
 export const RELEASE_0_3 = { version: '0.3', commit: '39c9ff22', format: FORMAT_0_3 } as const;
 export const RELEASE_0_4 = { version: '0.4', commit: '136f8113', format: FORMAT_0_4 } as const;
 export const RELEASE_0_5 = { version: '0.5', commit: '67963e5b', format: FORMAT_0_5 } as const;
+export const RELEASE_0_6 = { version: '0.6', commit: '5aeba2db', format: FORMAT_0_6 } as const;
 export const WRITERS: readonly Writer[] = [
   { commit: 'd408555', format: 4 },
   RELEASE_0_2,
   RELEASE_0_3,
   RELEASE_0_4,
   RELEASE_0_5,
+  RELEASE_0_6,
 ];
 
 export function testFixture({ commit, format }: Writer, fixture: string, count: number): void {

@@ -6,13 +6,14 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, op } from '../../src/exports/coterie.ts';
-import { FORMAT, FORMAT_0_3, FORMAT_0_4, FORMAT_0_5 } from '../../src/runtimes/host/directory/format.ts';
+import { FORMAT, FORMAT_0_3, FORMAT_0_4, FORMAT_0_5, FORMAT_0_6 } from '../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../src/store/client/connect.ts';
 import { CORE } from '../../src/store/sharding/map.ts';
 import { type Commit, unpackRelease } from '../releases/archives.ts';
 import { ROOT, verifyJobs, verifyLease, verifyUsers, writeContents, writeUsers } from '../releases/contents.ts';
 import { verifyContents04, writeContents04 } from '../releases/contents-0.4.ts';
 import { verifyContents05, writeContents05 } from '../releases/contents-0.5.ts';
+import { verifyContents06, writeContents06 } from '../releases/contents-0.6.ts';
 import { verifyLaterContents, writeLaterContents } from '../releases/later-contents.ts';
 import { operatorOf } from '../releases/operator.ts';
 import { IS_WIDE } from '../seeds.ts';
@@ -47,6 +48,7 @@ export function testRollingUpgrades(old: OldRelease, { isLong = true } = {}): vo
     test(`${cluster} is upgraded under load${isLong ? ', and may go back until the last member' : ''}`, (t) =>
       upgrade(t, old, { isSharded, isLong }));
   }
+  if (old.format === FORMAT) return;
   test(`a member of ${old.version} cannot join a cluster that has been upgraded`, (t) => joinAfterUpgrade(t, old));
 }
 
@@ -79,6 +81,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
   if (format >= FORMAT_0_3) await writeLaterContents(release, endpoints);
   if (format >= FORMAT_0_4) await writeContents04(anonymous);
   if (format >= FORMAT_0_5) await writeContents05(anonymous);
+  if (format >= FORMAT_0_6) await writeContents06(anonymous);
   await writeUsers(isLong ? runRelease : runInProcess);
 
   await using oldLoad = new Load(endpoints, 4, release.connect(endpoints, AS_ROOT));
@@ -123,7 +126,8 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
     await restart(a, CURRENT);
   } else await restart(c, CURRENT, 'kill');
   assert.deepEqual(await Promise.all(nodes.map((node) => node.format())), [format, format, format]);
-  for (const node of [a, c]) assert.doesNotMatch(node.complaints, new RegExp(`has format ${FORMAT}$`, 'm'));
+  if (format < FORMAT)
+    for (const node of [a, c]) assert.doesNotMatch(node.complaints, new RegExp(`has format ${FORMAT}$`, 'm'));
   await restart(b, CURRENT);
   for (const node of nodes) await untilUpgraded(node);
   if (isLong) await restart(c, CURRENT, 'kill');
@@ -141,6 +145,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
   await verifyJobs(newClient);
   if (format >= FORMAT_0_4) await verifyContents04(newClient);
   if (format >= FORMAT_0_5) await verifyContents05(newClient);
+  if (format >= FORMAT_0_6) await verifyContents06(newClient);
   const leases = connectNatively(endpoints, AS_ROOT);
   try {
     await verifyLease(newClient, leases);
@@ -150,7 +155,9 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
   }
   await a.stop();
   a.program = release.main;
-  await assert.rejects(a.start(), /a later version of coterie wrote/);
+  if (format < FORMAT) return assert.rejects(a.start(), /a later version of coterie wrote/);
+  await a.start();
+  await newLoad.verify([a.client], AS_ROOT);
 }
 
 /** A new member has no data that it could refuse, so the cluster must refuse its connections. */

@@ -1,4 +1,5 @@
 import { FORMAT_0_5 } from '../../src/runtimes/host/directory/format.ts';
+import { IS_WIDE } from '../seeds.ts';
 import { testRollingUpgrades } from './rolling-upgrade.ts';
 
-testRollingUpgrades({ version: '0.5', commit: '67963e5b', format: FORMAT_0_5 });
+testRollingUpgrades({ version: '0.5', commit: '67963e5b', format: FORMAT_0_5 }, { isLong: IS_WIDE });

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { fillCompileCache } from '../../scripts/test/compile-cache.ts';
-import type { connect, op } from '../../src/exports/coterie.ts';
+import type { connect, op, open } from '../../src/exports/coterie.ts';
 
 /** Below the project's root, where imports of dependencies resolve. */
 const UNPACKED = join(import.meta.dirname, '../../.tmp/releases');
@@ -16,13 +16,14 @@ const RELEASE_MODULES =
   'src/{cli/{main,run,start,processes/readiness,commands/{,run/}serve},store/server/{index,start,etcd},store/client/index,exports/coterie}.ts';
 
 /** The released commits. docs/reference/mixed-releases.md lists their versions and formats. */
-export type Commit = 'd0d8ec7' | 'd408555' | 'bb9b3f3' | '39c9ff22' | '136f8113' | '67963e5b';
+export type Commit = 'd0d8ec7' | 'd408555' | 'bb9b3f3' | '39c9ff22' | '136f8113' | '67963e5b' | '5aeba2db';
 
 /** The command line and the client library of a release. */
 export interface Release {
   readonly checkout: string;
   readonly main: string;
   readonly connect: typeof connect;
+  readonly open: typeof open;
   readonly op: typeof op;
 }
 
@@ -65,5 +66,11 @@ export async function unpackRelease(commit: Commit): Promise<Release> {
 export async function releaseIn(checkout: string): Promise<Release> {
   const { exports } = JSON.parse(await readFile(join(checkout, 'package.json'), 'utf8'));
   const client = await import(pathToFileURL(join(checkout, exports['.']['coterie-source'])).href);
-  return { checkout, main: join(checkout, 'src/cli/main.ts'), connect: client.connect, op: client.op };
+  return {
+    checkout,
+    main: join(checkout, 'src/cli/main.ts'),
+    connect: client.connect,
+    open: client.open,
+    op: client.op,
+  };
 }

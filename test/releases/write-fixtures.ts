@@ -6,19 +6,20 @@
  * CHECKOUT is the latest release with its dependencies installed. Only its command line and its client write anything.
  */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { TestCluster, TestNode } from '../e2e/cluster.ts';
 import { execute } from '../e2e/command.ts';
-import { freePorts } from '../e2e/ports.ts';
+import { freePorts, holdFixedPorts } from '../e2e/ports.ts';
 import { until } from '../e2e/until.ts';
 import { archiveOf, releaseIn } from './archives.ts';
 import { describeKeys, ROOT, SHORT_LIVED, writeContents, writeUsers } from './contents.ts';
 import { writeContents04 } from './contents-0.4.ts';
 import { writeContents05 } from './contents-0.5.ts';
+import { writeContents06 } from './contents-0.6.ts';
 import { writeLaterContents } from './later-contents.ts';
 import { type StoredGroup, storedGroups } from './stored-groups.ts';
 
@@ -28,6 +29,7 @@ const FIXTURES = {
   sharded,
   merged,
   recovered,
+  'mid-deploy': midDeploy,
   backup,
   lab,
   chunks,
@@ -75,6 +77,7 @@ async function fill({ endpoints }: Members, out: string): Promise<void> {
   await writeLaterContents(release, endpoints);
   await writeContents04(store);
   await writeContents05(store);
+  await writeContents06(store);
   await writeFile(join(out, 'expected.json'), JSON.stringify({ keys: await describeKeys(store), compacted }, null, 2));
   await writeUsers((line, input) => run(`${line} --endpoints ${endpoints}`, { input }));
 }
@@ -218,6 +221,18 @@ async function recovered(out: string): Promise<void> {
   }
 }
 
+async function midDeploy(out: string): Promise<void> {
+  await holdFixedPorts();
+  const { signal, stderr } = spawnSync(process.execPath, [join(import.meta.dirname, 'mid-deploy.ts'), checkout, out]);
+  assert.equal(signal, 'SIGKILL', String(stderr));
+  await removeLocks(out);
+}
+
+/** The claim files of killed nodes name this machine's paths. */
+async function removeLocks(parent: string): Promise<void> {
+  for (const file of globSync(join(parent, '*/{claim,lock}-*'))) await rm(file);
+}
+
 /** Restarts the members so that their groups lose these commands. See `lose-orders.ts`. */
 async function restartLosing({ nodes }: Members, commands: string): Promise<void> {
   await Promise.all(nodes.map((node) => node.stop()));
@@ -269,8 +284,7 @@ async function chunks(out: string): Promise<void> {
   const files = ['package.json', 'src/protocols/chunk-store/coding.ts'];
   await run(`run chunk-store --data ${join(out, 'data')} --seconds 10`);
   await run(`run chunk-store ${files.join(' ')} --data ${join(out, 'data')} --seconds 10`);
-  // The claim files of the killed nodes name this machine's paths.
-  for (const claim of globSync(join(out, 'data/*/{claim,lock}-*'))) await rm(claim);
+  await removeLocks(join(out, 'data'));
   const texts = await Promise.all(files.map(async (file) => [file, await readFile(join(checkout, file), 'utf8')]));
   await writeFile(join(out, 'files.json'), JSON.stringify(Object.fromEntries(texts)));
   await run(`check chunk-store --mistake --trace ${join(out, 'checked.trace')}`, { codes: [1] });

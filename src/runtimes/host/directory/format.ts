@@ -7,6 +7,7 @@
 import { FORMAT } from '../../../kernel/version.ts';
 
 export { FORMAT };
+export const FORMAT_0_6 = 10;
 export const FORMAT_0_5 = 9;
 export const FORMAT_0_4 = 8;
 export const FORMAT_0_3 = 7;
@@ -21,5 +22,6 @@ export const OPENED_FORMATS: readonly number[] = [
   FORMAT_0_3,
   FORMAT_0_4,
   FORMAT_0_5,
+  FORMAT_0_6,
   FORMAT,
 ];
