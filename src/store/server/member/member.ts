@@ -164,7 +164,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.#firstCatchUp = new FirstCatchUp({ ...context, member: this, listeners: this.#clients });
     this.#peers = new Peers(context, options, holdsPeers);
     this.#membershipChanges = new MembershipChanges(context);
-    this.#stopUpgrade = upgradeClusterWhenReady(context);
+    this.#stopUpgrade = options.isOffline ? () => {} : upgradeClusterWhenReady(context);
     this.#maintenance = new Maintenance({ ...context, member: this, keyspace, replicas, disk }, options);
     this.diskSpace =
       disk?.monitorSpace({

@@ -41,7 +41,10 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly announces?: boolean;
   /** Initial members found a cluster together only if they have the same token. Default: none. */
   readonly clusterToken?: string | undefined;
-  /** Opens the data without listening at the peer address stored in it, for offline tools. Default: false. */
+  /**
+   * For offline tools: the member contacts no peer, and keeps the data's format, so that the release that wrote the data
+   * can still open it. Default: false.
+   */
   readonly isOffline?: boolean;
   /** The peer address to advertise. Default: this member's entry in `cluster`, or else `listen`. */
   readonly peerAddress?: Endpoint;
