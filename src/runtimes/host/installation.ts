@@ -7,7 +7,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { brandErrors } from '../../kernel/error-brand.ts';
 
 /** The script of each worker thread, as a path under `src/` or `dist/` without the extension. */
@@ -17,6 +16,7 @@ const THREADS = {
   bcrypt: 'store/server/services/auth/bcrypt.thread',
   children: 'lab/external/child/children.thread',
 } as const;
+export type ThreadScript = keyof typeof THREADS;
 const OWN_PATH = /^(.*)runtimes[/\\]host[/\\]installation(\.[jt]s)$/;
 
 export class BundledError extends Error {
@@ -41,7 +41,7 @@ export class BundledError extends Error {
  * Returns the path of a thread's file, or null if it is not on disk. In a bundle `import.meta.url` is undefined, names the
  * bundle, or names this file as it was at build time.
  */
-function findThread(thread: keyof typeof THREADS): string | null {
+function findThread(thread: ThreadScript): string | null {
   const url: string | undefined = import.meta.url;
   const [, root, extension] = (url?.startsWith('file:') ? OWN_PATH.exec(fileURLToPath(url)) : null) ?? [];
   if (root === undefined) return null;
@@ -49,27 +49,11 @@ function findThread(thread: keyof typeof THREADS): string | null {
   return existsSync(/* turbopackIgnore: true */ file) ? file : null;
 }
 
-function threadFile(thread: keyof typeof THREADS): string {
+/** @throws BundledError */
+export function threadFile(thread: ThreadScript): string {
   const file = findThread(thread);
   if (file === null) throw new BundledError();
   return file;
-}
-
-/**
- * Starts one of our threads, without the flags and preloads of the application: `--input-type` would keep the thread
- * from starting, and `--require` or `--import` would run the application's code again.
- * @throws BundledError
- */
-export function startThread(
-  thread: keyof typeof THREADS,
-  options: Pick<WorkerOptions, 'workerData' | 'transferList' | 'name' | 'resourceLimits'>,
-): Worker {
-  const { NODE_OPTIONS: _, ...others } = process.env;
-  // Keep NODE_OPTIONS under Yarn Plug'n'Play, because the thread needs the loader that it preloads to resolve any
-  // package.
-  const env = 'pnp' in process.versions ? process.env : others;
-  // Avoid writing `new Worker(…)`, because bundlers detect that and try to compile the script as an entry point.
-  return Reflect.construct(Worker, [threadFile(thread), { ...options, env, execArgv: [] }]);
 }
 
 /** @throws BundledError */

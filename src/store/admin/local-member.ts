@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { isRecord } from '../../kernel/is-object.ts';
 import { AdminError } from './errors.ts';
 
 /** One member of a local cluster. */
@@ -94,7 +95,9 @@ export class LocalNodeProcess {
     }
     this.exited = new Promise((resolve) => child.once('close', (code, signal) => resolve({ code, signal })));
     this.serving = new Promise((resolve, reject) => {
-      child.once('message', () => {
+      child.on('message', (message) => {
+        // Under `node --watch`, Node reports the child's modules on the same channel.
+        if (!isRecord(message) || message['event'] !== 'serving') return;
         isServing = true;
         resolve();
       });

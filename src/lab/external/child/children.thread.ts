@@ -1,14 +1,15 @@
 /** Owns the child processes. Their exits, stderr and timeouts need an event loop, and the caller's is blocked in a step. */
 import { workerData } from 'node:worker_threads';
 import { assert } from '../../../kernel/assert.ts';
+import type { ThreadData } from '../../../runtimes/host/thread.ts';
 import { Child } from './child.ts';
-import type { Request, Response, ThreadData } from './messages.ts';
+import type { Request, Response } from './messages.ts';
 
-const { port, signal }: ThreadData = workerData;
+const { port, data: signal }: ThreadData<Int32Array> = workerData;
 const children = new Map<number, Child>();
 
 port.on('message', async (request: Request) => {
-  port.postMessage(await respondTo(request));
+  port.postMessage(await respondTo(request).catch((error) => ({ error })));
   Atomics.store(signal, 0, 1);
   Atomics.notify(signal, 0);
 });

@@ -1,11 +1,4 @@
 /** What the thread that runs a protocol shares with the thread that owns the child processes. */
-import type { MessagePort } from 'node:worker_threads';
-
-export interface ThreadData {
-  readonly port: MessagePort;
-  /** Set to 1 when a response is on the port. */
-  readonly signal: Int32Array;
-}
 
 export interface Launch {
   /** A string runs through the shell. */
@@ -58,6 +51,8 @@ export type Ending =
   | { readonly type: 'timeout' | 'flood' };
 
 export interface Response {
+  /** What the thread threw while it handled the request. */
+  readonly error?: Error;
   /** For `read`: the next bytes of stdout. Absent after the child's end. */
   readonly stdout?: Uint8Array;
   /** For `stderr` and `stop`: what the child has written since the previous such request. */

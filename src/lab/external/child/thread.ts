@@ -1,13 +1,19 @@
 /** Synchronous requests to the thread that owns the child processes. One thread serves all of them. */
-import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
+import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import { assert } from '../../../kernel/assert.ts';
-import { startThread } from '../../../runtimes/host/installation.ts';
-import type { Request, Response, ThreadData } from './messages.ts';
+import { startThread } from '../../../runtimes/host/thread.ts';
+import type { Request, Response } from './messages.ts';
 
 /** How long the thread may take to start. Once it runs, it limits the waits for a program itself. */
 const START_TIMEOUT_MS = 120_000;
 
-let thread: ThreadData | null = null;
+interface Connection {
+  readonly port: MessagePort;
+  /** Set to 1 when a response is on the port. */
+  readonly signal: Int32Array;
+}
+
+let thread: Connection | null = null;
 
 export function request(message: Request): Response {
   const timeoutMs = thread === null ? START_TIMEOUT_MS : Number.POSITIVE_INFINITY;
@@ -19,13 +25,16 @@ export function request(message: Request): Response {
   while (Atomics.load(signal, 0) === 0) {
     assert(Atomics.wait(signal, 0, 0, timeoutMs) !== 'timed-out', 'the thread for external programs did not start');
   }
-  return receiveMessageOnPort(port)?.message;
+  const response: Response = receiveMessageOnPort(port)?.message;
+  if (response.error !== undefined) throw response.error;
+  return response;
 }
 
-function connect(): ThreadData {
-  const { port1, port2 } = new MessageChannel();
+function connect(): Connection {
   const signal = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
-  const workerData: ThreadData = { port: port2, signal };
-  startThread('children', { workerData, transferList: [port2], name: 'external programs' }).unref();
-  return { port: port1, signal };
+  const { worker, port, ended } = startThread('children', { name: 'external programs', data: signal });
+  worker.unref();
+  // Only a bug ends the thread. The unhandled rejection reports it, where the next request would wait forever.
+  void ended.then((cause) => Promise.reject(cause));
+  return { port, signal };
 }

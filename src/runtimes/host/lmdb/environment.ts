@@ -6,6 +6,8 @@ import { loadLmdb } from '../installation.ts';
 const STORAGES_MAX = 64;
 /** Each pinned snapshot holds a read transaction. */
 export const READERS_MAX = 8192;
+/** The page size of new files. LMDB's default is the system's, but it cannot always split larger pages: see large-pages.ts. */
+export const PAGE_BYTES = 4096;
 
 /**
  * Opens the LMDB environment of a node: one file with a named database per storage. Threads that open the same path
@@ -19,6 +21,7 @@ export function openEnvironment(directory: string): RootDatabase<Buffer, string>
     path: directory,
     noSubdir: false,
     overlappingSync: false,
+    pageSize: PAGE_BYTES,
     maxDbs: STORAGES_MAX,
     maxReaders: READERS_MAX,
     encoding: 'binary',

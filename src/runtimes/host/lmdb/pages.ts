@@ -8,7 +8,7 @@
  *     without a break   [k1 k2      ] [k3 k4      ] [k5 k6      ] [k7 k8 n p]
  *     with a break      [k1 k2 k3 k4] [k5 k6      ] [k7 k8 n p]
  */
-import type { Database } from 'lmdb';
+import type { RowWriter } from './large-pages.ts';
 import type { ChecksummedWrite } from './writes.ts';
 
 /** A placeholder value of almost half a page: two rows of this size fill a page of 4,096 bytes. */
@@ -26,7 +26,7 @@ const RUN_BYTES_MIN = 16 * 1024;
  * their pages. It does so by writing large placeholder values under the last keys of the sequence. The caller must
  * apply `writes` in the same transaction, which overwrites the placeholders.
  */
-export function breakPages(database: Database<Uint8Array, Uint8Array>, writes: readonly ChecksummedWrite[]): void {
+export function breakPages(database: RowWriter, writes: readonly ChecksummedWrite[]): void {
   let runBytes = 0;
   for (const [at, { key, value }] of writes.entries()) {
     const bytes = key.length + (value?.length ?? ROW_BYTES_MAX);

@@ -3,18 +3,18 @@
  * transaction.
  */
 
-import { parentPort, workerData } from 'node:worker_threads';
+import { workerData } from 'node:worker_threads';
 import type { Database } from 'lmdb';
 import { errorMessage } from '../../../kernel/realms.ts';
+import type { ThreadData } from '../thread.ts';
 import { openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './environment.ts';
+import { withSafeSplits } from './large-pages.ts';
 import { breakPages } from './pages.ts';
 import { unpackWrites, type WriterInput, type WriterOutput } from './writes.ts';
 
-if (parentPort === null || typeof workerData !== 'string')
-  throw new Error('this file must run as the worker thread of an LmdbWriter');
 const ERASED_AT_ONCE = 4096;
-const port = parentPort;
-const root = openEnvironment(workerData);
+const { port, data: directory }: ThreadData<string> = workerData;
+const root = openEnvironment(directory);
 const databases = new Map<string, Database<Uint8Array, Uint8Array>>();
 const pendingSlices = new Map<string, Uint8Array[]>();
 
@@ -48,13 +48,15 @@ function commit(storage: string): void {
   const database = databaseOf(storage);
   root.transactionSync(beginFreeList);
   root.transactionSync(() => {
+    const { pageSize } = root.getStats() as { pageSize: number };
+    const rows = withSafeSplits(database, pageSize);
     for (const slice of slicesOf(storage)) {
       const writes = unpackWrites(slice);
-      breakPages(database, writes);
+      breakPages(rows, writes);
       for (const { key, value } of writes) {
-        if (value !== null) database.putSync(key, value);
+        if (value !== null) rows.putSync(key, value);
         else if (storage === SHARED && key.length === PREFIX_BYTES) erase(database, key);
-        else database.removeSync(key);
+        else rows.removeSync(key);
       }
     }
   });

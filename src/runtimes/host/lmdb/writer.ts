@@ -1,10 +1,8 @@
-import { once } from 'node:events';
 import { setTimeout as wait } from 'node:timers/promises';
 import { isArrayBuffer } from 'node:util/types';
-import type { Worker } from 'node:worker_threads';
-import { asError } from '../../../kernel/realms.ts';
+import { assert } from '../../../kernel/assert.ts';
 import { FLUSH_SPACE_PER_BYTE, FULL_RETRY_MS, localDisk } from '../disk.ts';
-import { startThread } from '../installation.ts';
+import { startThread, type Thread } from '../thread.ts';
 import { nextTurn } from '../time.ts';
 import { explainDamage } from './check.ts';
 import { dataFileOf } from './environment.ts';
@@ -33,7 +31,7 @@ const THREAD_LIMITS = { maxYoungGenerationSizeMb: 6 };
 export class LmdbWriter {
   readonly #directory: string;
   readonly #pendingCommits: PromiseWithResolvers<void>[] = [];
-  #worker: Worker | null = null;
+  #thread: Thread | null = null;
   #failure: Error | null = null;
 
   readonly #onFull: () => void;
@@ -46,12 +44,12 @@ export class LmdbWriter {
 
   /** Commits the writes as one durable transaction. While the disk is full, waits and retries. */
   async write(storage: string, writes: Iterable<Write>): Promise<void> {
-    const worker = this.#start();
+    const thread = this.#start();
     let neededBytes = PAGES_BYTES;
     let turnEndMs = performance.now() + TURN_MS;
     for (const bytes of packWrites(writes)) {
       neededBytes += FLUSH_SPACE_PER_BYTE * bytes.length;
-      post(worker, { type: 'slice', storage, bytes }, bytes);
+      post(thread, { type: 'slice', storage, bytes }, bytes);
       if (performance.now() < turnEndMs) continue;
       await nextTurn();
       turnEndMs = performance.now() + TURN_MS;
@@ -61,7 +59,7 @@ export class LmdbWriter {
       // process.
       if ((await this.#freeBytes()) >= neededBytes) {
         try {
-          return await this.#commit(worker, storage);
+          return await this.#commit(thread, storage);
         } catch (error) {
           if (this.#isClosing || this.#failure !== null || (await this.#freeBytes()) >= FULL_BELOW_BYTES) throw error;
         }
@@ -81,12 +79,12 @@ export class LmdbWriter {
    * Asks the writer thread to commit the writes that it has received for this storage. If the commit fails, the thread
    * keeps them for a retry.
    */
-  async #commit(worker: Worker, storage: string): Promise<void> {
+  async #commit(thread: Thread, storage: string): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     const outcome = Promise.withResolvers<void>();
     this.#pendingCommits.push(outcome);
-    worker.ref();
-    post(worker, { type: 'commit', storage });
+    thread.worker.ref();
+    post(thread, { type: 'commit', storage });
     await outcome.promise;
   }
 
@@ -96,42 +94,42 @@ export class LmdbWriter {
   }
 
   async close(): Promise<void> {
-    const worker = this.#worker;
-    if (worker === null || this.#failure !== null) return;
-    const exited = once(worker, 'exit');
-    worker.ref();
-    worker.off('exit', this.#onExit);
-    post(worker, { type: 'close' });
-    await exited;
+    const thread = this.#thread;
+    if (thread === null) return;
+    thread.worker.ref();
+    post(thread, { type: 'close' });
+    await thread.ended;
   }
 
-  #start(): Worker {
-    if (this.#worker === null) {
-      this.#worker = startThread('lmdbWriter', { workerData: this.#directory, resourceLimits: THREAD_LIMITS });
-      this.#worker.on('message', (output: WriterOutput) => this.#onReply(output));
-      this.#worker.on('error', (error) => this.#onFailure(error));
-      this.#worker.on('exit', this.#onExit);
-      this.#worker.unref();
+  #start(): Thread {
+    if (this.#thread === null) {
+      this.#thread = startThread('lmdbWriter', {
+        name: 'LMDB writer',
+        data: this.#directory,
+        resourceLimits: THREAD_LIMITS,
+        onMessage: (output: WriterOutput) => this.#onReply(output),
+      });
+      this.#thread.worker.unref();
+      void this.#thread.ended.then((cause) => this.#onEnded(cause));
     }
-    return this.#worker;
+    return this.#thread;
   }
 
   #onReply(output: WriterOutput): void {
     const outcome = this.#pendingCommits.shift();
-    if (this.#pendingCommits.length === 0) this.#worker?.unref();
-    if (output.type === 'committed') outcome?.resolve();
-    else outcome?.reject(explainDamage(new Error(output.reason), dataFileOf(this.#directory)));
+    assert(outcome !== undefined, `the LMDB writer replied "${output.type}", but no commit is pending`);
+    if (this.#pendingCommits.length === 0) this.#thread?.worker.unref();
+    if (output.type === 'committed') outcome.resolve();
+    else outcome.reject(explainDamage(new Error(output.reason), dataFileOf(this.#directory)));
   }
 
-  readonly #onExit = (): void => this.#onFailure(new Error('the LMDB writer thread exited unexpectedly'));
-
-  #onFailure(error: unknown): void {
-    this.#failure ??= asError(error);
-    for (const outcome of this.#pendingCommits.splice(0)) outcome.reject(this.#failure);
+  #onEnded(cause: Error): void {
+    this.#failure = cause;
+    for (const outcome of this.#pendingCommits.splice(0)) outcome.reject(cause);
   }
 }
 
-function post(worker: Worker, input: WriterInput, transferred?: Uint8Array): void {
+function post(thread: Thread, input: WriterInput, transferred?: Uint8Array): void {
   const buffer = transferred?.buffer;
-  worker.postMessage(input, isArrayBuffer(buffer) ? [buffer] : []);
+  thread.port.postMessage(input, isArrayBuffer(buffer) ? [buffer] : []);
 }

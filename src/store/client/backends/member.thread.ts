@@ -2,14 +2,15 @@
  * The worker thread of `ThreadedBackend`. It runs the member, so that the application's CPU work cannot delay
  * heartbeats or replication. Each request from the main thread gets one response.
  */
-import { parentPort, workerData } from 'node:worker_threads';
+import { workerData } from 'node:worker_threads';
+import type { ThreadData } from '../../../runtimes/host/thread.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
-import { type InstanceOptions, startInstance } from '../embedded/instance.ts';
+import { startInstance } from '../embedded/instance.ts';
 import { EmbeddedBackend } from './embedded.ts';
-import { serializeError, type ThreadMessage, type ThreadRequest } from './threaded.ts';
+import { serializeError, type ThreadMessage, type ThreadOptions, type ThreadRequest } from './threaded.ts';
 
 interface ActiveWatch {
   readonly parts: AsyncIterator<WatchResponse>;
@@ -21,8 +22,8 @@ const backups = new Map<number, AsyncGenerator<BackupPart>>();
 /** The cancellable calls in flight, by request id. */
 const calls = new Map<number, AbortController>();
 
-const post = (message: ThreadMessage): void => parentPort?.postMessage(message);
-const options: Omit<InstanceOptions, 'onConsole' | 'onWaiting' | 'onWarning' | 'onFailed'> = workerData;
+const { port, data: options }: ThreadData<ThreadOptions> = workerData;
+const post = (message: ThreadMessage): void => port.postMessage(message);
 let consoleUrl: string | null = null;
 const instance = startInstance({
   ...options,
@@ -38,7 +39,7 @@ instance.catch(() => {}); // the error is reported in the response to 'start'
 // An encoded message is a view into a larger shared buffer. Copy it out, or postMessage would clone that whole buffer.
 const copy = (message: Uint8Array): Uint8Array => message.slice();
 
-parentPort?.on('message', (command: ThreadRequest) => {
+port.on('message', (command: ThreadRequest) => {
   handle(command).then(
     (value) => post({ type: 'response', id: command.id, value }),
     (error) => post({ type: 'failure', id: command.id, failure: serializeError(error) }),

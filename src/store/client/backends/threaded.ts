@@ -1,10 +1,8 @@
-import { once } from 'node:events';
 import { resolve as absolutePath } from 'node:path';
-import type { Worker } from 'node:worker_threads';
 import { isError } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
-import { startThread } from '../../../runtimes/host/installation.ts';
+import { startThread, type Thread } from '../../../runtimes/host/thread.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
@@ -91,7 +89,7 @@ interface PendingRequest {
 }
 
 /** The member's options without the callbacks, which cannot be passed to a thread. */
-type ThreadOptions = Omit<InstanceOptions, 'onConsole' | 'onWaiting' | 'onWarning' | 'onFailed'>;
+export type ThreadOptions = Omit<InstanceOptions, 'onConsole' | 'onWaiting' | 'onWarning' | 'onFailed'>;
 
 /**
  * Key of a global set of the data directories that this process is opening. A member does not lock its directory until
@@ -106,7 +104,7 @@ Reflect.set(globalThis, STARTING, starting);
 export class ThreadedBackend implements Backend {
   readonly isEmbedded = true;
   readonly clock: Clock = localClock;
-  readonly #worker: Worker;
+  readonly #thread: Thread;
   readonly #pending = new Map<number, PendingRequest>();
   #next = 1;
   /** The error that stopped the member, or null while it runs. */
@@ -115,12 +113,13 @@ export class ThreadedBackend implements Backend {
   #ended: Error | null = null;
 
   private constructor(options: ThreadOptions) {
-    this.#worker = startThread('member', { workerData: options, name: `member ${options.name}` });
-    this.#worker.on('message', (message: ThreadMessage) => this.#onMessage(message, options.name));
-    // This must come after `on('message')`, because adding that listener makes the worker keep the process alive again.
-    this.#worker.unref();
-    this.#worker.once('error', (error) => this.#end(error));
-    this.#worker.once('exit', () => this.#end(new Error('the worker thread that runs the embedded member has exited')));
+    this.#thread = startThread('member', {
+      name: `member ${options.name}`,
+      data: options,
+      onMessage: (message: ThreadMessage) => this.#onMessage(message, options.name),
+    });
+    this.#thread.worker.unref();
+    void this.#thread.ended.then((cause) => this.#end(cause));
   }
 
   /** Starts the member's thread, and resolves when the member has joined the cluster. */
@@ -145,7 +144,7 @@ export class ThreadedBackend implements Backend {
       if (typeof consoleUrl === 'string') onConsole?.(consoleUrl);
       return backend;
     } catch (error) {
-      await backend.#worker.terminate();
+      await backend.#thread.worker.terminate();
       signal?.throwIfAborted();
       return rejectForCaller(openFailure(error));
     } finally {
@@ -214,10 +213,9 @@ export class ThreadedBackend implements Backend {
 
   async close(): Promise<void> {
     if (this.#ended !== null) return;
-    this.#worker.ref();
-    const exited = once(this.#worker, 'exit');
+    this.#thread.worker.ref();
     this.#request({ type: 'close' }).catch(() => {}); // the thread exits instead of responding
-    await exited;
+    await this.#thread.ended;
   }
 
   /** Cancels the next request when `signal` aborts. Returns a function that stops listening. */
@@ -233,7 +231,7 @@ export class ThreadedBackend implements Backend {
     this.#next += 1;
     return new Promise((resolve, reject) => {
       this.#pending.set(id, { resolve, reject, isWrite });
-      this.#worker.postMessage({ id, ...command } satisfies ThreadRequest);
+      this.#thread.port.postMessage({ id, ...command } satisfies ThreadRequest);
     });
   }
 

@@ -1,6 +1,5 @@
 import { createHmac, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
-import { once } from 'node:events';
-import { startThread } from '../../../../runtimes/host/installation.ts';
+import { startThread } from '../../../../runtimes/host/thread.ts';
 import { type AbortSignalLike, onAbort } from '../../../api/calls/abort.ts';
 import { OverloadedError } from '../../../api/calls/errors.ts';
 import type { BcryptTask } from './bcrypt.thread.ts';
@@ -102,9 +101,10 @@ async function matchesBcrypt(password: string, hash: string): Promise<boolean> {
   return (await runBcrypt({ password, hash })) === true;
 }
 
-async function runBcrypt(workerData: BcryptTask): Promise<unknown> {
-  const [result] = await once(startThread('bcrypt', { workerData }), 'message');
-  return result;
+function runBcrypt(task: BcryptTask): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    void startThread('bcrypt', { name: 'bcrypt', data: task, onMessage: resolve }).ended.then(reject);
+  });
 }
 
 async function matchesScrypt(password: string, hash: string): Promise<boolean> {

@@ -1,0 +1,74 @@
+/**
+ * Starts our worker threads, each with a message channel of its own. A worker's built-in channel is not ours alone: under
+ * `node --watch`, Node reports each loaded module on it, and loaders and monitoring agents use it too.
+ */
+import {
+  MessageChannel,
+  type MessagePort,
+  receiveMessageOnPort,
+  Worker,
+  type WorkerOptions,
+} from 'node:worker_threads';
+import { asError } from '../../kernel/realms.ts';
+import { type ThreadScript, threadFile } from './installation.ts';
+
+/** The `workerData` of each of our threads. */
+export interface ThreadData<Data> {
+  readonly port: MessagePort;
+  readonly data: Data;
+}
+
+export interface Thread {
+  /** Keeps the process alive until `unref` is called. */
+  readonly worker: Pick<Worker, 'ref' | 'unref' | 'terminate'>;
+  readonly port: MessagePort;
+  /** Resolves with the cause when the thread has ended, after `onMessage` has received all its messages. */
+  readonly ended: Promise<Error>;
+}
+
+interface ThreadOptions<Message> extends Pick<WorkerOptions, 'resourceLimits'> {
+  /** Names the thread in errors and debuggers. */
+  readonly name: string;
+  readonly data: unknown;
+  /** Omit it to read the port synchronously. */
+  readonly onMessage?: (message: Message) => void;
+}
+
+/**
+ * Starts a thread without the flags and preloads of the application: `--input-type` would keep the thread from starting,
+ * and `--require` or `--import` would run the application's code again.
+ * @throws BundledError
+ */
+export function startThread<Message>(
+  script: ThreadScript,
+  { data, onMessage, ...options }: ThreadOptions<Message>,
+): Thread {
+  const file = threadFile(script);
+  const { port1: port, port2 } = new MessageChannel();
+  const workerData: ThreadData<unknown> = { port: port2, data };
+  const settings = { ...options, workerData, transferList: [port2], env: threadEnvironment(), execArgv: [] };
+  // Avoid writing `new Worker(…)`, because bundlers detect that and try to compile the script as an entry point.
+  const worker: Worker = Reflect.construct(Worker, [file, settings]);
+  if (onMessage !== undefined) port.on('message', onMessage).unref();
+
+  const ended = Promise.withResolvers<Error>();
+  let failure: Error | null = null;
+  worker.on('error', (error) => {
+    failure ??= asError(error);
+  });
+  worker.once('exit', (code) => {
+    // The exit can overtake the thread's last messages.
+    for (let left = receiveMessageOnPort(port); left !== undefined; left = receiveMessageOnPort(port))
+      onMessage?.(left.message);
+    ended.resolve(failure ?? new Error(`the thread "${options.name}" exited with code ${code}`));
+  });
+  return { worker, port, ended: ended.promise };
+}
+
+function threadEnvironment(): NodeJS.ProcessEnv {
+  // Keep NODE_OPTIONS under Yarn Plug'n'Play, because the thread needs the loader that it preloads to resolve any
+  // package.
+  if ('pnp' in process.versions) return process.env;
+  const { NODE_OPTIONS: _, ...others } = process.env;
+  return others;
+}
