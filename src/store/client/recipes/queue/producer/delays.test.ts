@@ -108,3 +108,25 @@ test('one job from a clock that was ahead does not hold a postponed job behind a
     await store.clock.wait(3_000);
     assert.equal((await queue.get(id)).state, 'completed');
   }));
+
+test('jobs, retries and crons that became due while the machine slept start within a minute', (t) =>
+  calm(async ({ store }) => {
+    const started = [];
+    const queue = store.queue('q', { backoffMs: 3_000_000 });
+    await queue.add('delayed', { delayMs: 3_000_000 });
+    await queue.add('grouped', { delayMs: 3_000_000, group: 'g' });
+    await queue.add('retried');
+    const handler = ({ value, attempt }) => {
+      if (value === 'retried' && attempt === 1) throw new Error('no');
+      started.push(value);
+    };
+    await using _worker = queue.work(handler, { onError: () => {} });
+    const minute = (store.clock.date().getUTCMinutes() + 50) % 60;
+    await using _cron = await store.cron('hourly', `${minute} * * * *`, () => void started.push('cron'), {
+      timeZone: 'UTC',
+    });
+    await store.clock.wait(5_000);
+    assert.deepEqual(started, []);
+    await anHourAhead(t, store, () => store.clock.wait(60_000));
+    assert.deepEqual(started.sort(), ['cron', 'delayed', 'grouped', 'retried']);
+  }));

@@ -17,8 +17,11 @@ import { NEVER, TaskSchedule } from './task-schedule.ts';
 import { workerName } from './worker-name.ts';
 import { type WakeReason, WorkerWatches } from './worker-watches.ts';
 
-/** Maximum sleep. Due times are wall-clock times, so they are read again in case the clock was adjusted. */
-const SLEEP_MS_MAX = 3_600_000;
+/**
+ * Maximum sleep. Due times are wall-clock times, and timers notice neither an adjusted clock nor a suspended machine.
+ * Waking up only compares those times with the clock, and sends no request.
+ */
+const SLEEP_MS_MAX = 30_000;
 /** How long another worker gets to finish a repair of the groups, unless it dies before. */
 const REPAIR_WAIT_MS = 10_000;
 const TASK_AFTER = {
