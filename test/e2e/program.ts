@@ -15,9 +15,9 @@ export class Program {
   readonly ended: Promise<number | null>;
   #hasEnded = false;
 
-  constructor(program: string, typed: readonly string[]) {
+  constructor(program: string, typed: readonly string[], cwd = ROOT) {
     // It has a group of its own, so that whatever it starts can be ended with it when a test fails.
-    const child = spawn(program, typed, { cwd: ROOT, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+    const child = spawn(program, typed, { cwd, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
     Program.#all.add(this);
     createInterface({ input: child.stdout }).on('line', (line) => this.#lines.push(line));
     child.stderr.on('data', (chunk) => {

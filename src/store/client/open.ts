@@ -189,7 +189,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   if (cluster === undefined) {
     refuseName(checkName(name));
     if (simulated) return simulated.open({ ...settings, cluster: null });
-    if (directory !== MEMORY) await checkSpelling(directory);
+    if (directory !== MEMORY) await checkDirectory(directory);
     // A program that only connects never loads the code that runs a member.
     const { EmbeddedBackend, openFailure } = await import('./backends/embedded.ts');
     const listeners = [];
@@ -235,7 +235,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   if (schemesOf(listen ?? []).includes('https') && access.cert === undefined) {
     process.emitWarning('listen starts with https://, but TLS is off: give cert, key and ca', 'Coterie');
   }
-  if (!simulated) await checkSpelling(directory);
+  if (!simulated) await checkDirectory(directory);
   // The stricter rules for new names do not apply to an existing directory, which keeps its name.
   if ((await readOwner()) === null) refuseName(checkNewName(name));
   signal?.throwIfAborted();
@@ -260,12 +260,14 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
 }
 
 /** Runs before a member joins a cluster, which it would otherwise do with an empty directory. */
-async function checkSpelling(directory: string): Promise<void> {
+async function checkDirectory(directory: string): Promise<void> {
   const { checkLookAlike } = await import('../../runtimes/host/directory/look-alike.ts');
   const warning = await checkLookAlike(directory).catch((cause: Error) => {
     throw new DirectoryError('directoryUnusable', cause.message, { cause });
   });
   if (warning !== null) warnOnce('lookAlikeDirectory', directory, warning);
+  const { warnOfDevelopmentTools } = await import('./embedded/development-tools.ts');
+  await warnOfDevelopmentTools(directory);
 }
 
 function warnOfIgnoredOptions(options: OpenOptions): void {

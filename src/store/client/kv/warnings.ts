@@ -16,6 +16,8 @@ export type WarningCode =
   | 'corrupt'
   | 'backupsProtected'
   | 'lookAlikeDirectory'
+  | 'directoryInBuild'
+  | 'directoryWatched'
   | 'jobFailed'
   | 'workerFailed'
   | 'possibleGap'

@@ -1,0 +1,71 @@
+/** The built package under the tools that restart a program when its files change. */
+import assert from 'node:assert/strict';
+import { after, afterEach, before, describe, it } from 'node:test';
+import { freePorts } from '../e2e/ports.ts';
+import { Program } from '../e2e/program.ts';
+import { until } from '../e2e/until.ts';
+import { lacksPackages, Project } from './project.ts';
+
+/** Uses the threads of the storage, of a cluster's member and of bcrypt. */
+const usingThreads = (port: number): string => `
+  import { open } from 'coterie';
+  import { hashPassword } from './node_modules/coterie/dist/store/server/services/auth/passwords.js';
+  const results = [];
+  for (const options of [{}, { name: 'a', cluster: { a: '127.0.0.1:${port}' } }]) {
+    const store = await open('.data/' + results.length, options);
+    await store.put('large', 'x'.repeat(500000)); // enough to be flushed on close
+    results.push((await store.get('large')).value.length);
+    await store.close();
+  }
+  results.push(String(await hashPassword('secret', 'test', 'bcrypt')).slice(0, 4));
+  console.log('results', results.join());`;
+
+/** Opens the store again and again, so that it does not matter when nodemon begins to watch. */
+const OPENING_AGAIN = `
+  import { open } from 'coterie';
+  for (let count = 1; ; count += 1) {
+    await (await open(process.argv[2])).close();
+    console.log('opened', count);
+    await new Promise((resolve) => setTimeout(resolve, 200));
+  }`;
+
+describe('under a watcher', { skip: lacksPackages }, () => {
+  let project: Project;
+  before(() => {
+    project = new Project();
+    project.write('app.mjs', OPENING_AGAIN);
+  });
+  afterEach(() => Program.killAll());
+  after(() => project.remove());
+
+  function runScript(dev: string): Program {
+    project.write('package.json', JSON.stringify({ private: true, scripts: { dev } }));
+    return new Program('npm', ['run', 'dev'], project.path);
+  }
+
+  it('the threads work with node --watch', async () => {
+    const [port] = await freePorts(1);
+    project.write('threads.mjs', usingThreads(port));
+    const program = new Program(process.execPath, ['--watch', 'threads.mjs'], project.path);
+    assert.equal(await program.line(/^results|Failed running/), 'results 500000,500000,$2b$', program.complaints);
+  });
+
+  it('nodemon restarts for a visible directory, and the flag in the warning ends that', async () => {
+    const looping = runScript('nodemon app.mjs data');
+    await looping.line(/restarting due to changes/);
+    const flag = await until(
+      () => /\[directoryWatched\].* Add (.*) after/.exec(looping.complaints)?.[1],
+      () => `there is no warning in: ${looping.complaints}`,
+    );
+    await looping.kill();
+    await assertKeepsRunning(runScript(`nodemon ${flag} app.mjs data`));
+  });
+
+  it('nodemon leaves a directory alone whose name starts with a dot', () =>
+    assertKeepsRunning(runScript('nodemon app.mjs .hidden')));
+});
+
+async function assertKeepsRunning(program: Program): Promise<void> {
+  assert.equal(await program.line(/restarting|^opened 10$/), 'opened 10');
+  assert.doesNotMatch(program.complaints, /directoryWatched/);
+}
