@@ -34,7 +34,7 @@ Installed-Size: ${sizeKiB}
 Depends: libc6 (>= 2.34), libgcc-s1, libstdc++6 (>= 11), passwd
 Section: database
 Priority: optional
-Description: strongly consistent, replicated key-value store
+Description: fault-tolerant, strongly consistent, sharded key-value store
  Coterie serves the etcd v3 API. This package includes its own Node.js.
  The manual is in /usr/lib/coterie/docs.
 `;

@@ -53,7 +53,8 @@ export function overview(sections: readonly Section[]): string {
   // Format all commands as one table, so that the summaries line up across sections.
   const rows = commandTable(sections.flatMap(({ commands }) => commands)).split('\n');
   const listing = sections.map(({ title, commands }) => `${title}:\n${rows.splice(0, commands.length).join('\n')}\n`);
-  return `Coterie: a strongly consistent, replicated key-value store with the etcd v3 API
+  return `Coterie: a distributed, fault-tolerant, strongly consistent, sharded key-value store on Multi-Paxos consensus,
+and the lab in which it is built
 
 Usage: coterie COMMAND [flags]
 

@@ -24,3 +24,9 @@ test('the package, the manual and the deployment files state the same version', 
     );
   }
 });
+
+test('the package, the README, the manual and the help say in the same words what Coterie is', () => {
+  const description = JSON.parse(read('package.json')).description.replace(/^A/, 'a');
+  for (const file of ['README.md', 'docs/README.md', 'src/cli/golden/help.txt'])
+    assert.ok(read(file).replace(/\s+/g, ' ').includes(description), file);
+});

@@ -67,9 +67,14 @@ describe('an installed package', () => {
 
   test('runs what the README and the help recommend', async () => {
     const readme = await readFile(join(ROOT, 'README.md'), 'utf8');
-    const lines = readme.match(/^coterie (?:sim|replay|check|verify|ask|protocols)\b.*$/gm) ?? [];
-    assert.ok(lines.length >= 5);
-    const recommended = new Set(lines);
+    const topics = [...readme.matchAll(/^\| [\w -]+ \| (.*) \| `(coterie .*)` \|$/gm)];
+    assert.equal(topics.length, 8);
+    for (const [, folders, line] of topics) {
+      for (const [, folder] of folders.matchAll(/`(.*?)`/g)) await access(join(ROOT, 'src', folder));
+      const { code, stderr } = await typed(line);
+      assert.deepEqual({ code, stderr }, { code: line.endsWith('--mistake') ? 1 : 0, stderr: '' }, line);
+    }
+    const recommended = new Set<string>();
     for (const command of ['sim', 'replay', 'check', 'verify', 'ask', 'protocols']) {
       const { stdout } = await typed(`coterie ${command} --help`);
       const examples = stdout.match(/(?<=^ {2})coterie .*$/gm) ?? [];

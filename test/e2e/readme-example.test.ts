@@ -13,7 +13,7 @@ test('the program of the README runs as it stands', async () => {
   const inCheckout = await mkdtemp(join(ROOT, '.tmp', 'tour-'));
   try {
     const data = join(inCheckout, 'data');
-    await writeFile(join(inCheckout, 'tour.ts'), program.replace('./coterie-data/embedded', data));
+    await writeFile(join(inCheckout, 'tour.ts'), program.replace('./.data', data));
     const typed = ['run', '-s', 'example', join(inCheckout, 'tour.ts')];
     assert.deepEqual(await execute('npm', typed, { cwd: ROOT }), { code: 0, stdout: shown, stderr: '' });
   } finally {

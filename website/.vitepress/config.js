@@ -45,7 +45,8 @@ function extendMarkdown(markdown) {
 
 export default {
   title: 'Coterie',
-  description: 'A replicated store for Node that speaks etcd v3, and a lab for distributed protocols',
+  description:
+    'A distributed, fault-tolerant, strongly consistent, sharded key-value store on Multi-Paxos consensus, and the lab in which it is built',
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   ignoreDeadLinks: [/^\/course\//],
   metaChunk: true,

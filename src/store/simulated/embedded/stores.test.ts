@@ -24,7 +24,7 @@ describe('open() in a simulated program', () => {
       assert.equal(texts(cluster, 'app').join('\n'), printed);
       assert.equal(await cluster.store.get('stock/lamp'), null);
     });
-    assert.ok(!existsSync(join(directory, 'coterie-data')));
+    assert.ok(!existsSync(join(directory, '.data')));
   });
 
   it('keeps each directory of each machine through exits and crashes, and loses memory', async () => {
