@@ -98,8 +98,7 @@ async function handle(command: ThreadRequest): Promise<unknown> {
       await member.refresh();
       return { ...member.status() }; // copying the status evaluates its getters now, so the result is a snapshot
     case 'close':
-      await close();
-      return process.exit(); // ends only this thread; the main thread waits for the exit
+      return close();
     default:
       return command satisfies never;
   }

@@ -214,8 +214,11 @@ export class ThreadedBackend implements Backend {
   async close(): Promise<void> {
     if (this.#ended !== null) return;
     this.#thread.worker.ref();
-    this.#request({ type: 'close' }).catch(() => {}); // the thread exits instead of responding
-    await this.#thread.ended;
+    try {
+      await this.#request({ type: 'close' });
+    } finally {
+      await this.#thread.worker.terminate();
+    }
   }
 
   /** Cancels the next request when `signal` aborts. Returns a function that stops listening. */
