@@ -8,7 +8,7 @@ import { findNodemonProblem } from './nodemon.ts';
 /** Call it before the directory is opened, because nodemon then ends the process. */
 export async function warnOfDevelopmentTools(directory: string): Promise<void> {
   const absolute = resolve(directory);
-  const path = await realpath(absolute).catch(() => absolute);
+  const path = await resolveLinks(absolute);
 
   const build = findNextBuild(path);
   if (build !== null) {
@@ -18,8 +18,19 @@ export async function warnOfDevelopmentTools(directory: string): Promise<void> {
     warnOnce('directoryInBuild', path, `${problem}. ${remedy}`);
   }
 
-  const problem = await findNodemonProblem(absolute, process.cwd(), process.env);
+  // `process.cwd()` throws if the working directory was deleted, so only a program under nodemon resolves it.
+  const problem = await findNodemonProblem(absolute, '.', process.env);
   if (problem !== null) warnOnce('directoryWatched', path, problem);
+}
+
+/** Like `realpath`, for an absolute path whose end may not exist yet. */
+async function resolveLinks(path: string): Promise<string> {
+  try {
+    return await realpath(path);
+  } catch {
+    const parent = dirname(path);
+    return parent === path ? path : join(/* turbopackIgnore: true */ await resolveLinks(parent), basename(path));
+  }
 }
 
 /** Returns the build folder of Next.js that contains `path`, or null. Its name can be changed with `distDir`. */
