@@ -10,6 +10,12 @@ import { lacksPackages, Project } from './project.ts';
 const usingThreads = (port: number): string => `
   import { open } from 'coterie';
   import { hashPassword } from './node_modules/coterie/dist/store/server/services/auth/passwords.js';
+  import { LmdbEngine } from './node_modules/coterie/dist/runtimes/host/lmdb/engine.js';
+  // A store's close hides a failed flush, because the log has the data.
+  const engine = LmdbEngine.open('.engine');
+  engine.storage('kv').set('key', new Uint8Array(1));
+  await engine.storage('kv').flush();
+  await engine.close();
   const results = [];
   for (const options of [{}, { name: 'a', cluster: { a: '127.0.0.1:${port}' } }]) {
     const store = await open('.data/' + results.length, options);
