@@ -8,6 +8,7 @@
  * overwrites it, which needs no split.
  *
  * Branch pages hold only keys, and get no such protection. They need none while keys are short, as the store's are.
+ * LMDB writes the rows of its free list itself, so they get none either.
  */
 import { PAGE_BYTES } from './environment.ts';
 
