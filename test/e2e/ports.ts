@@ -11,7 +11,7 @@ export function freePorts(count: number): Promise<number[]> {
 }
 
 /** Ports for fixtures that store their members' addresses. They are in a block that `freePorts` never uses. */
-export const FIXED_PORTS = [1, 2, 3, 4].map((offset) => PORTS.end + offset);
+export const FIXED_PORTS: readonly number[] = [1, 2, 3, 4].map((offset) => PORTS.end + offset);
 
 /** Waits until this process owns `FIXED_PORTS`. */
 export async function holdFixedPorts(): Promise<void> {
