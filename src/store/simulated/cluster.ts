@@ -106,7 +106,7 @@ class Cluster implements SimulatedCluster {
       const atMs = this.simulation.nowMs;
       this.#events.push({ type: 'fault', atMs, fault });
       if ('point' in fault) {
-        // The transport of the call has already dropped a lost reply.
+        // The transport of the call has already dropped a lost call or reply.
         if (fault.type === 'crash') startFault(this.#context.simulation, { ...fault, type: 'crash', atMs });
         return;
       }

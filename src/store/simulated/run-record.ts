@@ -40,7 +40,7 @@ export type MachineFault<F = Fault> = F & { readonly graceMs?: number };
 
 /** The fault of a run that tries a fault point. `point` names the call, and for a crash also the moment. */
 export interface FaultAtPoint {
-  readonly type: 'crash' | 'lostReply';
+  readonly type: 'crash' | 'lostReply' | 'lostCall';
   readonly nodes: readonly NodeId[];
   readonly forMs: number;
   readonly point: string;

@@ -90,7 +90,7 @@ export async function simulate<R>(
   const { seed: first = 1, seeds = options.seed === undefined && settings === null ? DEFAULT_SEED_COUNT : 1 } = options;
   let result = await run(first);
   for (let index = 1; index < seeds; index += 1) result = await run(first + index);
-  if (settings !== null) console.log(`simulate: ${summary.describe(settings.only !== undefined)}`);
+  if (settings !== null) console.log(`simulate: ${summary.describe(settings)}`);
   return result;
 }
 
@@ -118,10 +118,10 @@ async function tryPoints(
   const chosen = only === undefined ? points.slice(0, runsMax) : points.filter((point) => nameOf(point) === only);
   if (only !== undefined && chosen.length === 0) {
     throw new InvalidArgumentError(
-      `this run has no fault point "${only}": a name holds only for the same code and options, so use faultPoints: true`,
+      `this run has no fault point "${only}": a name holds only for the same code and options, so remove faultPoints.only`,
     );
   }
-  summary.addRun(points, tracked.lateCount);
+  summary.addRun(points, tracked.calls, tracked.lateCount);
   for (const point of chosen) summary.addTrial(point, await tryOne(point));
 }
 
@@ -151,7 +151,11 @@ async function errorOf(
   });
   const headline = `seed ${options.seed}, after ${failure.atMs} ms: ${failure.summary}`;
   const note = options.faultPoints && point === undefined ? ['the test fails before any fault point is tried'] : [];
-  const replay = point === undefined ? options : { ...options, faultPoints: { only: nameOf(point) } };
+  const losesCalls = typeof options.faultPoints === 'object' && options.faultPoints.lostCalls === true;
+  const replay =
+    point === undefined
+      ? options
+      : { ...options, faultPoints: { ...(losesCalls && { lostCalls: true }), only: nameOf(point) } };
   return new SimulationError([headline, ...note, ...explanation].join('\n'), replay, failure.cause);
 }
 

@@ -32,10 +32,10 @@ export interface SimulateOptions {
   /**
    * Replaces the random faults with a search. A first run lists the writes to the store and the requests to other
    * machines. Each further run has one fault: a crash just before or just after one of these calls, or the loss of its
-   * reply. `runsMax` limits those runs for each seed, by default to 200. `only` tries the one point that a failure has
-   * named. Default: false.
+   * reply. `lostCalls` adds the loss of the call itself, which finds errors that a program ignores. `runsMax` limits those
+   * runs for each seed, by default to 200. `only` tries the one point that a failure has named. Default: false.
    */
-  readonly faultPoints?: boolean | { readonly runsMax?: number; readonly only?: string };
+  readonly faultPoints?: boolean | { readonly lostCalls?: boolean; readonly runsMax?: number; readonly only?: string };
   /**
    * The kinds of random faults. Default: all kinds, or none if `faults` is given. With `faultPoints`, `crashes` selects
    * its crashes, and `partitions` or `drops` its lost replies.

@@ -46,6 +46,15 @@ describe('the example shop', () => {
     assert.deepEqual([stdout, stderr], ['no order was charged or refunded twice, and no stock was lost\n', '']);
   });
 
+  it('does so too at its fault points', () => {
+    const { stdout, stderr } = simulateCopy(
+      { 'simulation.js': ['lostCalls: true', `lostCalls: true, runsMax: ${seedCount(4, 200)}`] },
+      ['--fault-points'],
+    );
+    assert.equal(stderr, '');
+    assert.match(stdout, /^simulate: survived .* a lost call at [1-9].*\nno order was charged/);
+  });
+
   it('refuses an order id that an idempotency key cannot hold', () => {
     const scenario = `
       await simulate({ seed: 1, faults: [], setup }, async ({ start, endpoints }) => {

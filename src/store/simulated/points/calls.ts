@@ -15,7 +15,7 @@ export interface CallDescription {
   readonly text: string;
   /** The machine that gets it, or `the store`. */
   readonly to: string;
-  /** How long the caller waits for a reply that is lost, or null if the reply cannot be lost. */
+  /** How long the caller waits if the call or its reply is lost, or null if neither can be lost. */
   readonly timeoutMs: number | null;
 }
 
@@ -26,12 +26,12 @@ export interface Call extends CallDescription {
   readonly origin: Origin;
   /** False for a client that the test itself calls. */
   readonly canCrash: boolean;
-  /** Whether a reply has arrived before the end of the faults. */
-  hasReply: boolean;
+  /** A `late` reply has arrived after the end of the faults. */
+  reply: 'none' | 'inTime' | 'late';
 }
 
 /** A crash `after` a call comes with the reply, which the caller does not get, or at once if the call has none. */
-export type PointFault = 'crashBefore' | 'crashAfter' | 'lostReply';
+export type PointFault = 'crashBefore' | 'crashAfter' | 'lostReply' | 'lostCall';
 
 /** One fault at one call. */
 export interface FaultPoint {
@@ -41,18 +41,21 @@ export interface FaultPoint {
   readonly callText: string;
 }
 
+/** What becomes of a call or its reply. With `crash`, the machine is about to crash, and its connection must go silent. */
+type Delivery = 'deliver' | 'crash' | 'lose';
+
 /** What a transport must do with one call. */
 export interface TrackedCall {
-  /** If false, the machine is about to crash, and neither this call nor a later one may be sent on its connection. */
-  readonly isSent: boolean;
+  /** With any value but `deliver`, the call must not be sent. */
+  readonly request: Delivery;
   /** Call it when the reply arrives. With any result but `deliver`, the caller must not get the reply. */
-  onReply(): 'deliver' | 'crash' | 'lose';
+  onReply(): Delivery;
 }
 
 /** Announces a call of one machine, just before it is sent. */
 export type TrackCall = (describe: () => CallDescription) => TrackedCall;
 
-const UNAFFECTED: TrackedCall = { isSent: true, onReply: () => 'deliver' };
+const UNAFFECTED: TrackedCall = { request: 'deliver', onReply: () => 'deliver' };
 
 export class CallTracker implements Disposable {
   /** The calls of a run without a fault point, in order. */
@@ -83,37 +86,43 @@ export class CallTracker implements Disposable {
     this.#counts.set(machine, nth);
     const task = this.#task;
     if (task instanceof CallOrigins)
-      return this.#list({ ...describe(), machine, nth, canCrash, origin: task.current(), hasReply: false });
+      return this.#list({ ...describe(), machine, nth, canCrash, origin: task.current(), reply: 'none' });
     return task.call.machine === machine && task.call.nth === nth ? this.#inject(task) : UNAFFECTED;
   }
 
   #list(call: Call): TrackedCall {
     this.calls.push(call);
     const onReply = (): 'deliver' => {
-      call.hasReply = this.#plan.phase === 'active';
+      call.reply = this.#plan.phase === 'active' ? 'inTime' : 'late';
       return 'deliver';
     };
-    return { isSent: true, onReply };
+    return { request: 'deliver', onReply };
   }
 
   #inject({ fault, call, callText }: FaultPoint): TrackedCall {
     this.hasReachedPoint = true;
     const nodes = [call.machine];
-    if (fault === 'lostReply') {
-      const onReply = (): 'lose' => {
-        this.#plan.strike({ type: 'lostReply', nodes, forMs: call.timeoutMs ?? 0, point: callText });
-        return 'lose';
-      };
-      return { isSent: true, onReply };
-    }
-    const isBefore = fault === 'crashBefore';
-    const crash = (): 'crash' => {
-      const point = `just ${isBefore ? 'before' : 'after'} ${callText}`;
-      this.#plan.strike({ type: 'crash', nodes, forMs: DOWN_MS, point });
+    const lose = (type: 'lostCall' | 'lostReply'): Delivery => {
+      this.#plan.strike({ type, nodes, forMs: call.timeoutMs ?? 0, point: callText });
+      return 'lose';
+    };
+    const crash = (moment: 'before' | 'after'): Delivery => {
+      this.#plan.strike({ type: 'crash', nodes, forMs: DOWN_MS, point: `just ${moment} ${callText}` });
       return 'crash';
     };
-    if (!isBefore && call.hasReply) return { isSent: true, onReply: crash };
-    crash();
-    return { ...UNAFFECTED, isSent: !isBefore };
+    switch (fault) {
+      case 'lostCall':
+        return { ...UNAFFECTED, request: lose(fault) };
+      case 'lostReply':
+        return { ...UNAFFECTED, onReply: () => lose(fault) };
+      case 'crashBefore':
+        return { ...UNAFFECTED, request: crash('before') };
+      case 'crashAfter':
+        if (call.reply === 'inTime') return { ...UNAFFECTED, onReply: () => crash('after') };
+        crash('after');
+        return UNAFFECTED;
+      default:
+        return fault satisfies never;
+    }
   }
 }

@@ -8,11 +8,16 @@ const FAULT_NAMES: Readonly<Record<PointFault, string>> = {
   crashBefore: 'crash before',
   crashAfter: 'crash after',
   lostReply: 'lost reply to',
+  lostCall: 'lost',
 };
 
 /** Returns the name by which the option `only` selects a point. */
 export function nameOf({ fault, call }: FaultPoint): string {
   return `${FAULT_NAMES[fault]} call ${call.nth} of ${call.machine}`;
+}
+
+export function namesLostCall(name: string): boolean {
+  return name.startsWith(`${FAULT_NAMES.lostCall} call `);
 }
 
 export function faultsOfKinds(kinds: readonly FaultKind[]): PointFault[] {
@@ -37,8 +42,18 @@ export function listPoints(calls: readonly Call[], faults: readonly PointFault[]
   return roundRobin(byLine.map((ofLine) => roundRobin(evenlySpread(byContent(ofLine)).map(evenlySpread))));
 }
 
-function canStrike(fault: PointFault, { canCrash, hasReply, timeoutMs }: Call): boolean {
-  return fault === 'lostReply' ? hasReply && timeoutMs !== null : canCrash;
+function canStrike(fault: PointFault, { canCrash, reply, timeoutMs }: Call): boolean {
+  switch (fault) {
+    case 'crashBefore':
+    case 'crashAfter':
+      return canCrash;
+    case 'lostReply':
+      return timeoutMs !== null && reply === 'inTime';
+    case 'lostCall':
+      return timeoutMs !== null;
+    default:
+      return fault satisfies never;
+  }
 }
 
 function groups<T>(items: readonly T[], keyOf: (item: T) => string): T[][] {

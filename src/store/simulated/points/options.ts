@@ -6,7 +6,7 @@ import { InvalidArgumentError } from '../../client/kv/errors.ts';
 import { warnOfUnknownOptions } from '../../client/kv/options/unknown-options.ts';
 import type { SimulateOptions } from '../types.ts';
 import type { PointFault } from './calls.ts';
-import { faultsOfKinds } from './choice.ts';
+import { faultsOfKinds, namesLostCall } from './choice.ts';
 
 const RUNS_MAX = 200;
 
@@ -22,11 +22,13 @@ export function pointSettingsOf({ faultPoints = false, faultKinds }: Partial<Sim
   const given = faultPoints === true ? {} : faultPoints;
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
     throw new InvalidArgumentError(
-      `faultPoints must be true, false, or an object such as { runsMax: 500 }: got ${describe(faultPoints)}`,
+      `faultPoints must be true, false, or an object such as { lostCalls: true }: got ${describe(faultPoints)}`,
     );
   }
-  warnOfUnknownOptions('faultPoints', given, { runsMax: true, only: true });
-  const { runsMax = RUNS_MAX, only } = given;
+  warnOfUnknownOptions('faultPoints', given, { lostCalls: true, runsMax: true, only: true });
+  const { lostCalls = false, runsMax = RUNS_MAX, only } = given;
+  if (typeof lostCalls !== 'boolean')
+    throw new InvalidArgumentError(`faultPoints.lostCalls must be true or false: got ${describe(lostCalls)}`);
   if (!(runsMax >= 1 && (Number.isInteger(runsMax) || runsMax === Number.POSITIVE_INFINITY)))
     throw new InvalidArgumentError(`faultPoints.runsMax must be a whole number, at least 1: got ${describe(runsMax)}`);
   if (only !== undefined && typeof only !== 'string') {
@@ -35,6 +37,7 @@ export function pointSettingsOf({ faultPoints = false, faultKinds }: Partial<Sim
     );
   }
   const faults = faultsOfKinds(faultKinds ?? FAULT_KINDS);
+  if (lostCalls || (only !== undefined && namesLostCall(only))) faults.push('lostCall');
   if (faults.length === 0) {
     throw new InvalidArgumentError(
       `with faultPoints, faultKinds must include crashes, or partitions or drops for lost replies: got ${print(faultKinds)}`,

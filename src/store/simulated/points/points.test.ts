@@ -6,29 +6,12 @@ import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { temporaryProject } from '../programs.fixture.ts';
 import { simulate } from '../simulate.ts';
+import { serve, verdictsWith } from './points.fixture.ts';
 
 const { file, trace } = temporaryProject();
 const POINTS = { faultPoints: true, members: 0, faultsUntilMs: 2_000, trace };
-
-/** Returns what a pass prints, or the message of a failure. */
-async function verdictOf(t, options, test) {
-  const log = t.mock.method(console, 'log', () => {});
-  try {
-    await simulate({ ...POINTS, ...options }, test);
-    return log.mock.calls.at(-1).arguments[0];
-  } catch (error) {
-    return error.message;
-  } finally {
-    log.mock.restore();
-  }
-}
-
-/** Serves HTTP on the test's machine, and returns the paths that it is asked for. */
-function serve() {
-  const paths = [];
-  createServer(({ url }, response) => response.end(String(paths.push(url)))).listen(80);
-  return paths;
-}
+const verdictOf = verdictsWith(POINTS);
+const ADVICE = 'no call was lost, so an ignored error stays unseen: use faultPoints: { lostCalls: true }';
 
 /** The handler is in line 5, and the rest in line 6. */
 function shop(handler, rest = '') {
@@ -75,8 +58,28 @@ for (const [name, members] of [
         `await store.transact(async (tx) => { if (!(await tx.get(url))) { tx.put(url, 'new'); await mails.in(tx).add(url); } });`,
         `const mails = store.queue('mails'); mails.work(({ value }) => mail(value));`,
       );
-      const verdict = await verdictOf(t, { members }, orderOnce(path));
-      assert.match(verdict, /^simulate: survived a crash at all \d+ points, and a lost reply at all \d+ points$/);
+      const verdict = await verdictOf(t, { members, faultPoints: { lostCalls: true } }, orderOnce(path));
+      assert.match(
+        verdict,
+        /^simulate: survived a crash at all \d+ points, a lost reply at all \d+ points, and a lost call at all \d+ points$/,
+      );
+    });
+
+    it('find a worker that only logs an error, but only if calls are lost', async (t) => {
+      const test = orderOnce(
+        shop(
+          `await mails.add(url);`,
+          `const mails = store.queue('mails'); mails.work(async () => { await fetch('http://observer/').catch(console.log); });`,
+        ),
+      );
+      const options = { members, faultKinds: ['drops'] };
+      assert.match(await verdictOf(t, options, test), /^simulate: survived .*lostCalls: true/);
+      const report = await verdictOf(t, { ...options, faultPoints: { lostCalls: true } }, test);
+      assert.match(report, /the mail is lost\nfaults:\n.*: shop lost the call GET \/ to observer \(\S+:6:/);
+      assert.match(report, /\nshop:\n.* ms {2}lost the call GET/s);
+      const [, only] = /faultPoints: {lostCalls: true, only: "(lost call \d+ of shop)"}/.exec(report);
+      const replay = await verdictOf(t, { ...options, faultPoints: { only } }, test);
+      assert.equal(replay, report.replace('lostCalls: true, ', ''));
     });
 
     it("name the program's line for a write of a recipe", async (t) => {
@@ -167,7 +170,7 @@ describe('the fault points of requests', () => {
       counts.push(`${paths.length} ${outcome}`);
     });
     assert.deepEqual(counts, ['1 200', '1 200', '2 200', '1 ECONNRESET']);
-    assert.equal(verdict, 'simulate: survived a crash at all 2 points, and a lost reply at the only point');
+    assert.equal(verdict, `simulate: survived a crash at all 2 points, and a lost reply at the only point; ${ADVICE}`);
   });
 
   it('name the line of each call, also on a connection that is used again', async (t) => {
@@ -214,6 +217,27 @@ describe('the option faultPoints', () => {
     assert.match(verdict, /^simulate: found no fault points: .*; 1 call after faultsUntilMs got no fault$/);
   });
 
+  it('does not say "all" if a call or a reply has come too late', async (t) => {
+    const options = { faultPoints: { lostCalls: true } };
+    const lateCall = await verdictOf(t, options, async ({ run }) => {
+      serve();
+      await run('app', async () => {
+        await fetch('http://observer/').catch(() => {});
+        await sleep(2_000);
+        await fetch('http://observer/');
+      });
+    });
+    assert.equal(
+      lateCall,
+      'simulate: survived a crash at 2 points, a lost reply at 1 point, and a lost call at 1 point; 1 call after faultsUntilMs got no fault',
+    );
+    const lateReply = await verdictOf(t, options, async ({ run }) => {
+      createServer((_, response) => setTimeout(() => response.end(), 3_000)).listen(80);
+      await run('app', () => fetch('http://observer/').catch(() => {}));
+    });
+    assert.match(lateReply, /a crash at 2 points, and a lost call at 1 point; the reply to 1 call came after/);
+  });
+
   it('does not count a fault that the end of the test has prevented', async (t) => {
     const verdict = await verdictOf(t, { members: 1 }, async ({ run }) => {
       await run('app', async (store) => {
@@ -223,7 +247,7 @@ describe('the option faultPoints', () => {
     });
     assert.equal(
       verdict,
-      'simulate: survived a crash at 2 of 4 points, and a lost reply at the only point; the test ended before 2 faults could start, so await healed()',
+      `simulate: survived a crash at 2 of 4 points, and a lost reply at 1 point; the test ended before 2 faults could start, so await healed(); ${ADVICE}`,
     );
   });
 
@@ -235,7 +259,7 @@ describe('the option faultPoints', () => {
         .catch(({ code }) => codes.push(code));
       assert.ok(await store.get('a'));
     });
-    assert.equal(verdict, 'simulate: survived a lost reply at all 2 points');
+    assert.equal(verdict, `simulate: survived a lost reply at all 2 points; ${ADVICE}`);
     assert.deepEqual(codes, ['unknownOutcome', 'unknownOutcome']);
   });
 
@@ -284,6 +308,7 @@ describe('the option faultPoints', () => {
       { faultPoints: 5 },
       { faultPoints: { runsMax: 0 } },
       { faultPoints: { only: 3 } },
+      { faultPoints: { lostCalls: 'yes' } },
       { faultPoints: { only: 'crash after call 1 of nobody' } },
       { faultKinds: ['pauses'] },
     ]) {

@@ -11,7 +11,7 @@ import { titleOfRequest } from '../report/http.ts';
 import { contentOfBytes } from '../report/transfer.ts';
 import type { TrackCall, TrackedCall } from './calls.ts';
 
-/** A connection that loses a reply is silent for this long, and then reset. So a caller needs no timeout to go on. */
+/** A connection that loses a request or a reply is silent for this long, and then reset. So a caller needs no timeout. */
 const SILENCE_MS = 7_000;
 
 /** A TCP connection that this machine has opened, or a pair of UDP ports. */
@@ -45,8 +45,8 @@ export class RequestTracker {
       this.#channels.set(key, { sent: 0, received: 0, requestAtMs: null, awaiting: [], isCut: false });
     const channel = this.#channels.get(key);
     if (channel === undefined) return true;
-    if (!channel.isCut && packet.type !== 'control') this.#onData(channel, to, packet);
-    return !channel.isCut;
+    if (channel.isCut) return false;
+    return packet.type === 'control' || this.#onData(channel, to, packet);
   }
 
   /** Returns whether the packet may arrive. */
@@ -65,21 +65,33 @@ export class RequestTracker {
     return false;
   }
 
-  #onData(channel: Channel, to: NodeId, packet: Segment | Datagram): void {
+  /** Returns whether the data may leave. */
+  #onData(channel: Channel, to: NodeId, packet: Segment | Datagram): boolean {
     const isTcp = packet.type === 'segment';
     if (isTcp) {
-      if (packet.sequence < channel.sent) return;
+      if (packet.sequence < channel.sent) return true;
       channel.sent = packet.sequence + packet.bytes.length;
-      if (channel.requestAtMs === this.#host.now()) return;
+      if (channel.requestAtMs === this.#host.now()) return true;
     }
     const call = this.#track(() => ({
       text: titleOfRequest(packet.bytes) ?? contentOfBytes(isTcp ? 'tcp' : 'udp', packet.bytes).text,
       to,
       timeoutMs: isTcp ? SILENCE_MS : 0,
     }));
-    channel.requestAtMs = this.#host.now();
-    channel.awaiting.push(call);
-    channel.isCut = !call.isSent;
+    switch (call.request) {
+      case 'deliver':
+        channel.requestAtMs = this.#host.now();
+        channel.awaiting.push(call);
+        return true;
+      case 'crash':
+        channel.isCut = true;
+        return false;
+      case 'lose':
+        if (isTcp) this.#cut(channel, to, packet.connection);
+        return false;
+      default:
+        return call.request satisfies never;
+    }
   }
 
   #cut(channel: Channel, peer: NodeId, connection: number): void {

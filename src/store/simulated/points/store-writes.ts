@@ -6,26 +6,29 @@ import { contentOfRequest } from '../report/store-content.ts';
 import type { TrackCall } from './calls.ts';
 
 /**
- * A client repeats a write until its timeout, and the store applies it once. So a program notices a lost reply only as
- * an `UnknownOutcomeError` after that time.
- * @param timeoutMs  null if no reply can be lost
+ * A client repeats a write until its timeout, and the store applies it once. So a program notices a lost write or a
+ * lost reply only as an `UnknownOutcomeError` after that time, and cannot distinguish the two.
+ * @param timeoutMs  null if neither can be lost
  */
 export function trackWrites(backend: Backend, track: TrackCall | null, timeoutMs: number | null): Backend {
   if (track === null) return backend;
   let isCrashing = false;
   const untilCrash = (): Promise<never> => new Promise(() => {});
+  const timeOut = async (): Promise<never> => {
+    await new Promise<void>((resolve) => backend.clock.after(timeoutMs ?? 0, resolve));
+    throw new UnknownOutcomeError();
+  };
 
   const write: Backend['call'] = async (request, signal) => {
     if (isCrashing) return untilCrash();
     const tracked = track(() => ({ text: contentOfRequest(request).text, to: 'the store', timeoutMs }));
-    isCrashing = !tracked.isSent;
+    if (tracked.request === 'lose') return timeOut();
+    isCrashing = tracked.request === 'crash';
     if (isCrashing) return untilCrash();
     const response = await backend.call(request, signal);
     const outcome = tracked.onReply();
     if (outcome === 'deliver') return response;
-    if (outcome === 'crash') return untilCrash();
-    await new Promise<void>((resolve) => backend.clock.after(timeoutMs ?? 0, resolve));
-    throw new UnknownOutcomeError();
+    return outcome === 'crash' ? untilCrash() : timeOut();
   };
   const call: Backend['call'] = (request, signal) =>
     isIdempotent(request) ? backend.call(request, signal) : write(request, signal);

@@ -1,51 +1,76 @@
-import type { FaultPoint } from './calls.ts';
+import { counted, grouped } from '../../../runtimes/check/counted.ts';
+import type { Call, FaultPoint, PointFault } from './calls.ts';
+import type { PointSettings } from './options.ts';
+
+const FAULT_NAMES: Readonly<Record<PointFault, string>> = {
+  crashBefore: 'a crash',
+  crashAfter: 'a crash',
+  lostReply: 'a lost reply',
+  lostCall: 'a lost call',
+};
+
+const NO_POINTS =
+  "found no fault points: neither the setup nor the test's own calls have any, so put the code under test in start() or run()";
+const NO_LOST_CALLS = 'no call was lost, so an ignored error stays unseen: use faultPoints: { lostCalls: true }';
 
 /** Counts the fault points of a passing test, over all of its seeds. */
 export class PointSummary {
-  readonly #crashes = { found: 0, survived: 0 };
-  readonly #lostReplies = { found: 0, survived: 0 };
-  #lateCount = 0;
+  /** The name of the fault of each point. */
+  readonly #found: string[] = [];
+  readonly #survived: string[] = [];
+  #lateCallCount = 0;
+  #lateReplyCount = 0;
+  #inMemoryCount = 0;
   /** Number of runs that ended before their fault could start. */
   #missedCount = 0;
 
   /** @param lateCount  number of calls after the end of the faults */
-  addRun(found: readonly FaultPoint[], lateCount: number): void {
-    for (const point of found) this.#countsOf(point).found += 1;
-    this.#lateCount += lateCount;
+  addRun(found: readonly FaultPoint[], calls: readonly Call[], lateCount: number): void {
+    for (const { fault } of found) this.#found.push(FAULT_NAMES[fault]);
+    this.#lateCallCount += lateCount;
+    this.#lateReplyCount += calls.filter(({ reply }) => reply === 'late').length;
+    this.#inMemoryCount += calls.filter(({ timeoutMs }) => timeoutMs === null).length;
   }
 
-  addTrial(point: FaultPoint, hasFaultStarted: boolean): void {
-    if (hasFaultStarted) this.#countsOf(point).survived += 1;
+  addTrial({ fault }: FaultPoint, hasFaultStarted: boolean): void {
+    if (hasFaultStarted) this.#survived.push(FAULT_NAMES[fault]);
     else this.#missedCount += 1;
   }
 
-  /** @param isReplay  whether the test has chosen one point */
-  describe(isReplay: boolean): string {
-    const faults = [
-      { name: 'a crash', ...this.#crashes },
-      { name: 'a lost reply', ...this.#lostReplies },
-    ].filter(({ found }) => found > 0);
-    const parts = faults.map(({ name, found, survived }) => `${name} at ${describeShare(survived, found)}`);
-    const leftCount = faults.reduce((sum, { found, survived }) => sum + found - survived, 0);
-    const isCapped = !isReplay && leftCount > this.#missedCount;
-    const missed = this.#missedCount === 1 ? '1 fault' : `${this.#missedCount} faults`;
-    const late = this.#lateCount === 1 ? '1 call' : `${this.#lateCount} calls`;
-    return [
-      parts.length === 0
-        ? "found no fault points: neither the setup nor the test's own calls have any, so put the code under test in start() or run()"
-        : `survived ${parts.join(', and ')}`,
-      ...(isCapped ? ['raise faultPoints.runsMax to try more'] : []),
-      ...(this.#missedCount > 0 ? [`the test ended before ${missed} could start, so await healed()`] : []),
-      ...(this.#lateCount > 0 ? [`${late} after faultsUntilMs got no fault`] : []),
-    ].join('; ');
+  describe(settings: PointSettings): string {
+    const omissions = this.#describeOmissions(settings);
+    if (this.#found.length === 0) return [NO_POINTS, ...omissions].join('; ');
+    const isComplete = omissions.length === 0 && this.#survived.length === this.#found.length;
+    const shares = [...new Set(Object.values(FAULT_NAMES))].flatMap((name) => {
+      const countIn = (names: readonly string[]): number => names.filter((each) => each === name).length;
+      const found = countIn(this.#found);
+      return found === 0 ? [] : `${name} at ${describeShare(countIn(this.#survived), found, isComplete)}`;
+    });
+    const list = shares.map((share, index) => (index > 0 && index === shares.length - 1 ? `and ${share}` : share));
+    const advice = settings.faults.includes('lostCall') ? [] : [NO_LOST_CALLS];
+    return [`survived ${list.join(', ')}`, ...omissions, ...advice].join('; ');
   }
 
-  #countsOf({ fault }: FaultPoint): { found: number; survived: number } {
-    return fault === 'lostReply' ? this.#lostReplies : this.#crashes;
+  /** Says why some calls did not get the faults that were asked for. */
+  #describeOmissions({ faults, only }: PointSettings): string[] {
+    const omissions: string[] = [];
+    if (only === undefined && this.#survived.length + this.#missedCount < this.#found.length)
+      omissions.push('raise faultPoints.runsMax to try more');
+    if (this.#missedCount > 0)
+      omissions.push(`the test ended before ${counted(this.#missedCount, 'fault')} could start, so await healed()`);
+    if (this.#lateCallCount > 0)
+      omissions.push(`${counted(this.#lateCallCount, 'call')} after faultsUntilMs got no fault`);
+    if (this.#lateReplyCount > 0)
+      omissions.push(`the reply to ${counted(this.#lateReplyCount, 'call')} came after faultsUntilMs and got no fault`);
+    if (this.#inMemoryCount > 0 && faults.includes('lostCall'))
+      omissions.push(`${counted(this.#inMemoryCount, 'write')} to a store in memory cannot be lost`);
+    return omissions;
   }
 }
 
-function describeShare(survived: number, found: number): string {
-  if (survived < found) return `${survived} of ${found} ${found === 1 ? 'point' : 'points'}`;
-  return found === 1 ? 'the only point' : `all ${found} points`;
+/** @param isComplete  whether every call has had every fault */
+function describeShare(survived: number, found: number, isComplete: boolean): string {
+  const points = counted(found, 'point');
+  if (isComplete) return found === 1 ? 'the only point' : `all ${points}`;
+  return survived < found ? `${grouped(survived)} of ${points}` : points;
 }

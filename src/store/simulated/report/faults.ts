@@ -67,9 +67,15 @@ function describeTrigger(
   return `, ${when} ${from} sent ${sent.text} to ${type === 'write' ? 'the store' : sent.to}`;
 }
 
-function describeFaultAtPoint({ type, nodes, forMs, point }: FaultAtPoint, atMs: number): string {
+function describeFaultAtPoint(fault: FaultAtPoint, atMs: number): string {
+  const { type, nodes, forMs, point } = fault;
   if (type === 'crash') return `${describeFault({ type, nodes, atMs, forMs })} ${point}`;
-  return `at ${atMs.toFixed(1)} ms: ${nodes.join()} lost the reply to ${point}`;
+  return `at ${atMs.toFixed(1)} ms: ${nodes.join()} ${describeLoss(fault)}`;
+}
+
+/** Describes a lost call or reply, as what follows the machine's name. */
+export function describeLoss({ type, point }: FaultAtPoint): string {
+  return type === 'lostCall' ? `lost the call ${point}` : `lost the reply to ${point}`;
 }
 
 function describeMachineFault(fault: MachineFault): string {

@@ -1,7 +1,7 @@
 /** Lists what each program's machine did last, and what it did around the faults. */
 import type { NodeId } from '../../../kernel/address.ts';
 import type { RunEvent, RunRecord } from '../run-record.ts';
-import { type DescribedFault, machinesOf } from './faults.ts';
+import { type DescribedFault, describeLoss, machinesOf } from './faults.ts';
 import { shorten, type Transfer } from './transfer.ts';
 
 interface Line {
@@ -93,9 +93,9 @@ function linesByMachine({ events, members }: RunRecord, transfers: readonly Tran
   const all: (Omit<Line, 'count' | 'isOverlapping'> & { readonly machine: NodeId })[] = [];
   const booted = new Set<NodeId>();
   for (const [position, event] of events.entries()) {
-    if (event.type === 'fault' && event.fault.type === 'lostReply') {
+    if (event.type === 'fault' && 'point' in event.fault && event.fault.type !== 'crash') {
       for (const machine of event.fault.nodes)
-        all.push({ machine, position, kind: 'life', text: `lost the reply to ${event.fault.point}`, isTrouble: true });
+        all.push({ machine, position, kind: 'life', text: describeLoss(event.fault), isTrouble: true });
     }
     if (event.type === 'fault' || (isStackFrame(event) && isStackFrame(events[position - 1]))) continue;
     const { machine } = event;
