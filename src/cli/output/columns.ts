@@ -12,6 +12,4 @@ export function columns(rows: readonly (readonly (string | number)[])[]): string
   return `${lines.map((line) => line.trimEnd()).join('\n')}\n`;
 }
 
-export function counted(count: number, noun: string, plural = `${noun}s`): string {
-  return `${count} ${count === 1 ? noun : plural}`;
-}
+export { counted } from '../../kernel/text/counted.ts';

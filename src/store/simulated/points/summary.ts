@@ -1,4 +1,4 @@
-import { counted, grouped } from '../../../runtimes/check/counted.ts';
+import { counted } from '../../../kernel/text/counted.ts';
 import type { Call, FaultPoint, PointFault } from './calls.ts';
 import type { PointSettings } from './options.ts';
 
@@ -72,5 +72,5 @@ export class PointSummary {
 function describeShare(survived: number, found: number, isComplete: boolean): string {
   const points = counted(found, 'point');
   if (isComplete) return found === 1 ? 'the only point' : `all ${points}`;
-  return survived < found ? `${grouped(survived)} of ${points}` : points;
+  return survived < found ? `${survived} of ${points}` : points;
 }
