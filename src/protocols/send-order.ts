@@ -78,6 +78,7 @@ export function inSendOrder({ silent, prune }: SendOrderOptions = {}): Checked {
   };
   return {
     network: 'fifo',
+    prunedFaults: ['drops', 'duplicates', 'partitions'],
     history: { start: [], next },
     ...(silent && { obsolete: (_: Message, receiver: AnyProcess) => receiver instanceof silent.kind }),
     prune: (world: World & { readonly history: InFlight }) => world.history === null || prune?.(world) === true,

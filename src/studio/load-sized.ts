@@ -21,6 +21,14 @@ export async function sizeOf(name: string, load: Load): Promise<Size> {
   return variant.size ?? { type: 'fixed', because: `it shows one particular instance; ${entry} itself can be resized` };
 }
 
+/** Returns how a catalogue entry restricts the model checker's instance, or null if it does not. */
+export async function restrictionsOf(subject: string, load: Load): Promise<string | null> {
+  const { name, count } = splitSize(subject);
+  const size = await sizeOf(name, load);
+  if (size.type === 'fixed') return null;
+  return (count === null ? size.defaultRestrictions : size.at(count).restrictions) ?? null;
+}
+
 /** Loads a subject, which may name a size. `load` gets only names without one. Throws `SizeError`. */
 export async function loadSized(subject: string, load: Load): Promise<Exports> {
   const { name, count } = splitSize(subject);

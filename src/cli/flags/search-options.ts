@@ -146,7 +146,7 @@ export function describeSearchWithFault(
   { violations }: Result<unknown, unknown>,
   scope: Scope,
 ): string {
-  if (violations.length > 0 || hasFaults(scope)) return '';
+  if (violations.length > 0 || hasFaults(scope) || scope.faultsLeftOut !== undefined) return '';
   const fault = scope.bounds.crashing.length > 0 ? { crashes: 1 } : { drops: 1 };
   const command = `${programName()} check ${given.commandLine(withBudgets(given, fault))}`;
   return `\nTo add a fault (${scope.faultsNotTried.join(', ')}):\n  ${command}\n`;

@@ -4,14 +4,13 @@ import { isObject } from '../../kernel/is-object.ts';
 import { errorMessage } from '../../kernel/realms.ts';
 import { checkExports } from '../../lab/scenarios/exports.ts';
 import { protocolOf } from '../../lab/scenarios/protocol.ts';
-import type { Variants } from '../../protocols/entry.ts';
-import { splitSize } from '../../protocols/sizing.ts';
+import { SUBJECT, type Variants } from '../../protocols/entry.ts';
 import { asksSomething, checkModel } from '../../runtimes/check/known-fields.ts';
 import type { Model } from '../../runtimes/check/model.ts';
 import { checkOptionNames, checkOptions } from '../../runtimes/check/process/check-options.ts';
 import type { ProcessModelOptions } from '../../runtimes/check/process/options.ts';
 import type { CheckedWorld } from '../../runtimes/check/process/world.ts';
-import { sizeOf } from '../../studio/load-sized.ts';
+import { restrictionsOf } from '../../studio/load-sized.ts';
 import { UsageError } from '../command.ts';
 import { entryFile, folders } from './catalogue.ts';
 import { importModule } from './import-module.ts';
@@ -43,9 +42,10 @@ export interface CheckableModel {
  */
 export async function loadCheckable(file: string): Promise<Checkable> {
   const checkable = checkableOf(await importModule(file), file);
-  if (checkable.type === 'model' || !folders().includes(file) || entryFile(`${file}/size`) === null) return checkable;
-  const size = await sizeOf(file, importModule);
-  return { ...checkable, restrictions: (size.type === 'variable' && size.defaultRestrictions) || null };
+  const [, entry] = SUBJECT.exec(file) ?? [];
+  const hasSize = entryFile(file) !== null && entryFile(`${entry}/size`) !== null;
+  if (checkable.type === 'model' || !hasSize) return checkable;
+  return { ...checkable, restrictions: await restrictionsOf(file, importModule) };
 }
 
 export function checkableOf(exports: Readonly<Record<string, unknown>>, file: string): Checkable {
@@ -70,8 +70,7 @@ export function checkableOf(exports: Readonly<Record<string, unknown>>, file: st
       `${file} has no properties to check: export some, such as \`export const spec = { invariants: { … } }\``,
     );
   }
-  const restrictions = splitSize(file).count === null ? null : exports['restrictions'];
-  return { type: 'processes', options, score, restrictions: typeof restrictions === 'string' ? restrictions : null };
+  return { type: 'processes', options, score, restrictions: null };
 }
 
 /** Returns the further instances of a catalogue entry, such as `paxos/checks/termination`. Other subjects have none. */

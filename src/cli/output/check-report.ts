@@ -18,8 +18,9 @@ export interface SearchReport<S, A> {
 
 export function describeSearch<S, A>(report: SearchReport<S, A>): string {
   const { file, model, result, seconds } = report;
-  const [verdict, ...rest] = describeResult(model, result, displayPath).split('\n');
-  const found = [verdict, ...describeLimits(report), ...rest].join('\n');
+  const lines = describeResult(model, result, displayPath).split('\n');
+  const verdictLength = result.scope?.faultsLeftOut === undefined ? 1 : 2;
+  const found = lines.toSpliced(verdictLength, 0, ...describeLimits(report)).join('\n');
   return `${printable(file)}: ${found}\n\n${describeEffort(result, seconds)}${describeOutcomes(result)}\n`;
 }
 
@@ -67,13 +68,14 @@ function describeOutcomes({ outcomes }: Result<unknown, unknown>): string {
 /** Returns the result as plain data, for `--json`. */
 export function toReport<S, A>(report: SearchReport<S, A>): Record<string, unknown> {
   const { file, model, result, seconds, options, restrictions } = report;
-  const { faultsTried = {}, faultsNotTried = [], bounds = {} } = model.scope ?? {};
-  const { violations, goals, outcomes, ...counts } = result;
+  const { violations, goals, outcomes, scope, ...counts } = result;
+  const { faultsTried = {}, faultsNotTried = [], faultsLeftOut = [], bounds = {} } = scope ?? {};
   return {
     file,
     ...counts,
     faultsTried,
     faultsNotTried,
+    faultsLeftOut,
     bounds: { ...bounds, ...options.limits, ...(options.from && { fromStep: options.from.steps.length }) },
     ...(restrictions !== undefined && { restrictions }),
     seconds,

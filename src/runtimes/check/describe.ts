@@ -6,7 +6,7 @@ import { counted, grouped } from './counted.ts';
 import { describeChange } from './describe-change.ts';
 import { lastState, type Model, type Run, type Step } from './model.ts';
 import type { Cut, Result, Violation } from './result.ts';
-import { describeScope } from './scope.ts';
+import { describeLeftOut, describeScope } from './scope.ts';
 import { nameOf } from './shorten.ts';
 
 export { counted, grouped } from './counted.ts';
@@ -21,9 +21,13 @@ export type FileName = (file: string) => string;
  * @param fileName  shortens file names in stack traces. Default: absolute names.
  */
 export function describeResult<S, A>(model: Model<S, A>, result: Result<S, A>, fileName?: FileName): string {
-  const { verdict, violations, cuts, goals } = result;
-  const scope = model.scope === undefined || verdict === 'violated' ? [] : describeScope(model.scope).map(printable);
-  const parts = [[`${describeVerdict(model, result)} ${describeCounts(result)}`, ...scope].join('\n')];
+  const { verdict, violations, cuts, goals, scope = model.scope } = result;
+  const conclusion = [`${describeVerdict(model, result)} ${describeCounts(result)}`];
+  const head =
+    scope === undefined || verdict === 'violated'
+      ? conclusion
+      : [...describeLeftOut(scope), ...conclusion, ...describeScope(scope).map(printable)];
+  const parts = [head.join('\n')];
   for (const violation of violations) parts.push(describeViolation(model, violation, fileName));
   for (const [name, run] of Object.entries(goals)) {
     if (run !== null) parts.push(`Goal '${name}' is reached in ${counted(run.steps.length, 'step')}.`);

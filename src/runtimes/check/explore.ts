@@ -192,6 +192,7 @@ class ExhaustiveSearch<S, A> {
       this.#findings.cut('prune', 1);
       return number;
     }
+    this.#findings.cover(state);
     if (depth > this.#depth) this.#depth = depth;
     this.#frontier.push({ state, number, depth });
     if (this.#visited.size - this.#pruned >= this.#statesMax) this.#stop('states');

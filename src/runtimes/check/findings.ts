@@ -6,6 +6,7 @@ import { DeclarationError } from './declaration-error.ts';
 import type { Model, Run } from './model.ts';
 import type { Options } from './options.ts';
 import type { Cut, Result, Verdict, Violation } from './result.ts';
+import type { Coverage } from './scope.ts';
 import { shorten } from './shorten.ts';
 
 /**
@@ -33,6 +34,7 @@ export class Findings<S, A> {
   readonly #goals: Record<string, Run<S, A> | null>;
   readonly #outcomes: Record<string, Map<string, Run<S, A>>>;
   readonly #cuts = new Map<Cut['by'], number>();
+  readonly #coverage: Coverage<S> | undefined;
   readonly #stopsAtFirst: boolean;
   readonly #isBreadthFirst: boolean;
 
@@ -51,6 +53,7 @@ export class Findings<S, A> {
     this.#observations = Object.entries(outcomes);
     this.#goals = Object.fromEntries(Object.keys(goals).map((name) => [name, null]));
     this.#outcomes = Object.fromEntries(Object.keys(outcomes).map((name) => [name, new Map()]));
+    this.#coverage = model.coverage?.();
     this.#stopsAtFirst = violations === 'first';
     this.#isBreadthFirst = search === 'bfs';
   }
@@ -128,21 +131,30 @@ export class Findings<S, A> {
     this.report({ type: 'error', reason: `${what}${errorMessage(error)}`, frames: framesOf(error), run, attempted });
   }
 
+  /** Records that the search has reached a state, and has not pruned it. */
+  cover(state: S): void {
+    this.#coverage?.add(state);
+  }
+
   cut(by: Cut['by'], states: number): void {
     this.#cuts.set(by, (this.#cuts.get(by) ?? 0) + states);
   }
 
   /** Computes the verdict. After a complete search, a goal that was not reached is reported as unreachable. */
-  conclude(): Pick<Result<S, A>, 'verdict' | 'violations' | 'goals' | 'outcomes' | 'cuts'> {
+  conclude(): Pick<Result<S, A>, 'verdict' | 'violations' | 'goals' | 'outcomes' | 'cuts' | 'scope'> {
     if (!this.isOver && this.#cuts.size === 0) {
       for (const property of this.#openGoals.keys()) this.report({ type: 'goal', property });
     }
+    const cuts = [...this.#cuts].map(([by, states]) => ({ by, states }));
+    const isComplete = !this.isOver && cuts.every(({ by }) => by === 'bound');
+    const scope = this.#coverage?.scope(isComplete) ?? this.#model.scope;
     return {
       verdict: this.#verdict(),
       violations: this.#violations,
       goals: this.#goals,
       outcomes: this.#outcomes,
-      cuts: [...this.#cuts].map(([by, states]) => ({ by, states })),
+      cuts,
+      ...(scope && { scope }),
     };
   }
 

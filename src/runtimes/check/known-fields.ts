@@ -48,7 +48,17 @@ export function asksSomething(
 const MODEL = ['initial', 'actions', 'next', 'fingerprint', 'packing', 'properties', 'appearance', 'prune'];
 const MODEL_DESCRIBED = ['isBounded', 'bound', 'scope', 'fairness', 'describeStart', 'describeAction', 'describeStep'];
 const DEPRECATED = ['tellAction', 'tellStep'];
-const PROCESS_MODEL = ['world', 'nodeState', 'inFlight', 'stateOf', 'snapshot', 'cache', 'recheck', 'divergence'];
+const PROCESS_MODEL = [
+  'world',
+  'nodeState',
+  'inFlight',
+  'stateOf',
+  'snapshot',
+  'cache',
+  'recheck',
+  'divergence',
+  'coverage',
+];
 
 /** Validates a user-written model. Throws on unknown fields and on properties that are not functions. */
 export function checkModel(model: object): void {

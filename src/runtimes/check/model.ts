@@ -1,6 +1,6 @@
 import { type Fingerprint, fingerprintOfData } from './fingerprint.ts';
 import type { Packing } from './packed-queue.ts';
-import type { Scope } from './scope.ts';
+import type { Coverage, Scope } from './scope.ts';
 
 /**
  * A state machine for the model checker: initial states, a next-state relation, and the properties to check. States of
@@ -49,6 +49,11 @@ export interface Model<S, A> {
   readonly bound?: string;
   /** The faults and bounds of the modelled system, which reports state beside the verdict. Default: none. */
   readonly scope?: Scope;
+  /**
+   * Returns what narrows `scope` to the faults that one search explores.
+   * @internal
+   */
+  readonly coverage?: () => Coverage<S>;
   /**
    * Returns the name of an action's fairness class: a group of actions that `eventually` properties treat as one. The
    * checker assumes weak fairness: if a class stays enabled forever, one of its actions is eventually taken. Null means

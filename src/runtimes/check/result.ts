@@ -1,5 +1,6 @@
 import type { StackFrame } from '../../kernel/thrown.ts';
 import type { Run, Step } from './model.ts';
+import type { Scope } from './scope.ts';
 
 /**
  * The conclusion of a search.
@@ -80,6 +81,8 @@ export interface Result<S, A> extends Counts {
   readonly outcomes: Readonly<Record<string, ReadonlyMap<string, Run<S, A>>>>;
   /** The reasons why the search was incomplete. Empty if it hit no limit. */
   readonly cuts: readonly Cut[];
+  /** The model's scope, with only the faults that this search has explored. Absent if the model has no scope. */
+  readonly scope?: Scope;
   /** Estimated probability that a fingerprint collision made the search skip a state. */
   readonly collisionProbability: number;
   /** Memory used by the fingerprint sets. */

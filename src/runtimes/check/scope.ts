@@ -1,11 +1,13 @@
 import { counted } from './counted.ts';
 
-/** What a model of a distributed system allows to happen. A verdict says nothing about runs outside this scope. */
+/** What a model of a distributed system allows, or what a search has explored. A verdict says nothing about other runs. */
 export interface Scope {
-  /** The maximum number per run of each kind of fault that the model allows. */
+  /** The maximum number per run of each kind of fault. */
   readonly faultsTried: Readonly<Record<string, number | 'unlimited'>>;
-  /** The kinds of fault that never happen in the model. */
+  /** The kinds of fault that never happen. */
   readonly faultsNotTried: readonly string[];
+  /** The kinds of fault of which fewer are tried than their budget asks for, or none. Absent if there is no such kind. */
+  readonly faultsLeftOut?: readonly string[];
   readonly bounds: {
     readonly nodes: readonly string[];
     /** Number of messages from outside. */
@@ -21,6 +23,24 @@ export interface Scope {
     /** The possible partitions. Each lists the nodes on one side. */
     readonly cuts: readonly (readonly string[])[];
   };
+}
+
+/** Collects what one search explores. */
+export interface Coverage<S> {
+  /** Takes a state that is not pruned. */
+  add(state: S): void;
+  /** @param isComplete  whether the search has reached every state within the model's own bound */
+  scope(isComplete: boolean): Scope;
+}
+
+/** Returns the sentence with which a verdict must begin if it covers fewer faults than were asked for, or else none. */
+export function describeLeftOut({ faultsLeftOut = [], faultsTried }: Scope): string[] {
+  const faults = faultsLeftOut.map((kind) => {
+    const max = faultsTried[kind];
+    return typeof max === 'number' ? `more than ${countedFaults(kind, max)}` : kind;
+  });
+  if (faults.length === 0) return [];
+  return [`Asked for, but not tried: ${faults.join(', ')}. The verdict says nothing about such runs.`];
 }
 
 /** Describes a scope in two lines: its faults, and its bounds. */
@@ -40,10 +60,13 @@ function describeFaults(scope: Scope): string {
   return `Faults tried, per run: ${tried.join(', ')}.${others}`;
 }
 
-/** @param kind  a plural noun, such as `crashes` or `drops` */
 function describeMax(kind: string, max: number | 'unlimited'): string {
-  if (max === 'unlimited') return `any number of ${kind}`;
-  return `up to ${max} ${max === 1 ? kind.replace(/(?<=sh)es$|s$/, '') : kind}`;
+  return max === 'unlimited' ? `any number of ${kind}` : `up to ${countedFaults(kind, max)}`;
+}
+
+/** @param kind  a plural noun, such as `crashes` or `drops` */
+function countedFaults(kind: string, count: number): string {
+  return `${count} ${count === 1 ? kind.replace(/(?<=sh)es$|s$/, '') : kind}`;
 }
 
 function targetsOf(kind: string, { bounds: { nodes, crashing, cuts } }: Scope): string {

@@ -76,7 +76,9 @@ export class RandomWalks<S, A> {
     this.#steps = [];
     let state = this.#start;
     this.#visit(state);
-    while (this.#steps.length < stepsMax && !this.#findings.isOver && !this.#model.prune?.(state)) {
+    while (!this.#model.prune?.(state)) {
+      this.#findings.cover(state);
+      if (this.#steps.length >= stepsMax || this.#findings.isOver) break;
       yield;
       const step = this.#draw(state);
       if (step === null) break;

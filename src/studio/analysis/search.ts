@@ -40,7 +40,7 @@ export function* searchFrom(run: Branches, budgets?: Budgets): Generator<number,
   }
   const { violations, cuts, states } = next.value;
   const violation = violations.find((each) => each.type !== 'goal');
-  if (violation === undefined) return nothingFound(model.scope, states, cuts);
+  if (violation === undefined) return nothingFound(next.value);
   const property = violation.type === 'error' ? violation.reason : violation.property;
   const choices = choicesOf(run, actionsOf(violation));
   if (choices === null)

@@ -25,6 +25,14 @@ test('a search without faults says so, and one with more faults finds what a fau
   assert.equal(search(withEachFault({})).property, 'mutualExclusion');
 });
 
+test('a search says first which faults it has not tried, and states its restrictions', () => {
+  const found = searchWhole({ ...lock, check: { budgets: { timers: 1, crashes: 1 }, crashing: [] } });
+  assert.match(
+    describeNothingFound({ ...found, restrictions: 'One node is idle.' }),
+    /^Asked for, but not tried: crashes\..* Restricted at this size: One node is idle\. No faults were tried/,
+  );
+});
+
 test('a search that is complete within its timer budget states the budget and its faults', () => {
   const found = searchWhole({ ...lock, check: { budgets: { timers: 1, crashes: 1 } } });
   const text = describeNothingFound(found);
@@ -32,6 +40,6 @@ test('a search that is complete within its timer budget states the budget and it
     text,
     /^No violation in any of [\d,]+ states\. Faults tried, per run: up to 1 crash\..* at most 1 timer/,
   );
-  const stopped = nothingFound(found.scope, 400_000, [{ by: 'states', states: 7 }]);
+  const stopped = nothingFound({ scope: found.scope, states: 400_000, cuts: [{ by: 'states', states: 7 }] });
   assert.match(describeNothingFound(stopped), /^No violation in the first 400,000 states\. The search stopped/);
 });

@@ -83,13 +83,12 @@ const STATES_MAX = 400_000;
 
 /** Model checks the correct version of a protocol, up to `STATES_MAX` states. Throws if it finds a violation. */
 export function searchWhole(module: ProtocolModule): NothingFound {
-  const model = modelOf(module);
-  const { violations, states, cuts } = explore(model, { limits: { states: STATES_MAX } });
-  if (violations.length > 0)
+  const result = explore(modelOf(module), { limits: { states: STATES_MAX } });
+  if (result.violations.length > 0)
     throw new Error(
       'the model checker found a violation in the version of the protocol that is meant to be correct; run `coterie check` on it to see the counterexample',
     );
-  return nothingFound(model.scope, states, cuts);
+  return nothingFound(result);
 }
 
 /** Returns the model that `coterie check` explores for a module. */

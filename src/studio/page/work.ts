@@ -8,6 +8,7 @@ import { failingStart, type SearchOutcome, searchFrom } from '../analysis/search
 import { tracedSeed } from '../analysis/simulate.ts';
 import { findCounterexample, searchWhole } from '../lessons/lesson.ts';
 import { workingTrace } from '../lessons/working-run.ts';
+import { restrictionsOf } from '../load-sized.ts';
 import { checkedModule, type Loader, trialOf } from '../loader.ts';
 import { openTrace } from '../open.ts';
 import type { Edit } from '../runs/run.ts';
@@ -73,7 +74,8 @@ async function work(job: Job, loader: Loader): Promise<WorkerMessage> {
     return { type: 'simulated', trace: findCounterexample(subject, await checkedModule(subject, loader)) };
   }
   if (job.type === 'whole') {
-    return { type: 'searched', result: searchWhole(await checkedModule(job.name, loader)) };
+    const result = searchWhole(await checkedModule(job.name, loader));
+    return { type: 'searched', result: { ...result, restrictions: await restrictionsOf(job.name, loader.module) } };
   }
   if (job.type === 'start')
     return { type: 'start', edits: failingStart(job.name, await checkedModule(job.name, loader)) };

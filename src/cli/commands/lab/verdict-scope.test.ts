@@ -46,6 +46,16 @@ test('the options of a model that add or restrict faults are part of its verdict
   assert.match(verdict({ network: 'fifo', timely: true }), /arrive in order; every message arrives before any timeout/);
 });
 
+test('a check says first that it has not tried a fault whose runs an entry prunes', async () => {
+  const typed = ['check', 'byzantine-generals', '--nodes', '5', '--faults', 'drops=1'];
+  assert.match(
+    await printed(...typed),
+    /^byzantine-generals@5: Asked for, but not tried: drops\..*\nEvery property holds.*\nRestricted .*\nNo faults were tried/,
+  );
+  const { faultsTried, faultsNotTried, faultsLeftOut } = JSON.parse(await printed(...typed, '--json'));
+  assert.deepEqual([faultsTried, faultsNotTried.includes('drops'), faultsLeftOut], [{}, true, ['drops']]);
+});
+
 test('a simulation states the faults that occurred and its bounds, as text and as JSON', async () => {
   const typed = ['sim', 'examples/lock/busy.ts', '--seeds', '10', '--without', 'crashes'];
   const stdout = await printed(...typed);

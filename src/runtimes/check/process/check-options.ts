@@ -28,6 +28,7 @@ const KNOWN: { readonly [Name in keyof Required<ProcessModelOptions<unknown>>]: 
   eventually: true,
   outcomes: true,
   prune: true,
+  prunedFaults: true,
 };
 
 export const OPTION_NAMES: readonly string[] = Object.keys(KNOWN);
@@ -41,11 +42,10 @@ const BUDGETS: { readonly [Fault in keyof Required<Budgets>]: true } = {
   timers: true,
 };
 
+export type FaultBudget = Exclude<keyof Budgets, 'timers'>;
+
 /** The budgets that limit faults. */
-export const FAULT_BUDGETS = Object.keys(BUDGETS).filter((name) => name !== 'timers') as readonly Exclude<
-  keyof Budgets,
-  'timers'
->[];
+export const FAULT_BUDGETS = Object.keys(BUDGETS).filter((name) => name !== 'timers') as readonly FaultBudget[];
 
 const ONE_OF = {
   inputOrder: ['any', 'listed'],

@@ -98,6 +98,11 @@ export interface SystemOptions {
    * @internal
    */
   readonly quiescent?: true | Quiescence;
+  /**
+   * The faults whose consequences `prune` cuts off, so that a verdict must not count them as tried. Default: none.
+   * @internal
+   */
+  readonly prunedFaults?: readonly (keyof Budgets)[];
   /** A process that receives the outputs of all other nodes as messages. Default: none. */
   readonly listener?: Address;
   /** The nodes that may crash, within `budgets.crashes`. Default: all nodes. */

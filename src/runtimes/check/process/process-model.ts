@@ -9,6 +9,7 @@ import { describeTimerBudget, type Scope } from '../scope.ts';
 import { type Action, describeAction, describeEvent, type Transition } from './action.ts';
 import { checkOptions } from './check-options.ts';
 import { describeStart, describeStep } from './describe-step.ts';
+import { FaultCoverage } from './fault-coverage.ts';
 import { Interner } from './intern.ts';
 import type { WorldState } from './layout.ts';
 import * as layout from './layout.ts';
@@ -145,6 +146,7 @@ class ModelOfProcesses<H> {
       isBounded: (state) => this.#isBounded(state),
       ...(budgets?.timers !== undefined && { bound: describeTimerBudget(budgets.timers) }),
       scope: scopeOf(this.#options),
+      coverage: () => new FaultCoverage(this.#options, cache, this.#skipsUseless),
       describeStart: (start) => describeStart(cache, start),
       recheck: () => cache.repeatEarlier(),
       describeAction,

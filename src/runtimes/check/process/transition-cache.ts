@@ -54,6 +54,11 @@ export class TransitionCache {
   readonly #network: Network;
   readonly #mayCrash: boolean;
   readonly #mayDuplicate: boolean;
+  /**
+   * Whether a corrupted message has got no action, because its receiver ignores it.
+   * @internal
+   */
+  hasOmittedCorruption = false;
   readonly #skipsUseless: boolean;
   readonly #moves: (NodeMoves | undefined)[][];
   readonly #processes: Processes[][];
@@ -134,12 +139,11 @@ export class TransitionCache {
     let actions = moves.corruptions.get(message);
     if (actions === undefined) {
       const original = this.messages.get(message);
-      actions = corruptionsOf(original.message).flatMap(({ message: changed, change }, variant) =>
-        this.#findDeliveries(index, id, message, { ...original, message: changed }).map((action) => ({
-          ...action,
-          corrupted: { original, variant, change },
-        })),
-      );
+      actions = corruptionsOf(original.message).flatMap(({ message: changed, change }, variant) => {
+        const deliveries = this.#findDeliveries(index, id, message, { ...original, message: changed });
+        this.hasOmittedCorruption ||= deliveries.length === 0 && this.states.get(id).up;
+        return deliveries.map((action) => ({ ...action, corrupted: { original, variant, change } }));
+      });
       moves.corruptions.set(message, actions);
     }
     return actions;

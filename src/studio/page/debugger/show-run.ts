@@ -3,9 +3,9 @@ import { html, render } from 'htm/preact';
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { Trace } from '../../../kernel/traces/trace.ts';
 import { SUBJECT } from '../../../protocols/entry.ts';
-import { type SizedExports, splitSize } from '../../../protocols/sizing.ts';
+import { splitSize } from '../../../protocols/sizing.ts';
 import { LabRun } from '../../lab/lab-run.ts';
-import { sizeOf } from '../../load-sized.ts';
+import { restrictionsOf, sizeOf } from '../../load-sized.ts';
 import { checkedModule } from '../../loader.ts';
 import { MISSING_MODULE, openLink } from '../../open.ts';
 import {
@@ -196,9 +196,8 @@ async function subjectOf(link: RunLink, session: Session): Promise<Subject & { r
   // Runs with recorded states, and those of the store, a scenario file or a missing module, have no module to load.
   if (hasStates === true || name === 'store' || name === MISSING_MODULE || name.endsWith('.jsonc'))
     return { name, goal: reason ?? '', isBroken: false };
-  const { about, mistake, lesson, restrictions } = (await loader.module(name)) as Partial<
-    ProtocolModule & SizedExports
-  >;
+  const { about, mistake, lesson } = (await loader.module(name)) as Partial<ProtocolModule>;
+  const restrictions = SUBJECT.test(name) && origin === 'check' ? await restrictionsOf(name, loader.module) : null;
   const { name: unsized, count } = splitSize(name);
   // A lesson describes the default instance.
   const lessonGoal = count === null ? lesson?.goal : undefined;
@@ -206,7 +205,7 @@ async function subjectOf(link: RunLink, session: Session): Promise<Subject & { r
     name: titleOf(unsized),
     goal: lessonGoal ?? mistake ?? about?.what ?? reason ?? '',
     isBroken: mistake !== undefined,
-    ...(count !== null && origin === 'check' && restrictions !== undefined && { restrictions }),
+    ...(restrictions !== null && { restrictions }),
     ...(SUBJECT.test(name) && { size: await sizeOf(unsized, loader.module) }),
   };
 }
