@@ -25,6 +25,25 @@ class Stopped extends Process<Message> {
   override onMessage(): void {}
 }
 
+type StoppingDefinition = NodeDefinition & { readonly isStopped?: (life: number) => boolean };
+
+export const isRestart = (life: number): boolean => life > 1;
+
+/** Returns a node that runs a silent process at the selected boots, and so in effect stays down. */
+export function stopAt(
+  isStopped: (life: number) => boolean,
+  definition: NodeDefinition,
+  silent: NodeDefinition,
+): StoppingDefinition {
+  const stopping: NodeDefinition = (boot) => (isStopped(boot.life) ? silent(boot) : definition(boot));
+  return Object.assign(stopping, { isStopped: (life: number) => isStopped(life) || staysDown(definition, life) });
+}
+
+/** Whether a boot follows a crash, and leaves the node silent. */
+export function staysDown(definition: StoppingDefinition | undefined, life: number): boolean {
+  return isRestart(life) && definition?.isStopped?.(life) === true;
+}
+
 /**
  * Makes crashes of the named nodes permanent.
  * @param isStopped  selects the boots at which a node stays silent. Default: all but the first. If a later boot is not
@@ -33,11 +52,9 @@ class Stopped extends Process<Message> {
 export function crashStop(
   nodes: Nodes,
   names: readonly NodeId[],
-  isStopped = (life: number): boolean => life > 1,
+  isStopped: (life: number) => boolean = isRestart,
 ): Nodes {
-  const stopping = (definition: NodeDefinition): NodeDefinition => {
-    return (boot) => (isStopped(boot.life) ? new Stopped() : definition(boot));
-  };
+  const stopping = (definition: NodeDefinition): NodeDefinition => stopAt(isStopped, definition, () => new Stopped());
   return Object.fromEntries(
     Object.entries(nodes).map(([name, definition]) => [name, names.includes(name) ? stopping(definition) : definition]),
   );

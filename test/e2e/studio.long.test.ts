@@ -57,6 +57,14 @@ test('the size picker opens a new run, which keeps the mistake and the seed', { 
   await page.waitForURL(/#run=paxos@7&seed=1&step=/);
   assert.equal(await page.getByRole('region', { name: 'Restrictions' }).count(), 0);
 
+  await page.goto(new URL('#run=decentralized-mutex', address).href);
+  await page.getByRole('region', { name: 'Restrictions' }).getByText('makes one attempt').waitFor();
+
+  await page.goto(new URL('#run=bully@7', address).href);
+  await page.getByRole('button', { name: 'g crashes' }).click();
+  await page.getByRole('button', { name: 'g stays down' }).click();
+  await page.getByRole('region', { name: 'Steps' }).getByText('stays down').waitFor();
+
   await page.goto(new URL('#run=two-generals', address).href);
   await page.getByText('Fixed size').waitFor();
   await page.goto(new URL('#run=pbft@3', address).href);

@@ -1,6 +1,7 @@
 import { address, type NodeId } from '../../kernel/address.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
 import type { Nodes } from '../entry.ts';
+import { isRestart, stopAt } from '../recovery.ts';
 import { type Army, Commander, Crashed, Lieutenant } from './byzantine-generals.ts';
 import { forging } from './forger.ts';
 
@@ -13,7 +14,11 @@ export function generals(lieutenants: readonly NodeId[], traitorsMax: number, mo
   const army = armyOf(lieutenants, traitorsMax);
   const node = (Base: typeof Commander | typeof Lieutenant): NodeDefinition => {
     const General = moves === 0 ? Base : forging(Base, moves);
-    return ({ life }) => (life > 1 ? new Crashed() : new General(army));
+    return stopAt(
+      isRestart,
+      () => new General(army),
+      () => new Crashed(),
+    );
   };
   return { commander: node(Commander), ...Object.fromEntries(lieutenants.map((name) => [name, node(Lieutenant)])) };
 }

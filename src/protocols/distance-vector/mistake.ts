@@ -54,7 +54,7 @@ export const lesson: Lesson = {
     },
     {
       title: 'A router fails',
-      text: 'b crashes. Its machine restarts, but its router does not: b is now `Stopped`. Messages still arrive at b, which ignores them all. a does not know that yet, and forwards the second question to b, where it is lost.',
+      text: 'b crashes and stays down, so the messages that reach it have no effect. a does not know that yet, and forwards the second question to b, where it is lost.',
       events: ['b crashes', 'b restarts', "the timer 'transmit' fires at ann", 'a receives', 'b receives'],
       shown: ['b is Stopped', 'b receives {type: "packet"*sequence: 2'],
     },

@@ -2,6 +2,7 @@ import { address, type NodeId } from '../../kernel/address.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
 import { requireNames } from '../bounds.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes } from '../entry.ts';
+import { isRestart, stopAt } from '../recovery.ts';
 import { Crashed, Machine, Player, SharedStorage } from './lockstep.ts';
 
 export { spec } from './spec.ts';
@@ -32,8 +33,16 @@ export function table(
   requireNames('nodes', ['first', 'second', 'storage', ...players], 4);
   const [first, second] = [address('first'), address('second')];
   return {
-    first: ({ life }) => (life === 1 ? make(second, true) : new Crashed()),
-    second: ({ life }) => (life === 1 ? make(first, false) : new Crashed()),
+    first: stopAt(
+      isRestart,
+      () => make(second, true),
+      () => new Crashed(),
+    ),
+    second: stopAt(
+      isRestart,
+      () => make(first, false),
+      () => new Crashed(),
+    ),
     storage: () => new SharedStorage(),
     ...Object.fromEntries(players.map((name) => [name, () => new Player([first, second], rolls)])),
   };

@@ -2,6 +2,7 @@ import { address, type NodeId } from '../../kernel/address.ts';
 import type { AnyProcess, NodeDefinition } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
+import { isRestart, stopAt } from '../recovery.ts';
 import { ReliableMember } from './reliable-multicast.ts';
 import { CRASH_STOP_FAULTS, SENDER_CRASHES } from './scenario.ts';
 
@@ -29,7 +30,11 @@ export function group(posts: Readonly<Record<NodeId, number>>, make: Make): Node
   const member = (name: NodeId, count: number): NodeDefinition => {
     requireCount(`messages that ${name} multicasts`, count, 0);
     const others = all.filter((other) => other !== name);
-    return ({ life }) => make(others, count, life > 1);
+    return stopAt(
+      isRestart,
+      () => make(others, count, false),
+      () => make(others, count, true),
+    );
   };
   return Object.fromEntries(Object.entries(posts).map(([name, count]) => [name, member(name, count)]));
 }

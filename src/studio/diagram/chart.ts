@@ -1,4 +1,4 @@
-import { StepKind, type Timeline } from '../views/timeline.ts';
+import { StepKind, startupLength, type Timeline } from '../views/timeline.ts';
 
 /** The horizontal axis: steps evenly spaced, or positioned by time. */
 export type Order = 'step' | 'time';
@@ -11,6 +11,10 @@ export interface Chart {
   readonly order: Order;
   /** The horizontal position of each step, as a step count or in milliseconds. Non-decreasing. */
   readonly places: Float64Array;
+  /** Number of initial steps that share one position, so that the boots of a large cluster do not fill the diagram. */
+  readonly foldedCount: number;
+  /** The steps in which a node loses its disk. */
+  readonly lostDisks: readonly number[];
   /**
    * For each lane (a node's horizontal line in the diagram), the 0-based indexes of that node's steps, in ascending
    * order.
@@ -63,12 +67,15 @@ export function buildChart(timeline: Timeline, order: Order): Chart {
     const end = messages.endedIn[message] ?? -1;
     if (end >= 0) messageIn[end] = message;
   }
-  const places = order === 'time' ? timeline.atMs : timeline.atMs.map((_, row) => row + 1);
+  const foldedCount = order === 'time' ? 1 : Math.max(1, startupLength(timeline));
+  const places = order === 'time' ? timeline.atMs : timeline.atMs.map((_, row) => Math.max(1, row + 2 - foldedCount));
   const found = { rows: rowsOf(timeline), outages: outagesOf(timeline), isolations: isolationsOf(timeline) };
   return {
     timeline,
     order,
     places,
+    foldedCount,
+    lostDisks: [...timeline.kind.keys().filter((row) => timeline.kind[row] === StepKind.lostDisk)],
     ...found,
     beginsIn,
     endsIn,

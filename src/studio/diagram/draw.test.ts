@@ -93,13 +93,13 @@ test('hit testing finds the step or message under the pointer', () => {
       const hit = hitAt(chart, frame, view, x(row) + 2, (frame.laneY[lane] ?? -100) + 3);
       const found = hit?.type === 'step' ? hit.at - 1 : -1;
       if (lane >= 0) assert.equal(timeline.atMs[found], timeline.atMs[row], `row ${row} by ${order}`);
-      if (lane >= 0 && order === 'step') assert.equal(found, row);
+      if (lane >= 0 && order === 'step' && row >= chart.foldedCount) assert.equal(found, row);
     }
   }
   const chart = buildChart(shortRun(), 'step');
   const view: View = { ...SIZE, ...fullWindow(chart, SIZE.width), at: 0, theme: LIGHT };
   const frame = computeFrame(chart, {}, view);
-  const [x, y] = [(row: number) => frame.left + (row + 1 - view.from) * frame.scale, frame.laneY];
+  const [x, y] = [(row: number) => frame.left + (axisPosition(chart, row + 1) - view.from) * frame.scale, frame.laneY];
   const middle = [(x(9) + x(13)) / 2, ((y[0] ?? 0) + (y[1] ?? 0)) / 2] as const;
   const hit = hitAt(chart, frame, view, ...middle);
   assert.deepEqual(hit, { type: 'message', message: 3 });

@@ -15,7 +15,7 @@ import {
 import { drawLabels, NAME_GAP } from './labels.ts';
 import { drawChain, drawMessages, drawTraffic, messageSegment, visibleMessages } from './messages.ts';
 import { faded, type Shape, type TextShape, widthOf } from './shapes.ts';
-import { drawCursor, drawFaults, drawLanes, drawRing, drawSteps } from './steps.ts';
+import { drawCursor, drawFaults, drawLanes, drawLostDisks, drawRing, drawSteps } from './steps.ts';
 import { drawStrip } from './strip.ts';
 
 /** Minimum average spacing of message lines in pixels. Denser traffic is drawn as a heat map. */
@@ -37,7 +37,12 @@ export function draw(chart: Chart, annotations: Annotations, relations: Uint8Arr
   const stretch = { from, scale: frame.scale, left: frame.left, width: frame.right - frame.left };
   const roles = drawRoles(chart, frame, annotations, view);
   const timestamps = isFar ? [] : drawTimestamps(chart, frame, annotations, view, rows);
-  const words = [...roles.filter((shape) => shape.type === 'text'), ...timestamps];
+  const lostDisks = drawLostDisks(chart, frame, view);
+  const words = [
+    ...roles.filter((shape) => shape.type === 'text'),
+    ...timestamps,
+    ...lostDisks.filter((shape) => shape.type === 'text'),
+  ];
   const labels = gap < NAME_GAP ? [] : drawLabels(chart, frame, view, relations, [messages, rows], words);
   const bars = frame.laneY.map((y) => ({ top: y - 4, height: 8 }));
   return [
@@ -54,6 +59,7 @@ export function draw(chart: Chart, annotations: Annotations, relations: Uint8Arr
     ...(pointed?.type === 'message' ? drawPointed(chart, frame, view, pointed.message) : []),
     ...(isFar ? [] : drawSteps(chart, frame, view, relations, rows)),
     ...drawFaults(chart, frame, view),
+    ...lostDisks.filter((shape) => shape.type !== 'text'),
     ...words,
     ...labels,
     ...drawWatched(chart, frame, annotations, view),
@@ -249,11 +255,14 @@ function drawRuler(chart: Chart, { left, right, scale }: Frame, { from, to, them
   const last = Math.min(to, chart.places.at(-1) ?? 0);
   const { numbers } = chart.timeline;
   const isByStep = chart.order === 'step';
-  const numberAt = (place: number): number => numbers[Math.floor(place) - 1] ?? Math.max(0, (numbers[0] ?? 0) - 1);
+  const numberAt = (place: number): number =>
+    numbers[lowerBound(chart.places, Math.floor(place) + 1) - 1] ?? Math.max(0, (numbers[0] ?? 0) - 1);
   const [low, high] = isByStep ? [numberAt(from), numberAt(last)] : [from, last];
   for (let tick = Math.ceil(low / every) * every; tick <= high; tick += every) {
     // A step's tick is at its last row.
-    const x = left + ((isByStep ? lowerBound(numbers, tick + 1) : tick) - from) * scale;
+    const at = lowerBound(numbers, tick + 1);
+    if (isByStep && chart.foldedCount > 1 && at < chart.foldedCount) continue;
+    const x = left + ((isByStep ? axisPosition(chart, at) : tick) - from) * scale;
     const text = isByStep ? (tick || 0).toLocaleString('en') : timeText(tick, every, to);
     if (x < left || x - widthOf(text, 11) / 2 < left - 10 || x + widthOf(text, 11) / 2 > right) continue;
     shapes.push({ type: 'text', ink: theme.quiet, text, x, y: RULER / 2 - 3, size: 11, align: 'center' });

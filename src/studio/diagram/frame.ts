@@ -85,7 +85,8 @@ export const STEP_EASY = 24;
 export function computeFrame(chart: Chart, annotations: Annotations, { width, height, from, to }: View): Frame {
   const { nodes, count } = chart.timeline;
   const { left, right } = sidesOf(chart, width);
-  const hasStrip = !annotations.hidesStrip && (annotations.odds !== undefined || (right - left) / count < STEP_EASY);
+  const columns = count + 1 - chart.foldedCount;
+  const hasStrip = !annotations.hidesStrip && (annotations.odds !== undefined || (right - left) / columns < STEP_EASY);
   const stripTop = hasStrip ? height - STRIP : null;
   const watched = annotations.watched ?? [];
   const bottom = (stripTop ?? height) - 4;

@@ -107,7 +107,8 @@ export function drawLabels(
 }
 
 /** Returns whether the steps around a message's sending are so dense that labels would hide them. */
-function isCrowded({ places, beginsIn }: Chart, scale: number, message: number): boolean {
+function isCrowded({ places, beginsIn, order }: Chart, scale: number, message: number): boolean {
+  if (order === 'step') return scale < STEP_GAP;
   const row = beginsIn[message] ?? 0;
   const here = places[row] ?? 0;
   const before = here - (places[row - AROUND] ?? Number.NEGATIVE_INFINITY);

@@ -1,5 +1,5 @@
 import { escapeHtml } from '../../kernel/html/page.ts';
-import { StepKind, type Timeline } from '../views/timeline.ts';
+import { isDownAt, StepKind, type Timeline } from '../views/timeline.ts';
 import { rankMessageTypes } from './chart.ts';
 import { widthOf } from './shapes.ts';
 
@@ -79,7 +79,9 @@ const COLOURS = ['blue', 'green', 'purple'];
  * the page's CSS variables.
  */
 export function drawMap({ timeline, at, roles }: MapView): string {
-  const words = timeline.nodes.map((name, lane) => (isUpAt(timeline, at, lane) ? (roles?.get(name) ?? null) : 'down'));
+  const words = timeline.nodes.map((name, lane) =>
+    isDownAt(timeline, at, lane) ? 'down' : (roles?.get(name) ?? null),
+  );
   const nodes = timeline.nodes.map((name, lane) => boxOf(name, words[lane] ?? null, lane, timeline.nodes.length));
   const arcs = new Map<string, Arc>();
   const arcBetween = (from: number, to: number): Arc => {
@@ -295,11 +297,6 @@ function pill({ x, y, width, height }: Box): string {
 
 function textIn({ x, y }: Box, text: string, below: number, kind?: string): string {
   return `<text${kind === undefined ? '' : ` class="${kind}"`} x="${round(x)}" y="${round(y + below)}">${escapeHtml(text)}</text>`;
-}
-
-function isUpAt({ lane, kind }: Timeline, at: number, node: number): boolean {
-  for (let row = at - 1; row >= 0; row -= 1) if (lane[row] === node) return kind[row] !== StepKind.crash;
-  return true;
 }
 
 function chipElement({ nodes, types }: Timeline, { group, text, ...box }: Chip, colour: string): string {

@@ -3,7 +3,7 @@ import { Batches } from './batches.ts';
 import { type Chart, type Interval, lowerBound } from './chart.ts';
 import { axisPosition, type Frame, type View } from './frame.ts';
 import { drawCross } from './messages.ts';
-import { faded, type Shape } from './shapes.ts';
+import { faded, type Shape, widthOf } from './shapes.ts';
 import { inkOf } from './theme.ts';
 
 const RADIUS = 5;
@@ -34,14 +34,18 @@ export function drawLanes(chart: Chart, frame: Frame, { from, theme }: View): re
     let begin = left;
     for (const { from: down, to } of outages.filter((outage) => outage.lane === lane)) {
       layer.like({ type: 'lines', ink: theme.line, width: 1.5 }).push(begin, y, Math.max(x(down), begin), y);
-      const restarts = chart.timeline.kind[to] === StepKind.boot;
-      begin = restarts ? Math.min(Math.max(x(to), begin), right) : right;
+      begin = isRestart(chart, lane, to) ? Math.min(Math.max(x(to), begin), right) : right;
       const dotted = layer.like({ type: 'lines', ink: theme.quiet, width: 1.5, dash: [1.5, 5] });
       dotted.push(Math.max(x(down), left), y, begin, y);
     }
     layer.like({ type: 'lines', ink: theme.line, width: 1.5 }).push(begin, y, right, y);
   }
   return layer.shapes();
+}
+
+/** An outage that never ends lasts to the last step, which may be the boot of another node. */
+function isRestart({ timeline }: Chart, lane: number, row: number): boolean {
+  return timeline.kind[row] === StepKind.boot && timeline.lane[row] === lane;
 }
 
 /** Draws steps as dots. Overlapping steps merge into one larger dot, labelled with their count if it fits. */
@@ -77,7 +81,8 @@ export function drawSteps(
       const count = next - index;
       const stepKind = kind[row] ?? 0;
       index = next;
-      if (count > 1) {
+      if (stepKind === StepKind.staysDown) continue;
+      if (count > 1 && (rows[next - 1] ?? 0) >= chart.foldedCount) {
         const size = isClose ? radius : RADIUS + 2.5;
         if (!isClose) layer.like({ type: 'dots', ink: theme.paper, radius: size + 1 }).push(x, y);
         layer.like({ type: 'dots', ink: faded(theme.quiet, opacity), radius: size }).push(x, y);
@@ -124,7 +129,7 @@ export function drawFaults(chart: Chart, frame: Frame, { from, theme }: View): r
   for (const { lane, from: down, to } of chart.outages) {
     const y = frame.laneY[lane] ?? 0;
     for (const row of [down, to]) {
-      const isBack = chart.timeline.kind[row] === StepKind.boot;
+      const isBack = isRestart(chart, lane, row);
       if (row !== down && !isBack) continue;
       const x = frame.left + ((chart.places[row] ?? 0) - from) * frame.scale;
       if (x < frame.left || x > frame.right || x - (taken.get(lane) ?? Number.NEGATIVE_INFINITY) < 9) continue;
@@ -135,6 +140,24 @@ export function drawFaults(chart: Chart, frame: Frame, { from, theme }: View): r
     }
   }
   return [...layer.shapes(), ...signs];
+}
+
+const LOST_DISK = 'disk lost';
+
+/** Marks and labels each lost disk, at every zoom level. */
+export function drawLostDisks(chart: Chart, frame: Frame, { from, theme }: View): readonly Shape[] {
+  const width = widthOf(LOST_DISK, 12); // bold text is wider
+  return chart.lostDisks.flatMap((row): Shape[] => {
+    const x = frame.left + ((chart.places[row] ?? 0) - from) * frame.scale;
+    const y = frame.laneY[chart.timeline.lane[row] ?? -1] ?? 0;
+    if (x < frame.left || x > frame.right) return [];
+    const start = Math.min(Math.max(x - width / 2, frame.left), frame.right - width);
+    const style = { size: 11, align: 'left', isBold: true, halo: theme.paper } as const;
+    return [
+      { type: 'rectangles', ink: theme.ink, at: [x - 5, y - 5, 10, 10] },
+      { type: 'text', ink: theme.ink, text: LOST_DISK, x: start, y: y - 14, ...style },
+    ];
+  });
 }
 
 /** Draws the vertical cursor line at the current step. */

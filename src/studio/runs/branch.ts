@@ -76,7 +76,7 @@ export class GrowingBranch implements Branch {
   }
 
   get timeline(): Timeline {
-    this.#timeline ??= timelineOf(this.trace);
+    this.#timeline ??= timelineOf(this.trace, this.#player.definitions);
     return this.#timeline;
   }
 

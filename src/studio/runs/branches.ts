@@ -12,6 +12,8 @@ import { traceOfRun } from '../../runtimes/check/process/run-trace.ts';
 import { RandomScheduler } from '../analysis/chance.ts';
 import { type Change, changesOf } from '../views/changes.ts';
 import { describeMoment, nodeMoment, propertiesAt, titleOf } from '../views/moment.ts';
+import { titleOfFault } from '../views/node-faults.ts';
+import { briefOfFault } from '../views/step-rows.ts';
 import { messageOf, type Timeline } from '../views/timeline.ts';
 import { type Checkpoint, GrowingBranch } from './branch.ts';
 import { indexSentMessages, messagesInFlight, toChoice } from './events.ts';
@@ -76,6 +78,8 @@ export class Branches implements Run {
   }
 
   titleOf(at: number): string {
+    const fault = briefOfFault(this.timeline, at);
+    if (fault !== null) return `${fault.node} ${fault.what}`;
     const step = this.branch.trace.steps[at - 1];
     const isUnnamed = step !== undefined && 'choices' in step && step.choices.length > 0 && !chosenValues.has(step);
     // Replay well past the step, because the titles of the next steps are usually wanted too.
@@ -91,8 +95,8 @@ export class Branches implements Run {
     if (step !== undefined) now.take(step);
     const nodes = this.timeline.nodes.filter((node) => this.system.nodes.has(node));
     return {
-      ...describeMoment(step, at, before, now),
-      nodes: nodes.map((node) => nodeMoment(node, before, now)),
+      ...describeMoment(this.titleOf(at), step, at, before, now),
+      nodes: nodes.map((node) => nodeMoment(node, this.system.nodes.get(node), before, now)),
       properties: this.#properties(before, now, this.branch.checkpointAt(at)?.state ?? null),
     };
   }
@@ -240,7 +244,8 @@ export class Branches implements Run {
     const all = new Map<string, EnabledEvent>();
     for (const action of seen.state === null ? [] : model.actions(seen.state)) {
       const choice = toChoice(action, model.describeAction?.(action) ?? '', sendings);
-      if (!all.has(choice.name)) all.set(choice.name, { choice, action });
+      const title = titleOfFault(action, trace, seen.at, this.system.nodes);
+      if (!all.has(choice.name)) all.set(choice.name, { choice: { ...choice, ...(title && { title }) }, action });
     }
     this.#enabled = { trace, seen, all };
     return this.#enabled;

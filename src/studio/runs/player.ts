@@ -184,9 +184,11 @@ export class Scene implements Runtime<RunningTimer> {
 
 /** Gives random access to a run's states, by replaying from periodic snapshots. */
 export class Player {
+  readonly definitions: ReadonlyMap<NodeId, NodeDefinition>;
   readonly #copies: Scene[];
 
   constructor(definitions: ReadonlyMap<NodeId, NodeDefinition>) {
+    this.definitions = definitions;
     this.#copies = [new Scene(new Replay(definitions))];
   }
 
@@ -206,7 +208,7 @@ export class Player {
 
   /** Returns a player for a branch that shares the first `at` steps, reusing the snapshots up to there. */
   branch(at: number): Player {
-    const player = new Player(new Map());
+    const player = new Player(this.definitions);
     player.#copies.splice(0, 1, ...this.#copies.slice(0, Math.floor(at / SNAPSHOT_INTERVAL) + 1));
     return player;
   }

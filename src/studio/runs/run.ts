@@ -114,6 +114,8 @@ export interface Choice {
   readonly name: string;
   /** A one-sentence description of the event. */
   readonly text: string;
+  /** What to show instead of `text`, for an event that stands for a permanent crash or a lost disk. */
+  readonly title?: string;
   readonly type:
     | 'deliver'
     | 'lose'

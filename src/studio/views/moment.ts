@@ -3,9 +3,11 @@ import { diff } from '../../kernel/data/diff.ts';
 import { print } from '../../kernel/data/print.ts';
 import { NondeterminismError } from '../../kernel/determinism/error.ts';
 import { guarded } from '../../kernel/determinism/guard.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
 import type { TraceStep } from '../../kernel/traces/trace.ts';
 import { describeStep } from '../../lab/scenarios/describe-trace.ts';
 import { TracedWorld } from '../../lab/scenarios/traced-world.ts';
+import { staysDown } from '../../protocols/recovery.ts';
 import { describeChange } from '../../runtimes/check/describe-change.ts';
 import { chosenValues, type Scene } from '../runs/player.ts';
 import type { Moment, NodeMoment, ProcessMoment, PropertyMoment } from '../runs/run.ts';
@@ -21,12 +23,12 @@ export function titleOf(step: TraceStep | undefined, at: number): string {
 
 /** Returns a step's one-line summary, and a detailed list of its effects and state changes. */
 export function describeMoment(
+  title: string,
   step: TraceStep | undefined,
   at: number,
   before: Scene,
   now: Scene,
 ): Pick<Moment, 'sentence' | 'chosen' | 'details'> {
-  const title = titleOf(step, at);
   if (step === undefined || !('process' in step)) return { sentence: title, details: [] };
   const earlier = fieldsOf(before.replay.process(step.process));
   const changes = diff(earlier, fieldsOf(now.replay.process(step.process))).map(describeChange);
@@ -39,8 +41,15 @@ export function describeMoment(
   return { sentence: first === '' ? title : `${title}; ${first}`, chosen: chosenValues.get(step) ?? [], details };
 }
 
-export function nodeMoment(node: NodeId, before: Scene, now: Scene): NodeMoment {
-  const processes = [...now.replay.processes()].filter(([at]) => nodeOf(at) === node);
+export function nodeMoment(
+  node: NodeId,
+  definition: NodeDefinition | undefined,
+  before: Scene,
+  now: Scene,
+): NodeMoment {
+  const processes = staysDown(definition, now.replay.life(node))
+    ? []
+    : [...now.replay.processes()].filter(([at]) => nodeOf(at) === node);
   return {
     node,
     isUp: processes.length > 0,

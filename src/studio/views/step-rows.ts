@@ -4,7 +4,8 @@ import type { Message, Timer } from '../../kernel/process.ts';
 import { UNKNOWN_CAUSE } from '../../kernel/traces/recorded-state.ts';
 import type { ProcessStep, TraceStep } from '../../kernel/traces/trace.ts';
 import type { Run } from '../runs/run.ts';
-import { StepKind } from './timeline.ts';
+import { LOSES_DISK, STAYS_DOWN } from './node-faults.ts';
+import { STARTS, StepKind, startupLength, type Timeline } from './timeline.ts';
 
 /** A row of the step list: one step, or a folded group of consecutive steps. */
 export interface StepRow {
@@ -16,20 +17,17 @@ export interface StepRow {
 /** Minimum number of steps in a folded row. */
 const FOLDED_MIN = 3;
 
-const STARTS: readonly StepKind[] = [StepKind.boot, StepKind.start, StepKind.recover];
-
 /**
  * Returns the rows of the step list, folding the initial startup and runs of local steps of one node, which send and
  * receive no message.
  * @param unfolded  the first steps of the groups that the user has expanded
  */
 export function foldedRows({ timeline }: Pick<Run, 'timeline'>, unfolded: ReadonlySet<number>): readonly StepRow[] {
-  const { count, kind, lane, messages } = timeline;
+  const { count, kind, lane, cause, messages } = timeline;
   const isLocal = kind.map((each) => Number(each !== StepKind.message && each < StepKind.crash));
   for (const step of messages.sentIn) if (step >= 0) isLocal[step] = 0;
   const rows: StepRow[] = [];
-  let started = 0;
-  while (started < count && STARTS.includes(kind[started] as StepKind)) started += 1;
+  const started = startupLength(timeline);
   for (let row = 0; row < count; ) {
     let end = row === 0 && started > 0 ? started : row + 1;
     while (end > started && isLocal[row] === 1 && end < count && isLocal[end] === 1 && lane[end] === lane[row])
@@ -39,7 +37,8 @@ export function foldedRows({ timeline }: Pick<Run, 'timeline'>, unfolded: Readon
     else for (let step = row; step < end; step += 1) rows.push({ at: step + 1, count: 1 });
     row = end;
   }
-  return rows;
+  // Of a node that stays down, the boot stands for the steps that it causes.
+  return rows.filter(({ at }) => kind[at - 1] !== StepKind.staysDown || cause[at - 1] === -1);
 }
 
 type Searched = Pick<Run, 'branch' | 'changes' | 'timeline' | 'titleOf'>;
@@ -48,9 +47,9 @@ const KINDS: Readonly<Record<string, readonly StepKind[]>> = {
   message: [StepKind.message],
   timer: [StepKind.timer],
   start: STARTS,
-  crash: [StepKind.crash],
-  disk: [StepKind.flush],
-  lost: [StepKind.fate],
+  crash: [StepKind.crash, StepKind.staysDown],
+  disk: [StepKind.flush, StepKind.lostDisk],
+  lost: [StepKind.fate, StepKind.lostDisk],
 };
 
 /**
@@ -131,6 +130,17 @@ export interface Brief {
   readonly from: NodeId | null;
   /** The message's fields other than `type`, printed. Empty if the step has no message. */
   readonly contents: string;
+}
+
+const NODE_FAULTS: ReadonlyMap<number | undefined, string> = new Map([
+  [StepKind.staysDown, STAYS_DOWN],
+  [StepKind.lostDisk, LOSES_DISK],
+]);
+
+/** Describes step `at` if it stands for a permanent crash or a lost disk, which the trace alone does not show. */
+export function briefOfFault({ nodes, lane, kind }: Timeline, at: number): Brief | null {
+  const what = NODE_FAULTS.get(kind[at - 1]);
+  return what === undefined ? null : { node: nodes[lane[at - 1] ?? -1] ?? null, what, from: null, contents: '' };
 }
 
 export function briefOf(step: TraceStep): Brief {

@@ -4,6 +4,8 @@ import { keyOf, type SentMessage } from '../../kernel/node.ts';
 import type { Effect, Message } from '../../kernel/process.ts';
 import type { MessageFate, ProcessStep, Trace, TraceStep } from '../../kernel/traces/trace.ts';
 import { stepNumberAt } from '../../lab/scenarios/step-numbers.ts';
+import { staysDown } from '../../protocols/recovery.ts';
+import { type Definitions, diskLossOf } from './node-faults.ts';
 
 /** The kinds of step in a trace. */
 export const StepKind = {
@@ -17,8 +19,13 @@ export const StepKind = {
   /** The network loses, duplicates, delays or corrupts a message. */
   fate: 7,
   note: 8,
+  /** A part of a boot after which the node is still silent. */
+  staysDown: 9,
+  lostDisk: 10,
 } as const;
 export type StepKind = (typeof StepKind)[keyof typeof StepKind];
+
+export const STARTS: readonly StepKind[] = [StepKind.boot, StepKind.start, StepKind.recover];
 
 export const MessageEnd = {
   underWay: 0,
@@ -125,9 +132,47 @@ export function messageOf(
 }
 
 /** Builds the timeline in one pass over the trace, matching each delivery to its send and each step to its cause. */
-export function timelineOf(trace: Trace): Timeline {
+export function timelineOf(trace: Trace, definitions: Definitions = new Map()): Timeline {
   const numbers = new Float64Array(trace.steps.length).map((_, row) => stepNumberAt(trace, row + 1));
-  return { ...new Reader(trace.steps).read(), numbers };
+  const timeline = { ...new Reader(trace.steps).read(), numbers };
+  markNodeFaults(timeline, definitions, diskLossOf(trace.header));
+  return timeline;
+}
+
+/** Changes the kind of the steps that stand for a permanent crash or a lost disk. */
+function markNodeFaults(
+  { nodes, count, lane, kind, type, types }: Timeline,
+  definitions: Definitions,
+  diskLoss: string | undefined,
+): void {
+  const lives = new Map<NodeId, number>();
+  for (let row = 0; row < count; row += 1) {
+    if (kind[row] === StepKind.message && types[type[row] ?? 0] === diskLoss) kind[row] = StepKind.lostDisk;
+    const node = nodes[lane[row] ?? -1];
+    if (node === undefined || !STARTS.includes(kind[row] as StepKind)) continue;
+    const life = (lives.get(node) ?? 0) + Number(kind[row] === StepKind.boot);
+    lives.set(node, life);
+    if (staysDown(definitions.get(node), life)) kind[row] = StepKind.staysDown;
+  }
+}
+
+/** Returns the number of steps in which the nodes first boot. The network may act on their messages in between. */
+export function startupLength({ count, kind, lane, atMs }: Timeline): number {
+  let length = 0;
+  for (let row = 0; row < count; row += 1) {
+    if (STARTS.includes(kind[row] as StepKind)) length = row + 1;
+    else if (lane[row] !== -1 || atMs[row] !== atMs[0]) break;
+  }
+  return length;
+}
+
+/** Whether the node of a lane has crashed within the first `at` steps, and has not returned. */
+export function isDownAt({ lane, kind }: Timeline, at: number, node: number): boolean {
+  for (let row = at - 1; row >= 0; row -= 1) {
+    if (lane[row] !== node) continue;
+    if (kind[row] === StepKind.crash || kind[row] === StepKind.boot) return kind[row] === StepKind.crash;
+  }
+  return false;
 }
 
 interface Sent {

@@ -8,7 +8,7 @@ import { lastStepNumber, positionAfterStep, stepNumberAt } from '../../../lab/sc
 import { drawMap } from '../../diagram/map.ts';
 import type { Run } from '../../runs/run.ts';
 import { rolesIn } from '../../views/roles.ts';
-import { briefOf } from '../../views/step-rows.ts';
+import { type Brief, briefOf, briefOfFault } from '../../views/step-rows.ts';
 import { type Timeline, timelineOf } from '../../views/timeline.ts';
 import { timestampsOf } from '../../views/timestamps.ts';
 import { Diagram } from '../graphics/diagram.ts';
@@ -50,7 +50,9 @@ export function RunDiagram({ run, at }: FigureProps): VNode {
     const { header, steps } = run.branch.trace;
     const past = steps.slice(0, at);
     const isShown = (_: unknown, row: number): boolean => !isQuietStart(past[row]);
-    const timeline = withLanes(timelineOf({ header, steps: past.filter(isShown) }), run.timeline.nodes);
+    // Without the first boots, the steps alone would not show which restarts leave a node down.
+    const kind = run.timeline.kind.slice(0, at).filter(isShown);
+    const timeline = withLanes({ ...timelineOf({ header, steps: past.filter(isShown) }), kind }, run.timeline.nodes);
     const timestamps = timestampsOf({ header, steps: past }, run.system.nodes).filter(isShown);
     const diagram = new Diagram(canvas.current, { onStep: () => {}, onMessage: () => {}, titleOf: () => '' });
     diagram.show(timeline, timeline.count, { timestamps, hidesStrip: true });
@@ -101,14 +103,13 @@ export function Stepper({ run, at }: { readonly run: Run; readonly at: Signal<nu
       <span class="count quiet">${number} of ${last}</span>
     </p>
     <div aria-live="polite">
-      <p class="one-line">${step === undefined ? 'The nodes have started.' : describeStep(step)}</p>
+      <p class="one-line">${step === undefined ? 'The nodes have started.' : describeStep(step, briefOfFault(run.timeline, at.value) ?? briefOf(step))}</p>
       <p class="quiet one-line"><code>${changes.slice(0, CHANGES_MAX).join('; ')}</code></p>
     </div>
   </div>`;
 }
 
-function describeStep(step: TraceStep): VNode {
-  const { node, what, from, contents } = briefOf(step);
+function describeStep(step: TraceStep, { node, what, from, contents }: Brief): VNode {
   if ('message' in step) return html`<b>${step.message.type}</b> from ${from} to ${node} is ${step.type}`;
   if ('process' in step && step.event.type === 'timer') return html`The timer <b>${what}</b> fires at ${node}`;
   if (from === null) return html`${node} <b>${what}</b>`;

@@ -115,7 +115,8 @@ function Corruptions({ session, ways }: { readonly session: Session; readonly wa
 }
 
 /** Returns a button's label. It omits the node, which the group's heading shows. */
-function labelOf(session: Session, { type, name, text, chosen, message }: Choice): string | VNode {
+function labelOf(session: Session, { type, name, text, title, chosen, message }: Choice): string | VNode {
+  if (title !== undefined) return title;
   if (type === 'timer') return name.replace(/^timer:[^:]*:/, '').replace(CHOSEN, '');
   const sent =
     message === null ? null : messageOf(session.branch.value.trace, session.timeline.value, message, session.at.value);
@@ -144,13 +145,15 @@ interface TakeProps {
 }
 
 function Take({ session, choice, label }: TakeProps): VNode {
+  const { title = choice.text } = choice;
+  const sign = choice.title === undefined ? SIGNS[choice.type] : 'crash';
   const point = (message: number | null) => (): void => {
     session.diagram.value?.point(message === null ? null : { type: 'message', message });
   };
-  return html`<button type="button" class=${`take ${choice.type} ${label === null ? 'icon' : ''}`} title=${choice.text}
-    aria-label=${choice.text} onClick=${() => session.take(choice)} onMouseEnter=${point(choice.message)}
+  return html`<button type="button" class=${`take ${choice.type} ${label === null ? 'icon' : ''}`} title=${title}
+    aria-label=${title} onClick=${() => session.take(choice)} onMouseEnter=${point(choice.message)}
     onFocus=${point(choice.message)} onMouseLeave=${point(null)} onBlur=${point(null)}>
-    ${icon(SIGNS[choice.type])}${label !== null && html`<span>${label}</span>`}
+    ${icon(sign)}${label !== null && html`<span>${label}</span>`}
     ${label !== null && choice.chosen.length > 0 && html`<em>chooses ${choice.chosen.join(', ')}</em>`}
   </button>`;
 }

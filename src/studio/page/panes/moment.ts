@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { diff } from '../../../kernel/data/diff.ts';
 import { print } from '../../../kernel/data/print.ts';
 import type { Moment } from '../../runs/run.ts';
-import { briefOf } from '../../views/step-rows.ts';
+import { briefOf, briefOfFault } from '../../views/step-rows.ts';
 import { CommandButton, type Commands } from '../debugger/commands.ts';
 import type { Session } from '../debugger/session.ts';
 
@@ -54,7 +54,7 @@ function Headline({ session, at }: { readonly session: Session; readonly at: num
   }
   const { chosen = [] } = session.moment.value;
   const isStart = step === undefined || session.place.value.step === 0;
-  const { node, what, from, contents } = isStart ? START : briefOf(step);
+  const { node, what, from, contents } = isStart ? START : (briefOfFault(session.timeline.value, at) ?? briefOf(step));
   return html`<p class="headline" aria-hidden="true">${node !== null && html`<b>${node}</b> ${from === null ? '' : 'receives '}`}
     <b>${what}</b>${from !== null && html` from <b>${from}</b>`} <code>${contents}</code>${!isStart && chosen.length > 0 && ` choosing ${chosen.join(', then ')}`}</p>`;
 }

@@ -52,7 +52,7 @@ export function Comparison({ session }: { readonly session: Session }): VNode | 
   const common = session.common.value ?? 0;
   useEffect(() => {
     if (canvas.current === null || other === null) return undefined;
-    const timeline = timelineOf(other.trace);
+    const timeline = timelineOf(other.trace, session.run.system.nodes);
     const drawn = new Diagram(canvas.current, {
       onStep: (at) => session.goTo(at, other),
       onMessage: () => {},

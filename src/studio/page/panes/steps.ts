@@ -5,8 +5,8 @@ import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { TraceStep } from '../../../kernel/traces/trace.ts';
 import { LabRun } from '../../lab/lab-run.ts';
 import { Outline } from '../../lab/outline.ts';
-import type { Branch, Run } from '../../runs/run.ts';
-import { briefOf, filteredRows, foldedRows, type StepRow, writeTitles } from '../../views/step-rows.ts';
+import type { Run } from '../../runs/run.ts';
+import { briefOf, briefOfFault, filteredRows, foldedRows, type StepRow, writeTitles } from '../../views/step-rows.ts';
 import { StepKind } from '../../views/timeline.ts';
 import type { Session } from '../debugger/session.ts';
 import { type IconName, icon } from '../graphics/signs.ts';
@@ -29,6 +29,8 @@ const SIGNS: Readonly<Record<StepKind, IconName>> = {
   [StepKind.flush]: 'disk',
   [StepKind.fate]: 'lose',
   [StepKind.note]: 'cut',
+  [StepKind.staysDown]: 'crash',
+  [StepKind.lostDisk]: 'disk',
 };
 
 function signOf(kind: StepKind, step: TraceStep | undefined): IconName {
@@ -156,7 +158,7 @@ function Row({ row, place, session, outline, isCurrent, isStop, unfold }: RowPro
     <button type="button" tabIndex=${isStop ? 0 : -1} aria-current=${isCurrent ? 'step' : null} title=${count === 1 ? run.titleOf(at) : 'Unfold these steps'} onClick=${go}>
       <span class="number">${timeline.numbers[at - 1]}</span>
       ${count === 1 ? icon(isBroken ? 'crash' : signOf(kind, branch.trace.steps[at - 1])) : icon('next')}
-      ${count === 1 ? briefly(branch, at) : folded(run, row, outline)}
+      ${count === 1 ? briefly(run, at) : folded(run, row, outline)}
     </button>
   </li>`;
 }
@@ -170,9 +172,9 @@ function folded({ timeline: { nodes, lane } }: Run, row: StepRow, outline: Outli
     : html`<b>all</b> <i>start</i>`;
 }
 
-function briefly({ trace }: Branch, at: number): VNode | null {
+function briefly({ branch: { trace }, timeline }: Run, at: number): VNode | null {
   const step = trace.steps[at - 1];
   if (step === undefined) return null;
-  const { node, what, from, contents } = briefOf(step);
+  const { node, what, from, contents } = briefOfFault(timeline, at) ?? briefOf(step);
   return html`<b>${node}</b> <span>${what}</span> ${from !== null && html`<i>from ${from}</i>`} <code>${contents}</code>`;
 }
