@@ -3,9 +3,11 @@
  * traitors among them are the last ones.
  */
 import type { Address, NodeId } from '../../kernel/address.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
 import type { Nodes } from '../entry.ts';
+import { isRestart, stopAt } from '../recovery.ts';
 import { reportingTraffic } from '../send-order.ts';
-import { Commander, Lieutenant, type Order } from './byzantine-generals.ts';
+import { Commander, Crashed, Lieutenant, type Order } from './byzantine-generals.ts';
 import { armyOf } from './nodes.ts';
 
 /**
@@ -31,14 +33,24 @@ export function twoFaced<C extends typeof Commander | typeof Lieutenant>(Base: C
   return reportingTraffic(TwoFaced, Base.name) as unknown as C;
 }
 
+const ReportingCrashed = reportingTraffic(Crashed);
+
+/** A general that crashes stays silent, and so counts as a traitor. The messages to it still take their turn. */
+function untilCrash(general: NodeDefinition): NodeDefinition {
+  return stopAt(isRestart, general, () => new ReportingCrashed());
+}
+
 /** Returns an army in which m - 1 lieutenants are traitors, and so may be the commander and one more lieutenant. */
 export function withTwoFacedTraitors(lieutenants: readonly NodeId[], traitorsMax: number): Nodes {
   const army = armyOf(lieutenants, traitorsMax);
   const loyalCount = lieutenants.length - traitorsMax;
   const MaybeLoyalCommander = twoFaced(Commander, [false, true]);
-  const lieutenant = (name: NodeId, index: number): [NodeId, () => Lieutenant] => {
+  const lieutenant = (name: NodeId, index: number): [NodeId, NodeDefinition] => {
     const General = twoFaced(Lieutenant, index === loyalCount ? [false, true] : [index > loyalCount]);
-    return [name, () => new General(army)];
+    return [name, untilCrash(() => new General(army))];
   };
-  return { commander: () => new MaybeLoyalCommander(army), ...Object.fromEntries(lieutenants.map(lieutenant)) };
+  return {
+    commander: untilCrash(() => new MaybeLoyalCommander(army)),
+    ...Object.fromEntries(lieutenants.map(lieutenant)),
+  };
 }

@@ -56,6 +56,22 @@ test('a check says first that it has not tried a fault whose runs an entry prune
   assert.deepEqual([faultsTried, faultsNotTried.includes('drops'), faultsLeftOut], [{}, true, ['drops']]);
 });
 
+test('a general that crashes counts as a traitor at any size, and its runs are followed to the decision', async () => {
+  const { options } = await loadCheckable('byzantine-generals@5');
+  const decisionWithoutA = (world) =>
+    !('decision' in (world.process('a') ?? {})) &&
+    world.process('b')?.decision === 'attack' &&
+    !world.process('b').heard.has('commander a');
+  const system = { ...options, budgets: { crashes: 1 }, goals: { decisionWithoutA } };
+  const { verdict, scope } = explore(processModel(system));
+  assert.deepEqual([verdict, scope.faultsTried], ['holdsWithinBound', { crashes: 1 }]);
+});
+
+test('the default army says that it leaves out the runs with two faulty generals', async () => {
+  const stdout = await printed('check', 'byzantine-generals', '--faults', 'crashes=2', '--depth', '3');
+  assert.match(stdout, /\nRestricted at this size: Runs in which more than 1 of the generals are faulty/);
+});
+
 test('a simulation states the faults that occurred and its bounds, as text and as JSON', async () => {
   const typed = ['sim', 'examples/lock/busy.ts', '--seeds', '10', '--without', 'crashes'];
   const stdout = await printed(...typed);
