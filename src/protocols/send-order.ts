@@ -3,13 +3,14 @@
  * every other, a large system has far too many orders to try. The search still tries every choice and every timer.
  */
 import type { Address } from '../kernel/address.ts';
+import type { SentMessage } from '../kernel/node.ts';
 import type { AnyProcess, Message, Process, Timer } from '../kernel/process.ts';
 import type { ProcessClass, World } from '../kernel/spec.ts';
 import type { Checked } from './entry.ts';
 
 /** Describes `inSendOrder`, for an instance's `restrictions`. */
 export const IN_SEND_ORDER =
-  'All messages arrive in the order in which they were sent, even on different links. A run is therefore not followed past a lost or duplicated message.';
+  'All messages arrive in the order in which they were sent, even on different links. A run is therefore not followed past a lost or duplicated message, or one that a node misses while it is down.';
 
 /** The messages of one step. */
 interface Traffic {
@@ -17,6 +18,11 @@ interface Traffic {
   readonly receivedFrom: Address | null;
   readonly sentTo: readonly Address[];
 }
+
+/** What the checker reports of a step: its traffic, and then each message to an address at which there is no node. */
+type Observation =
+  | { readonly type: 'output'; readonly at: Address; readonly output: Traffic }
+  | { readonly type: 'departed'; readonly message: SentMessage };
 
 /** The links of the messages in flight, oldest message first, or null once a message has overtaken another. */
 type InFlight = readonly string[] | null;
@@ -70,9 +76,12 @@ export interface SendOrderOptions {
 
 /** Returns the checker's options for a system without inputs and faults, whose senders are all `reportingTraffic`. */
 export function inSendOrder({ silent, prune }: SendOrderOptions = {}): Checked {
-  const next = (inFlight: InFlight, { at, output }: { readonly at: Address; readonly output: Traffic }): InFlight => {
+  const next = (inFlight: InFlight, seen: Observation): InFlight => {
+    if (inFlight === null) return null;
+    if (seen.type === 'departed') return inFlight.filter((link) => link !== `${seen.message.from} ${seen.message.to}`);
+    const { at, output } = seen;
     const { receivedFrom, sentTo } = output;
-    if (inFlight === null || (receivedFrom !== null && inFlight[0] !== `${receivedFrom} ${at}`)) return null;
+    if (receivedFrom !== null && inFlight[0] !== `${receivedFrom} ${at}`) return null;
     const sent = sentTo.filter((to) => !silent?.at.includes(to)).map((to) => `${at} ${to}`);
     return [...inFlight.slice(receivedFrom === null ? 0 : 1), ...sent];
   };
