@@ -3,7 +3,7 @@ import { errorMessage } from '../../kernel/realms.ts';
 import { describeReason } from '../../kernel/spec.ts';
 import { framesOf } from '../../kernel/thrown.ts';
 import { DeclarationError } from './declaration-error.ts';
-import type { Model, Run } from './model.ts';
+import { lastState, type Model, type Run } from './model.ts';
 import type { Options } from './options.ts';
 import type { Cut, Result, Verdict, Violation } from './result.ts';
 import type { Coverage } from './scope.ts';
@@ -147,7 +147,8 @@ export class Findings<S, A> {
     }
     const cuts = [...this.#cuts].map(([by, states]) => ({ by, states }));
     const isComplete = !this.isOver && cuts.every(({ by }) => by === 'bound');
-    const scope = this.#coverage?.scope(isComplete) ?? this.#model.scope;
+    const violating = this.#violations.flatMap((each) => (each.type === 'goal' ? [] : [lastState(each.run)]));
+    const scope = this.#coverage?.scope(isComplete, violating) ?? this.#model.scope;
     return {
       verdict: this.#verdict(),
       violations: this.#violations,

@@ -29,8 +29,11 @@ export interface Scope {
 export interface Coverage<S> {
   /** Takes a state that is not pruned. */
   add(state: S): void;
-  /** @param isComplete  whether the search has reached every state within the model's own bound */
-  scope(isComplete: boolean): Scope;
+  /**
+   * @param isComplete  whether the search has reached every state within the model's own bound
+   * @param violating  the last state of each counterexample. Its faults were tried, whatever is pruned
+   */
+  scope(isComplete: boolean, violating: readonly S[]): Scope;
 }
 
 /** Returns the sentence with which a verdict must begin if it covers fewer faults than were asked for, or else none. */

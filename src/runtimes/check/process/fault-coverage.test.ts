@@ -58,3 +58,14 @@ test('a system without messages has no faults of messages', () => {
   };
   assert.deepEqual(faultsOf(system), [{}, 'drops, duplicates, corruptions']);
 });
+
+test('the faults of a counterexample were tried, even if such runs are otherwise pruned', () => {
+  const isRepeated = (world) => world.process('b').count > 1;
+  const system = { budgets: { duplicates: 1 }, invariants: { once: (world) => (isRepeated(world) ? 'twice' : null) } };
+  assert.deepEqual(faultsOf({ ...system, prunedFaults: ['duplicates'] }), [{ duplicates: 1 }, undefined]);
+
+  const isDown = (world) => world.process('b') === undefined;
+  const invariants = { isUp: (world) => (isDown(world) ? 'down' : null) };
+  const crashing = { budgets: { crashes: 1 }, crashing: ['b'], invariants, prune: isDown };
+  assert.deepEqual(faultsOf(crashing), [{ crashes: 1 }, undefined]);
+});

@@ -39,12 +39,19 @@ export class FaultCoverage implements Coverage<WorldState> {
     }
   }
 
-  scope(isComplete: boolean): Scope {
-    // If a complete search has not used up a budget, no run can, so its verdict holds for the whole budget.
+  scope(isComplete: boolean, violating: readonly WorldState[]): Scope {
+    const first = this.#cache.nodes.length;
     return scopeOf(this.#options, (kind) => {
-      const highest = this.#highest[COUNTER_OF[kind]] as number;
-      return this.#needsNoAction(kind) || (isComplete && highest > 0) ? Number.POSITIVE_INFINITY : highest;
+      const inCounterexamples = violating.map((state) => state[first + COUNTER_OF[kind]] as number);
+      return Math.max(this.#exploredMax(kind, isComplete), ...inCounterexamples);
     });
+  }
+
+  #exploredMax(kind: FaultBudget, isComplete: boolean): number {
+    if (this.#options.prunedFaults?.includes(kind)) return 0;
+    const highest = this.#highest[COUNTER_OF[kind]] as number;
+    // If a complete search has not used up a budget, no run can, so its verdict holds for the whole budget.
+    return this.#needsNoAction(kind) || (isComplete && highest > 0) ? Number.POSITIVE_INFINITY : highest;
   }
 
   /**

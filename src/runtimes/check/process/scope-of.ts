@@ -8,16 +8,17 @@ import type { SystemOptions } from './options.ts';
  */
 export function scopeOf(
   options: SystemOptions,
-  exploredMax: (kind: FaultBudget) => number = () => Number.POSITIVE_INFINITY,
+  exploredMax: (kind: FaultBudget) => number = (kind) =>
+    options.prunedFaults?.includes(kind) ? 0 : Number.POSITIVE_INFINITY,
 ): Scope {
   const nodes = [...options.nodes.keys()];
   const { budgets = {}, inputs = [], network = 'multiset', disk = 'immediate', timely = false } = options;
-  const { crashing = nodes, cuts = nodes.map((node) => [node]), prunedFaults = [] } = options;
+  const { crashing = nodes, cuts = nodes.map((node) => [node]) } = options;
   const requestedMax = (kind: FaultBudget): number =>
     network === 'set' && (kind === 'drops' || kind === 'duplicates') ? Number.POSITIVE_INFINITY : (budgets[kind] ?? 0);
   const maxOf = (kind: FaultBudget): number => {
     if ((kind === 'crashes' && crashing.length === 0) || (kind === 'partitions' && cuts.length === 0)) return 0;
-    return prunedFaults.includes(kind) ? 0 : Math.min(requestedMax(kind), exploredMax(kind));
+    return Math.min(requestedMax(kind), exploredMax(kind));
   };
   const tried = FAULT_BUDGETS.filter((kind) => maxOf(kind) > 0);
   const faultsLeftOut = FAULT_BUDGETS.filter((kind) => maxOf(kind) < requestedMax(kind));
