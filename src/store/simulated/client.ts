@@ -24,7 +24,7 @@ export function connectFrom(
   const grpc = new RemoteBackend(addresses, createEndpoint, timeoutMs, incarnation.clock, user);
   const transport = nativeTransport(incarnation, byAddress);
   const backend = new NativeBackend({ addresses, discover, transport }, grpc, timeoutMs);
-  return new BackedStore(trackWrites(backend, incarnation.track, timeoutMs));
+  return new BackedStore(trackWrites(backend, incarnation.tracker, timeoutMs));
 }
 
 function defaultSettings(members: readonly NodeId[]): ConnectSettings {

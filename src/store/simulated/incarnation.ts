@@ -9,7 +9,7 @@ import type { Clock } from '../client/kv/clock.ts';
 import type { Environment } from '../server/environment.ts';
 import { Connections } from './connection.ts';
 import { type HostedCode, IO, type IoCommand, type IoEvent } from './machine.ts';
-import type { TrackCall } from './points/calls.ts';
+import type { MachineTracker } from './points/calls.ts';
 import { RequestTracker } from './points/requests.ts';
 import type { AnyPacket, Happening } from './run-record.ts';
 
@@ -46,7 +46,7 @@ export class Incarnation implements HostedCode {
    */
   onExternalMessage: (event: Extract<IoEvent, { type: 'external' }>) => void = () => undefined;
   /** Null unless the node's calls are fault points. */
-  track: TrackCall | null = null;
+  tracker: MachineTracker | null = null;
   isCrashed = false;
   /** The sum of the steps of the wall clock. They do not move the monotonic clock. */
   clockStepsMs = 0;
@@ -114,9 +114,9 @@ export class Incarnation implements HostedCode {
   }
 
   /** Makes the node's requests fault points, and the writes of the store clients that are created from now on. */
-  trackCalls(track: TrackCall): void {
-    this.track = track;
-    this.#requests = new RequestTracker(this.host, track);
+  trackCalls(tracker: MachineTracker): void {
+    this.tracker = tracker;
+    this.#requests = new RequestTracker(this.host, tracker.track);
   }
 
   onOutput(_process: string, output: unknown): void {

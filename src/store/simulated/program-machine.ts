@@ -152,8 +152,7 @@ export class ProgramMachine {
     incarnation.onStoreWrite = () => plan.onSend(this.name, 'write');
     const code = this.#code;
     const canCrash = !(code instanceof ProgramMachine);
-    if (calls !== null && this.name !== OBSERVER)
-      incarnation.trackCalls((describe) => calls.track(this.name, canCrash, describe));
+    if (calls !== null && this.name !== OBSERVER) incarnation.trackCalls(calls.forMachine(this.name, canCrash));
     incarnation.program = code instanceof ProgramMachine ? code.program : this.#createProgram(incarnation, count, code);
     return incarnation;
   }

@@ -101,7 +101,7 @@ export interface RunRecord {
   readonly advice?: readonly string[];
   readonly events: readonly RunEvent[];
   /** Null without the option `faultPoints`. */
-  readonly tracked?: Pick<CallTracker, 'calls' | 'lateCount' | 'hasReachedPoint'> | null;
+  readonly tracked?: Pick<CallTracker, 'calls' | 'lateCount' | 'hasReads' | 'hasReachedPoint'> | null;
   /** Null if the run passed. */
   readonly failure: RunFailure | null;
 }

@@ -121,7 +121,7 @@ async function tryPoints(
       `this run has no fault point "${only}": a name holds only for the same code and options, so remove faultPoints.only`,
     );
   }
-  summary.addRun(points, tracked.calls, tracked.lateCount);
+  summary.addRun(points, tracked);
   for (const point of chosen) summary.addTrial(point, await tryOne(point));
 }
 

@@ -52,7 +52,7 @@ export class EmbeddedStores {
     }
     // A write waits for a disk or for other instances, and can time out. A single member in memory has neither.
     const timeoutMs = options.directory === null && own === undefined ? null : TIMEOUT_DEFAULT_MS;
-    return new BackedStore(trackWrites(embedded, incarnation.track, timeoutMs));
+    return new BackedStore(trackWrites(embedded, incarnation.tracker, timeoutMs));
   }
 
   onDiskSpace(machine: NodeId, hasSpace: boolean): void {

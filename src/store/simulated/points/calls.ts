@@ -55,6 +55,12 @@ export interface TrackedCall {
 /** Announces a call of one machine, just before it is sent. */
 export type TrackCall = (describe: () => CallDescription) => TrackedCall;
 
+/** Takes the calls and the reads of one machine. */
+export interface MachineTracker {
+  readonly track: TrackCall;
+  readonly onRead: () => void;
+}
+
 const UNAFFECTED: TrackedCall = { request: 'deliver', onReply: () => 'deliver' };
 
 export class CallTracker implements Disposable {
@@ -62,6 +68,8 @@ export class CallTracker implements Disposable {
   readonly calls: Call[] = [];
   /** Number of calls that were made after the end of the faults. */
   lateCount = 0;
+  /** Whether a program has read the store while faults could strike. Reads get no fault. */
+  hasReads = false;
   /** Whether the run has come to its fault point. */
   hasReachedPoint = false;
   readonly #plan: FaultPlan;
@@ -78,7 +86,16 @@ export class CallTracker implements Disposable {
     if (this.#task instanceof CallOrigins) this.#task[Symbol.dispose]();
   }
 
-  track(machine: NodeId, canCrash: boolean, describe: () => CallDescription): TrackedCall {
+  forMachine(machine: NodeId, canCrash: boolean): MachineTracker {
+    return {
+      track: (describe) => this.#track(machine, canCrash, describe),
+      onRead: () => {
+        this.hasReads ||= this.#plan.phase === 'active';
+      },
+    };
+  }
+
+  #track(machine: NodeId, canCrash: boolean, describe: () => CallDescription): TrackedCall {
     const { phase } = this.#plan;
     if (phase === 'ended') this.lateCount += 1;
     if (phase !== 'active') return UNAFFECTED;

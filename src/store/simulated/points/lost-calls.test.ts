@@ -76,6 +76,14 @@ for (const [opening, members] of [
       assert.deepEqual(results, ['1,11 11', 'unknownOutcome,10 10', '1,unknownOutcome 1']);
     });
 
+    it('has a verdict that names the reads, if the program has read', async (t) => {
+      const write = `await store.put('a', '').catch(() => {});`;
+      const survived = 'simulate: survived a lost call at the only point';
+      assert.equal(await verdictOf(t, { members }, printing(opening, write)), survived);
+      const verdict = await verdictOf(t, { members }, printing(opening, `${write} await store.get('a');`));
+      assert.equal(verdict, `${survived}; reads of the store are not fault points`);
+    });
+
     it("ends at the caller's own timeout", async (t) => {
       const body = `console.log(await store.increment('n', 1, { signal: AbortSignal.timeout(1_500) }).catch(({ name }) => name));`;
       const { results } = await resultsOf(t, { members }, printing(opening, body));
@@ -97,11 +105,14 @@ describe('a lost call', () => {
       "open(':memory:')",
       `await store.put('a', ''); await fetch('http://observer/').catch(() => {});`,
     );
-    const { verdict } = await resultsOf(t, {}, (cluster) => {
+    const served = (cluster) => {
       serve();
       return test(cluster);
-    });
+    };
+    const { verdict } = await resultsOf(t, {}, served);
     assert.equal(verdict, 'simulate: survived a lost call at 1 point; 1 write to a store in memory cannot be lost');
+    const ofReplies = await verdictOf(t, { faultPoints: true, faultKinds: ['drops'] }, served);
+    assert.match(ofReplies, /survived a lost reply at 1 point; 1 write to a store in memory cannot be lost/);
   });
 
   it('is never served over HTTP, also on a connection that is used again', async (t) => {

@@ -61,7 +61,7 @@ for (const [name, members] of [
       const verdict = await verdictOf(t, { members, faultPoints: { lostCalls: true } }, orderOnce(path));
       assert.match(
         verdict,
-        /^simulate: survived a crash at all \d+ points, a lost reply at all \d+ points, and a lost call at all \d+ points$/,
+        /^simulate: survived a crash at all \d+ points, a lost reply at all \d+ points, and a lost call at all \d+ points; reads of the store are not fault points$/,
       );
     });
 

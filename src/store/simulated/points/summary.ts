@@ -1,5 +1,5 @@
 import { counted } from '../../../kernel/text/counted.ts';
-import type { Call, FaultPoint, PointFault } from './calls.ts';
+import type { CallTracker, FaultPoint, PointFault } from './calls.ts';
 import type { PointSettings } from './options.ts';
 
 const FAULT_NAMES: Readonly<Record<PointFault, string>> = {
@@ -12,6 +12,7 @@ const FAULT_NAMES: Readonly<Record<PointFault, string>> = {
 const NO_POINTS =
   "found no fault points: neither the setup nor the test's own calls have any, so put the code under test in start() or run()";
 const NO_LOST_CALLS = 'no call was lost, so an ignored error stays unseen: use faultPoints: { lostCalls: true }';
+const NO_FAILED_READS = 'reads of the store are not fault points';
 
 /** Counts the fault points of a passing test, over all of its seeds. */
 export class PointSummary {
@@ -21,11 +22,15 @@ export class PointSummary {
   #lateCallCount = 0;
   #lateReplyCount = 0;
   #inMemoryCount = 0;
+  #hasReads = false;
   /** Number of runs that ended before their fault could start. */
   #missedCount = 0;
 
-  /** @param lateCount  number of calls after the end of the faults */
-  addRun(found: readonly FaultPoint[], calls: readonly Call[], lateCount: number): void {
+  addRun(
+    found: readonly FaultPoint[],
+    { calls, lateCount, hasReads }: Pick<CallTracker, 'calls' | 'lateCount' | 'hasReads'>,
+  ): void {
+    this.#hasReads ||= hasReads;
     for (const { fault } of found) this.#found.push(FAULT_NAMES[fault]);
     this.#lateCallCount += lateCount;
     this.#lateReplyCount += calls.filter(({ reply }) => reply === 'late').length;
@@ -39,7 +44,8 @@ export class PointSummary {
 
   describe(settings: PointSettings): string {
     const omissions = this.#describeOmissions(settings);
-    if (this.#found.length === 0) return [NO_POINTS, ...omissions].join('; ');
+    const reads = this.#hasReads ? [NO_FAILED_READS] : [];
+    if (this.#found.length === 0) return [NO_POINTS, ...omissions, ...reads].join('; ');
     const isComplete = omissions.length === 0 && this.#survived.length === this.#found.length;
     const shares = [...new Set(Object.values(FAULT_NAMES))].flatMap((name) => {
       const countIn = (names: readonly string[]): number => names.filter((each) => each === name).length;
@@ -47,7 +53,7 @@ export class PointSummary {
       return found === 0 ? [] : `${name} at ${describeShare(countIn(this.#survived), found, isComplete)}`;
     });
     const list = shares.map((share, index) => (index > 0 && index === shares.length - 1 ? `and ${share}` : share));
-    const advice = settings.faults.includes('lostCall') ? [] : [NO_LOST_CALLS];
+    const advice = settings.faults.includes('lostCall') ? reads : [NO_LOST_CALLS];
     return [`survived ${list.join(', ')}`, ...omissions, ...advice].join('; ');
   }
 
@@ -62,7 +68,7 @@ export class PointSummary {
       omissions.push(`${counted(this.#lateCallCount, 'call')} after faultsUntilMs got no fault`);
     if (this.#lateReplyCount > 0)
       omissions.push(`the reply to ${counted(this.#lateReplyCount, 'call')} came after faultsUntilMs and got no fault`);
-    if (this.#inMemoryCount > 0 && faults.includes('lostCall'))
+    if (this.#inMemoryCount > 0 && (faults.includes('lostCall') || faults.includes('lostReply')))
       omissions.push(`${counted(this.#inMemoryCount, 'write')} to a store in memory cannot be lost`);
     return omissions;
   }
