@@ -4,9 +4,12 @@
 // studio needs when it runs from the sources.
 //
 // A script calls this in parentheses. Otherwise its shell would remember where `node` was, and miss the installed one.
+// It then starts its program with `exec`, because npm passes a SIGTERM only to the shell. See `provideExec` for Windows.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 
+const IS_WINDOWS = process.platform === 'win32';
 const STUDIO_PACKAGES = ['preact', '@preact/signals', '@preact/signals-core', 'htm', 'marked', 'rollup'];
 
 const root = new URL('..', import.meta.url);
@@ -22,7 +25,10 @@ const isMissing = ([path, { version, dev, optional }]) =>
   path !== '' && !optional && (isWhole || !dev) && found[path]?.version !== version;
 // `--include=dev` overrides NODE_ENV=production.
 const selection = isWhole ? '--include=dev' : '--omit=dev';
-if (Object.entries(read('package-lock.json').packages).some(isMissing)) npm(['ci', selection]);
+// `npm ci` empties node_modules, and Windows cannot delete a program that is running.
+const isNodeInUse = IS_WINDOWS && process.execPath.startsWith(fileURLToPath(new URL('node_modules', root)));
+const install = isNodeInUse ? ['install', '--no-save'] : ['ci'];
+if (Object.entries(read('package-lock.json').packages).some(isMissing)) npm([...install, selection]);
 
 const { devDependencies } = read('package.json');
 const hasNode = isThere('node_modules/.bin/node');
@@ -32,6 +38,15 @@ if (needsNode || libraries.some((name) => versionOf(name) !== devDependencies[na
   // npm removes the development dependencies that this command does not name, so it names an installed Node again.
   const names = [...(hasNode || needsNode ? ['node'] : []), ...libraries];
   npm(['install', '--no-save', '--save-prod', selection, ...names.map((name) => `${name}@${devDependencies[name]}`)]);
+}
+if (IS_WINDOWS) provideExec();
+
+/** cmd.exe has no `exec`, so this puts a batch file of that name on the scripts' PATH, which runs its arguments. */
+function provideExec() {
+  const file = new URL('node_modules/.bin/exec.cmd', root);
+  if (existsSync(file)) return;
+  mkdirSync(new URL('.', file), { recursive: true });
+  writeFileSync(file, '@%*\r\n');
 }
 
 function versionOf(name) {
@@ -46,7 +61,8 @@ function runsTypeScript(version) {
 
 function npm(typed) {
   console.error(`coterie: installing dependencies (npm ${typed.join(' ')}) ...`);
-  const run = spawnSync('npm', [...typed, '--no-fund', '--no-audit', '--loglevel=error'], {
+  const run = spawnSync(`npm ${typed.join(' ')} --no-fund --no-audit --loglevel=error`, {
+    shell: true, // on Windows, npm is a batch file
     cwd: root,
     // `npm pack --dry-run` passes its flag on, and still has to build.
     env: { ...process.env, npm_config_dry_run: 'false' },
@@ -54,6 +70,7 @@ function npm(typed) {
     stdio: ['ignore', 2, 2],
   });
   if (run.status === 0) return;
+  if (run.status === null) console.error(run.error?.message ?? `npm was killed by ${run.signal}`);
   console.error(`coterie: npm ${typed[0]} failed; fix the error above and run the command again`);
   process.exit(run.status ?? 1);
 }
