@@ -144,7 +144,10 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ...ON_NODE,
     folders: [...LAB, ...PURE_STORE, 'lab', 'runtimes/host', 'store/server', 'store/verification'],
   },
-  'lab/course': { ...ON_NODE, folders: ['kernel', 'runtimes/sim', 'runtimes/check', 'lab', 'lab/histories'] },
+  'lab/course': {
+    ...ON_NODE,
+    folders: ['kernel', 'runtimes/host', 'runtimes/sim', 'runtimes/check', 'lab', 'lab/histories'],
+  },
   'lab/histories': { ...PURE, folders: ['kernel', 'runtimes/check'] },
   'lab/external/child': { ...ON_NODE, folders: ['kernel', 'lab', 'runtimes/host'] },
   lab: { ...PURE, packages: ['@humanwhocodes/momoa'], folders: LAB },

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { connect, op, open } from '../src/exports/coterie.ts';
-import { flagWords, shellLine } from '../src/kernel/text/shell.ts';
+import { flagWords, shellLine } from '../src/runtimes/host/shell/words.ts';
 import { Credentials } from '../src/runtimes/host/tls/credentials.ts';
 import { quoteKey } from '../src/store/admin/errors.ts';
 import { describeKeys } from '../src/store/api/calls/blocker.ts';

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { invocationOf } from '../src/runtimes/host/shell/batch-files.ts';
 import { writePages } from './pages.js';
 
 const SITE = import.meta.dirname;
@@ -84,7 +85,11 @@ function linkCourseToManual() {
 }
 
 function run(program, words) {
-  const { status, error } = spawnSync(program, words, { stdio: ['ignore', 'ignore', 'inherit'] });
+  const invocation = invocationOf([program, ...words]);
+  const { status, error } = spawnSync(invocation.file, invocation.words, {
+    stdio: ['ignore', 'ignore', 'inherit'],
+    windowsVerbatimArguments: invocation.isBatchFile,
+  });
   if (error) throw error;
   if (status !== 0) process.exit(status ?? 1);
 }

@@ -1,8 +1,8 @@
 import { parseArgs } from 'node:util';
 import { KEY_NOT_SHOWN, looksLikeKey, quoteUnlessKey } from '../kernel/text/key-material.ts';
 import { nearest } from '../kernel/text/nearest.ts';
-import { argumentWords, flagWords, shellLine } from '../kernel/text/shell.ts';
 import { splitList } from '../runtimes/host/net/endpoint.ts';
+import { argumentWords, flagWords, shellLine } from '../runtimes/host/shell/words.ts';
 import { type Command, type Flag, UsageError } from './command.ts';
 import { notBoolean, parseBoolean } from './values/boolean.ts';
 import { type DurationRule, parseDuration } from './values/duration.ts';

@@ -2,6 +2,7 @@ import { COMMON_FLAGS } from './arguments.ts';
 import { type Command, EXIT, type ExitCode, type Flag } from './command.ts';
 import type { Section } from './commands/index.ts';
 import { columns } from './output/columns.ts';
+import { adaptExamples } from './output/examples.ts';
 import { programName, resolveDocPaths } from './program-name.ts';
 
 export const EXIT_CODES: readonly (readonly [ExitCode, string])[] = [
@@ -28,7 +29,7 @@ export const VALUE_SYNTAX: readonly string[] = [
 
 export function commandHelp(command: Command): string {
   const flags = flagTable({ ...command.flags, ...(command.hasOwnSyntax ? {} : COMMON_FLAGS) });
-  const notes = resolveDocPaths(command.notes.replaceAll('$0', programName()));
+  const notes = resolveDocPaths(adaptExamples(command.notes).replaceAll('$0', () => programName()));
   return `${command.summary}\n\nUsage: ${usageLine(command)}\n\nFlags:\n${flags}${notes}`;
 }
 

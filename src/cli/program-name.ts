@@ -5,9 +5,10 @@
  * at the end of a message, and the CLI passes the message through `withProgramName`.
  */
 import { existsSync, realpathSync } from 'node:fs';
-import { delimiter, dirname, join, relative, sep } from 'node:path';
+import { basename, delimiter, dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { shellLine } from '../kernel/text/shell.ts';
+import { fileNamesOf } from '../runtimes/host/shell/batch-files.ts';
+import { programWord, shellLine, shellWord } from '../runtimes/host/shell/words.ts';
 import { displayPath } from './output/thrown.ts';
 
 const PACKAGE = fileURLToPath(new URL('../../', import.meta.url));
@@ -26,7 +27,7 @@ export function programName(directory?: string): string {
   const script = process.argv[1] ?? '';
   // Another program, such as a test or the generator of the manual, has imported the CLI.
   if (!isSameFile(script, BIN) && !isSameFile(script, MAIN)) return 'coterie';
-  if (existsSync(LAUNCHER)) return isOnPath('coterie', LAUNCHER) ? 'coterie' : shellLine([LAUNCHER]);
+  if (existsSync(LAUNCHER)) return isOnPath('coterie', LAUNCHER) ? 'coterie' : programWord(LAUNCHER);
 
   const { npm_lifecycle_event: npmScript, INIT_CWD: startedIn = process.cwd() } = process.env;
   if (npmScript !== undefined) {
@@ -36,12 +37,13 @@ export function programName(directory?: string): string {
     if (isSameFile(directories.find((each) => existsSync(join(each, 'package.json'))) ?? '', PACKAGE)) {
       if (npmScript === 'npx') return 'npx coterie';
       // An npm script runs in the checkout's root, so paths that are relative to another directory would break.
-      if (isSameFile(directory ?? process.cwd(), PACKAGE)) return 'npm run -s coterie --';
+      if (isSameFile(directory ?? process.cwd(), PACKAGE)) return shellLine(['npm', 'run', '-s', 'coterie', '--']);
     }
   }
-  if (isOnPath('coterie', BIN)) return 'coterie';
+  if (isOnPath('coterie', BIN) || isShimOnPath()) return 'coterie';
   const entryPoint = isSameFile(script, MAIN) ? MAIN : BIN;
-  return shellLine([isOnPath('node', process.execPath) ? 'node' : process.execPath, entryPoint]);
+  const node = isOnPath('node', process.execPath) ? 'node' : programWord(process.execPath);
+  return `${node} ${shellWord(entryPoint)}`;
 }
 
 /**
@@ -69,14 +71,26 @@ export function resolveDocPaths(text: string): string {
   return text.replaceAll(/\bdocs\/[\w/-]+\.md\b/g, (page) => displayPath(join(PACKAGE, page)));
 }
 
-/** Returns whether the user's shell runs `file` for `name`. That shell lacks the directories that npm adds to PATH. */
+/** Returns whether the user's shell runs `file` for `name`. */
 function isOnPath(name: string, file: string): boolean {
+  return isSameFile(findOnPath(name) ?? '', file);
+}
+
+/** pnpm, and npm on Windows, install a script instead of a link: in `node_modules/.bin`, or beside `node_modules`. */
+function isShimOnPath(): boolean {
+  const shim = findOnPath('coterie');
+  if (shim === undefined) return false;
+  const directory = dirname(shim);
+  return isSameFile(join(directory, basename(directory) === '.bin' ? '..' : 'node_modules', 'coterie'), PACKAGE);
+}
+
+/** The user's shell lacks the directories that npm adds to PATH. */
+function findOnPath(name: string): string | undefined {
   const { PATH = '', npm_lifecycle_event: npmScript } = process.env;
-  const found = PATH.split(delimiter)
+  return PATH.split(delimiter)
     .filter((directory) => npmScript === undefined || !directory.endsWith(`node_modules${sep}.bin`))
-    .map((directory) => join(directory, name))
+    .flatMap((directory) => fileNamesOf(join(directory, name)))
     .find((path) => existsSync(path));
-  return found !== undefined && isSameFile(found, file);
 }
 
 function isSameFile(first: string, second: string): boolean {

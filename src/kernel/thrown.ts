@@ -30,12 +30,23 @@ export function describeFrame(frame: StackFrame, fileName: (file: string) => str
 /** Parses V8's stack text, which has one line per frame: `at Server.onMessage (file:///lock.ts:12:5)`. */
 function parseStack(error: unknown): StackFrame[] {
   const stack = isError(error) ? (error.stack ?? '') : '';
-  return [...stack.matchAll(/^ +at (?:(.*?) \(|async )?((?:\/|\w+:).*):(\d+):(\d+)\)?$/gm)].map(
+  return [...stack.matchAll(/^ +at (?:(.*?) \(|async )?((?:\/|\\\\|\w+:).*):(\d+):(\d+)\)?$/gm)].map(
     ([, name = '', place = '', line, column]) => {
-      const file = place.startsWith('file://') ? decodeURIComponent(place.slice('file://'.length)) : place;
+      const file = place.startsWith('file://') ? pathOf(place) : place;
       return { function: name, file, line: Number(line), column: Number(column) };
     },
   );
+}
+
+/** Converts a file URL. One with a drive letter or a host is from Windows. */
+function pathOf(url: string): string {
+  const path = decodeURIComponent(url.slice('file://'.length));
+  if (/^\/[A-Za-z]:\//.test(path)) return path.slice(1).replaceAll('/', '\\');
+  return path.startsWith('/') ? path : `//${path}`.replaceAll('/', '\\');
+}
+
+function withSlashes(path: string): string {
+  return path.replaceAll('\\', '/');
 }
 
 /**
@@ -43,7 +54,9 @@ function parseStack(error: unknown): StackFrame[] {
  */
 function isOwn({ file }: StackFrame): boolean {
   if (file.startsWith('node:')) return true;
-  return OWN_FOLDERS.some((folder) => file.startsWith(folder)) && !/\.(?:test|fixture|suite)\.\w+$/.test(file);
+  return (
+    OWN_FOLDERS.some((folder) => withSlashes(file).startsWith(folder)) && !/\.(?:test|fixture|suite)\.\w+$/.test(file)
+  );
 }
 
 /** Absolute paths of the folders whose frames are omitted. */
@@ -51,7 +64,7 @@ const OWN_FOLDERS: readonly string[] = ownFolders();
 
 function ownFolders(): string[] {
   const [here] = parseStack(new Error('here'));
-  const root = /^(.*\/)kernel\/[^/]*$/.exec(here?.file ?? '')?.[1];
+  const root = /^(.*\/)kernel\/[^/]*$/.exec(withSlashes(here?.file ?? ''))?.[1];
   return root === undefined
     ? []
     : [

@@ -9,8 +9,8 @@ import { chmodSync, chownSync, existsSync, mkdirSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { install } from '../../scripts/release/shared.ts';
-import { shellLine } from '../../src/kernel/text/shell.ts';
 import { VERSION } from '../../src/kernel/version.ts';
+import { shellLine } from '../../src/runtimes/host/shell/words.ts';
 import { Program } from '../e2e/program.ts';
 import type { ApiServer } from '../etcd-users/api-server.ts';
 import type { Machine, Network } from '../real-nodes/network.ts';

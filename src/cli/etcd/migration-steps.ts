@@ -1,9 +1,9 @@
 /** Refuses to start on etcd's data, and prints the commands that migrate it. */
 import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { flagWords, shellLine } from '../../kernel/text/shell.ts';
 import { IDENTITY_FILE } from '../../runtimes/host/directory/directory.ts';
 import { checkLookAlike } from '../../runtimes/host/directory/look-alike.ts';
+import { flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import { describeMixedData, holdsEtcdData, type Migration } from '../../store/etcd/etcd-data.ts';
 import type { Arguments } from '../arguments.ts';
 import { CommandFailure } from '../command.ts';

@@ -1,6 +1,6 @@
 /** The arguments that the `collection` commands share. */
 import { existsSync, statSync } from 'node:fs';
-import { argumentWords, shellLine } from '../../kernel/text/shell.ts';
+import { argumentWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import { reservedFor } from '../../store/client/recipes/collection/transfer/reserved-keys.ts';
 import type { Namespace } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';

@@ -1,3 +1,4 @@
+import { shellWord } from '../../runtimes/host/shell/words.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Flag, UsageError } from '../command.ts';
 import { SECOND_MS } from '../values/duration.ts';
@@ -24,7 +25,8 @@ export function parseExec(given: Arguments): Exec | null {
     if (other !== undefined) throw new UsageError(`--${other} requires --exec COMMAND`);
     return null;
   }
-  if (command.trim() === '') throw new UsageError("--exec must be a command, such as --exec 'python3 node.py'");
+  if (command.trim() === '')
+    throw new UsageError(`--exec must be a command, such as --exec ${shellWord('python3 node.py')}`);
   return {
     command,
     nodes:

@@ -1,8 +1,8 @@
 import { open } from 'node:fs/promises';
 import { errorMessage } from '../../kernel/realms.ts';
 import { KEY_NOT_SHOWN, looksLikeKey } from '../../kernel/text/key-material.ts';
-import { flagWords, shellWord } from '../../kernel/text/shell.ts';
 import { isAdvertisable, isWildcard } from '../../runtimes/host/net/endpoint.ts';
+import { flagWords, shellWord } from '../../runtimes/host/shell/words.ts';
 import type { RequestReplyOptions } from '../../store/server/request-reply.ts';
 import { advertisedHosts } from '../../store/server/transport/udp/advertised-hosts.ts';
 import type { Arguments } from '../arguments.ts';

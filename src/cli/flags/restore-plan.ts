@@ -1,7 +1,7 @@
 /** Works out from the flags of `restore` which members to create, where, and how to start them. */
 import { join } from 'node:path';
-import { flagWords } from '../../kernel/text/shell.ts';
 import { type Endpoint, formatEndpoint, splitList } from '../../runtimes/host/net/endpoint.ts';
+import { flagWords } from '../../runtimes/host/shell/words.ts';
 import { nodeIdOf } from '../../store/etcd/initial-cluster.ts';
 import type { RestoreOptions } from '../../store/server/maintenance/restore.ts';
 import type { Arguments } from '../arguments.ts';

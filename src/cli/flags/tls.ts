@@ -1,4 +1,4 @@
-import { flagWords, shellWord } from '../../kernel/text/shell.ts';
+import { flagWords, shellWord } from '../../runtimes/host/shell/words.ts';
 import type { TlsOptions } from '../../runtimes/host/tls/certificates.ts';
 import { loadSecurity, type Security } from '../../store/server/security.ts';
 import type { Arguments } from '../arguments.ts';

@@ -1,4 +1,4 @@
-import { flagWords, shellLine } from '../../kernel/text/shell.ts';
+import { flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import type { ConnectOptions } from '../../store/client/connect.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Flag, UsageError } from '../command.ts';

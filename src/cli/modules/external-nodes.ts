@@ -9,6 +9,7 @@ import { externalNode, ProgramError, withRecordedStates } from '../../lab/extern
 import { type Specification, visibilityOf } from '../../lab/external/visibility.ts';
 import type { Protocol } from '../../lab/scenarios/protocol.ts';
 import type { ProcessModelOptions } from '../../runtimes/check/process/options.ts';
+import { shellWord } from '../../runtimes/host/shell/words.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Command, UsageError } from '../command.ts';
 import { type Exec, parseExec } from '../flags/exec.ts';
@@ -120,7 +121,7 @@ export class ExternalNodes {
     }
     if (this.exec === null && declarations.size > 0) {
       throw new UsageError(
-        `${name} has external nodes (${[...declarations.keys()].join(', ')}): name their program with --exec COMMAND, such as --exec 'python3 node.py'`,
+        `${name} has external nodes (${[...declarations.keys()].join(', ')}): name their program with --exec COMMAND, such as --exec ${shellWord('python3 node.py')}`,
       );
     }
     if (this.exec !== null && declarations.size === 0) {

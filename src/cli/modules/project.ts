@@ -8,7 +8,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { argumentWords, flagWords, shellLine } from '../../kernel/text/shell.ts';
+import { argumentWords, flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import { STORE } from '../../store/verification/scenarios/system.ts';
 import { type Flag, UsageError } from '../command.ts';
 import { entryFile } from './catalogue.ts';

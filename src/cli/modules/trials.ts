@@ -99,7 +99,7 @@ function importTraced(subject: string): Promise<Exports> {
 
 /** Returns whether the argument names a built-in scenario: a bare name that is not in the protocol catalogue. */
 export function isBuiltInScenario(given: string): boolean {
-  return !isModule(given) && extname(given) === '' && !given.includes('/');
+  return !isModule(given) && extname(given) === '' && !/[\\/]/.test(given);
 }
 
 /** Returns the file of a built-in scenario. */

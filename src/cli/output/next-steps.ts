@@ -1,4 +1,4 @@
-import { shellWord } from '../../kernel/text/shell.ts';
+import { shellWord } from '../../runtimes/host/shell/words.ts';
 import { DEFAULT_ENDPOINT } from '../flags/store-access.ts';
 import { programName } from '../program-name.ts';
 

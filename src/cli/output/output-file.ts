@@ -1,7 +1,8 @@
 /** Writes long output to a file or to standard output, such that no failure goes unnoticed. */
 import { randomBytes } from 'node:crypto';
-import { open, realpath, rename, rm, stat } from 'node:fs/promises';
+import { open, realpath, rm, stat } from 'node:fs/promises';
 import { errorMessage } from '../../kernel/realms.ts';
+import { rename } from '../../runtimes/host/rename.ts';
 import { CommandFailure } from '../command.ts';
 import type { Terminal } from '../terminal.ts';
 

@@ -1,9 +1,9 @@
-import { argumentWords, flagWords, shellLine } from '../../kernel/text/shell.ts';
 import type { Action } from '../../runtimes/check/process/action.ts';
 import type { WorldState } from '../../runtimes/check/process/layout.ts';
 import type { ProcessModelOptions } from '../../runtimes/check/process/options.ts';
 import type { ProcessModel } from '../../runtimes/check/process/process-model.ts';
 import type { Result } from '../../runtimes/check/result.ts';
+import { argumentWords, flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import { actionsOf, choicesOf } from '../../studio/analysis/search.ts';
 import { startLike } from '../../studio/open.ts';
 import { formatEdits } from '../../studio/run-link.ts';

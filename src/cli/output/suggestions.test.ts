@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { shellLine } from '../../kernel/text/shell.ts';
+import { shellLine } from '../../runtimes/host/shell/words.ts';
 import { CertificateAuthority } from '../../store/admin/certificate-authority.ts';
 import { loadSecurity } from '../../store/server/security.ts';
 import { serveMember } from '../../store/server/served.fixture.ts';

@@ -1,5 +1,5 @@
-import { flagWords, shellLine } from '../../kernel/text/shell.ts';
 import { schemesOf } from '../../runtimes/host/net/endpoint.ts';
+import { flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import type { Suggestions } from '../../store/admin/findings.ts';
 import type { Arguments } from '../arguments.ts';
 import { programName } from '../program-name.ts';
@@ -31,7 +31,7 @@ export class SuggestedCommands implements Suggestions {
     const flags = this.#given.typedWords(names);
     const suffix = flags.length === 0 ? '' : ` ${shellLine(flags)}`;
     // Flags must come before `--`.
-    return `${programName()} ${command.replace(/(?= -- )|$/, () => suffix)}`;
+    return `${programName()} ${command.replace(/(?= (?:--|"--") )|$/, () => suffix)}`;
   }
 
   help(command: string): string {

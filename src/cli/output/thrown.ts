@@ -1,4 +1,4 @@
-import { relative } from 'node:path';
+import { relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { printable } from '../../kernel/text/printable.ts';
 import { describeFrame, framesOf, type StackFrame } from '../../kernel/thrown.ts';
@@ -22,7 +22,7 @@ export function userFrames(error: unknown): readonly StackFrame[] {
   if (error instanceof NodeFailure) return error.frames;
   const frames = framesOf(error);
   const file = frames[0]?.file ?? SOURCES;
-  return file.startsWith(SOURCES) || file.includes('/node_modules/') ? userFrames(error.cause) : frames;
+  return file.startsWith(SOURCES) || file.includes(`${sep}node_modules${sep}`) ? userFrames(error.cause) : frames;
 }
 
 /** Formats stack frames one per line, innermost first, with paths relative to the working directory. */

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { constants } from 'node:os';
+import { invocationOf } from '../../runtimes/host/shell/batch-files.ts';
 import { CommandFailure } from '../command.ts';
 import { endProcessTree, markEnvironment } from './process-tree.ts';
 
@@ -34,10 +35,13 @@ export async function runChild(
   signal.throwIfAborted();
   const isDetached = input !== undefined;
   const marker = randomUUID();
-  const child = spawn(program, typed, {
+  const { file, words, isBatchFile } = invocationOf([program, ...typed]);
+  const child = spawn(file, words, {
     stdio: [isDetached ? 'pipe' : 'inherit', onOutput === undefined ? 'inherit' : 'pipe', 'inherit'],
     env: markEnvironment({ ...originalEnvironment(), ...env }, marker),
-    detached: isDetached,
+    // A detached cmd.exe has no console, so the programs that it starts would each open a window.
+    detached: isDetached && !isBatchFile,
+    windowsVerbatimArguments: isBatchFile,
   });
   child.stdin?.on('error', () => {}); // the child may exit without reading its input
   child.stdin?.end(input);

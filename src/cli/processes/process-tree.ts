@@ -8,6 +8,7 @@
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
+import { taskkill } from '../../runtimes/host/shell/taskkill.ts';
 
 /** Grace period between SIGTERM and SIGKILL. */
 const KILL_GRACE_MS = 5_000;
@@ -41,7 +42,7 @@ export async function endProcessTree(tree: ProcessTree, graceMs: number = KILL_G
   const { pid } = child;
   if (pid === undefined) return;
   if (process.platform === 'win32') {
-    if (isRunning(child)) spawnSync('taskkill', ['/pid', String(pid), '/t', '/f'], { windowsHide: true });
+    taskkill(child);
     return;
   }
   let members = findMembers(tree, await listProcesses(0), []);

@@ -1,8 +1,9 @@
 /** The studio's pages and their code. The package has them ready, and a checkout bundles its sources at first use. */
 import { createHash, randomUUID } from 'node:crypto';
-import { globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { renameSync } from '../../runtimes/host/rename.ts';
 import { CommandFailure } from '../command.ts';
 import { withoutTypes } from '../modules/import-module.ts';
 import { IS_BUILT, readArchive } from './archive.ts';

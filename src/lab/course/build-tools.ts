@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { stripVTControlCharacters } from 'node:util';
 import { printableLines } from '../../kernel/text/printable.ts';
+import { invocationOf } from '../../runtimes/host/shell/batch-files.ts';
 import { LabError, SubmissionError } from './lab.ts';
 
 type Tool = 'go' | 'java' | 'javac' | 'mvn' | 'python' | 'python3';
@@ -48,7 +49,9 @@ export function buildWith(tool: Tool, words: readonly string[], cwd: string): vo
 }
 
 function run(tool: Tool, words: readonly string[], cwd: string): ToolFailure | null {
-  const { error, status, signal, stdout, stderr } = spawnSync(tool, words, {
+  const invocation = invocationOf([tool, ...words], cwd);
+  const { error, status, signal, stdout, stderr } = spawnSync(invocation.file, invocation.words, {
+    windowsVerbatimArguments: invocation.isBatchFile,
     cwd,
     encoding: 'utf8',
     maxBuffer: 1 << 26,

@@ -108,7 +108,7 @@ export function commonText(name: string): string {
 }
 
 function handout(lab: Lab, language: Language, program: string): string {
-  const test = `${program} lab test${language === 'other' ? " --exec 'COMMAND'" : ''}`;
+  const test = `${program} lab test${language === 'other' ? ' --exec "COMMAND"' : ''}`;
   const testing = commonText('testing').replaceAll('$TEST', () => test);
   return [assignmentOf(lab), commonText(language).trimEnd(), testing].join('\n\n');
 }

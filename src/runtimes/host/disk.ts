@@ -7,7 +7,6 @@ import {
   open as openHandle,
   readdir,
   readFile,
-  rename,
   stat,
   statfs,
   unlink,
@@ -16,6 +15,7 @@ import {
 import { dirname, resolve as resolvePath } from 'node:path';
 import { isError as isAnyError } from '../../kernel/realms.ts';
 import { privateMode } from './file-modes.ts';
+import { rename } from './rename.ts';
 
 /** A file whose `write` resolves only once the data is on stable storage. `at` is a byte offset. */
 export interface DurableFile {

@@ -1,10 +1,11 @@
 import 'reflect-metadata';
 import { createPrivateKey, KeyObject, randomBytes, subtle, type webcrypto } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, rename, writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import * as x509 from '@peculiar/x509';
+import { rename } from '../../runtimes/host/rename.ts';
 import { checkIdentity, parsing, readIdentity, readPem, USAGE } from '../../runtimes/host/tls/certificates.ts';
 import { AdminError } from './errors.ts';
 

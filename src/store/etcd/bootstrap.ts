@@ -2,9 +2,9 @@
 import { lookup } from 'node:dns/promises';
 import { setTimeout } from 'node:timers/promises';
 import type { NodeId } from '../../kernel/address.ts';
-import { shellLine } from '../../kernel/text/shell.ts';
 import type { Identity } from '../../runtimes/host/directory/directory.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../runtimes/host/net/endpoint.ts';
+import { shellLine } from '../../runtimes/host/shell/words.ts';
 import type { Credentials } from '../../runtimes/host/tls/credentials.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
 import type { MemberOptions } from '../server/index.ts';

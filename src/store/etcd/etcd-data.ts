@@ -2,10 +2,10 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage } from '../../kernel/realms.ts';
-import { flagWords } from '../../kernel/text/shell.ts';
 import { ownerOf } from '../../runtimes/host/directory/directory.ts';
 import { checkLookAlike } from '../../runtimes/host/directory/look-alike.ts';
 import { isMissing } from '../../runtimes/host/disk.ts';
+import { flagWords } from '../../runtimes/host/shell/words.ts';
 import type { EtcdConfig } from './config.ts';
 import { EtcdMemberError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';

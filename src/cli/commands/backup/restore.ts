@@ -1,6 +1,6 @@
 import { printable } from '../../../kernel/text/printable.ts';
-import { shellLine } from '../../../kernel/text/shell.ts';
 import { schemesOf, splitList } from '../../../runtimes/host/net/endpoint.ts';
+import { shellLine } from '../../../runtimes/host/shell/words.ts';
 import { checkRestoreFile, type RestoreFile } from '../../../store/admin/restore/restore-file.ts';
 import {
   connectDestination,

@@ -1,6 +1,6 @@
 import { printable } from '../../../kernel/text/printable.ts';
-import { flagWords } from '../../../kernel/text/shell.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
+import { flagWords } from '../../../runtimes/host/shell/words.ts';
 import { describeMember } from '../../../store/client/backends/remote.ts';
 import { credentialsFor } from '../../../store/client/connect.ts';
 import { Members } from '../../../store/client/members.ts';

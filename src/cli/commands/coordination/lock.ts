@@ -1,3 +1,4 @@
+import { hasWindowsShell } from '../../../runtimes/host/shell/words.ts';
 import type { Held } from '../../../store/client/recipes/lock/lock.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure } from '../../command.ts';
@@ -7,6 +8,8 @@ import { parseTtlSeconds } from '../../flags/ttl.ts';
 import { reportOutages } from '../../output/outages.ts';
 import { FATAL_SIGNALS, runChild } from '../../processes/child.ts';
 import type { Terminal } from '../../terminal.ts';
+
+const EXAMPLE_COMMAND = hasWindowsShell() ? 'cmd /c echo I am the only one' : "echo 'I am the only one'";
 
 export const lock: Command = {
   name: 'lock',
@@ -29,7 +32,7 @@ transaction with the condition 'if create KEY = TOKEN' writes only while the loc
 
 Example:
 
-  $0 lock nightly -- echo 'I am the only one'
+  $0 lock nightly -- ${EXAMPLE_COMMAND}
 `,
   async run(given, terminal) {
     const ttlSeconds = parseTtlSeconds(given);

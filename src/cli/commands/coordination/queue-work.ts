@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { hasWindowsShell } from '../../../runtimes/host/shell/words.ts';
 import { JobError, NonRetryableError } from '../../../store/client/kv/errors.ts';
 import type { QueueOptions } from '../../../store/client/recipes/queue/queue.ts';
 import { RESULT_BYTES_MAX } from '../../../store/client/recipes/queue/records/job-outcomes.ts';
@@ -15,6 +16,8 @@ import { parseJobValue } from '../../input/job-value.ts';
 import { reportOutages } from '../../output/outages.ts';
 import { FATAL_SIGNALS, runChild } from '../../processes/child.ts';
 import { parseDuration } from '../../values/duration.ts';
+
+const EXAMPLE_COMMAND = hasWindowsShell() ? 'findstr .' : `sh -c 'echo "$COTERIE_JOB_ID: $(cat)"'`;
 
 export const work: Command = {
   name: 'queue work',
@@ -62,7 +65,7 @@ the job goes back to the queue.
 
 Example:
 
-  $0 queue work mail -- sh -c 'echo "$COTERIE_JOB_ID: $(cat)"'
+  $0 queue work mail -- ${EXAMPLE_COMMAND}
 `,
   async run(given, terminal) {
     const shutdownMs = given.duration('shutdown-timeout', { ...TIMEOUT, minMs: 0 });

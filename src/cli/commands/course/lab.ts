@@ -1,8 +1,8 @@
 import { relative, resolve } from 'node:path';
-import { shellLine } from '../../../kernel/text/shell.ts';
 import { LABS } from '../../../lab/course/labs/index.ts';
 import { totalPoints } from '../../../lab/course/score.ts';
 import { createWorkspace, LANGUAGES } from '../../../lab/course/workspace.ts';
+import { shellLine } from '../../../runtimes/host/shell/words.ts';
 import { type Command, UsageError } from '../../command.ts';
 import { isLabModule, loadLab } from '../../course/load-lab.ts';
 import { testSolution } from '../../course/test-solution.ts';
@@ -69,7 +69,7 @@ Example:
     const directory = place ?? lab.name;
     const manifest = { lab: isLabModule(name) ? relative(resolve(directory), resolve(name)) : name, language };
     const files = createWorkspace(directory, lab, manifest, programName(resolve(directory)));
-    const test = `${programName()} lab test ${shellLine([directory])}${language === 'other' ? " --exec 'COMMAND'" : ''}`;
+    const test = `${programName()} lab test ${shellLine([directory])}${language === 'other' ? ' --exec "COMMAND"' : ''}`;
     const text = `created ${directory}: ${files.join(', ')}\n\nREADME.md is the handout. To test your solution: ${test}\n`;
     return printResult(given, terminal, { ...manifest, directory, files }, text);
   },

@@ -1,3 +1,4 @@
+import { hasWindowsShell } from '../../../runtimes/host/shell/words.ts';
 import { isUnbounded } from '../../../store/api/span.ts';
 import type { Txn } from '../../../store/client/kv/operations.ts';
 import type { OperationResult, TxnResult } from '../../../store/client/kv/results.ts';
@@ -10,6 +11,10 @@ import { parseTxn, TXN_SCRIPT_HELP } from '../../input/txn-script.ts';
 import { dataLine } from '../../output/escaped-output.ts';
 import { warnOfBypassedIndexes } from '../../output/index-warnings.ts';
 import { toJsonLine, txnToJson } from '../../output/json.ts';
+
+const EXAMPLE_INPUT = hasWindowsShell()
+  ? 'cmd /c "echo if version lock = 0&echo then put lock me&echo else get lock"'
+  : "printf 'if version lock = 0\\nthen put lock me\\nelse get lock\\n'";
 
 export const txn: Command = {
   name: 'txn',
@@ -24,7 +29,7 @@ it bypasses the indexes of a collection.
 
 Example:
 
-  printf 'if version lock = 0\\nthen put lock me\\nelse get lock\\n' | $0 txn
+  ${EXAMPLE_INPUT} | $0 txn
 `,
   async run(given, terminal) {
     const file = given.text('file');

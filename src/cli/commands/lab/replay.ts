@@ -1,5 +1,4 @@
 import { printable } from '../../../kernel/text/printable.ts';
-import { argumentWords, flagWords, shellLine } from '../../../kernel/text/shell.ts';
 import { recordedNodes } from '../../../kernel/traces/recorded-state.ts';
 import type { ReplayResult } from '../../../kernel/traces/replay.ts';
 import { formatTrace, type Trace, type TraceStep } from '../../../kernel/traces/trace.ts';
@@ -11,6 +10,7 @@ import { nodesInTrace, type Protocol } from '../../../lab/scenarios/protocol.ts'
 import { selectExcerpt } from '../../../lab/scenarios/report.ts';
 import { lastStepNumber, stepNumberAt } from '../../../lab/scenarios/step-numbers.ts';
 import { grouped } from '../../../runtimes/check/counted.ts';
+import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { recordingAt } from '../../../store/verification/recordings/directory.ts';
 import type { RecordedRun } from '../../../store/verification/recordings/recorded-run.ts';
 import { readableStep, withoutValues } from '../../../store/verification/recordings/store-trace.ts';

@@ -1,8 +1,8 @@
 import { formatDuration } from '../../../kernel/duration.ts';
 import { printable } from '../../../kernel/text/printable.ts';
-import { argumentWords, shellLine } from '../../../kernel/text/shell.ts';
 import { MACHINES_MAX } from '../../../lab/scenarios/limits.ts';
 import { grouped } from '../../../runtimes/check/counted.ts';
+import { argumentWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { htmlReport } from '../../../store/verification/year/html-report.ts';
 import { resized, type YearScenario } from '../../../store/verification/year/scenario.ts';
 import type { YearSummary } from '../../../store/verification/year/summary.ts';

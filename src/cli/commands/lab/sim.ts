@@ -1,5 +1,4 @@
 import { printable } from '../../../kernel/text/printable.ts';
-import { shellLine } from '../../../kernel/text/shell.ts';
 import { formatTrace, type Trace } from '../../../kernel/traces/trace.ts';
 import { THROWN } from '../../../lab/scenarios/causal-past.ts';
 import { describeTrace, formatStep } from '../../../lab/scenarios/describe-trace.ts';
@@ -9,6 +8,7 @@ import { neverReached, runSeeds, type SeedTotals } from '../../../lab/scenarios/
 import { type FailingPlan, shrink } from '../../../lab/scenarios/shrink.ts';
 import type { Failure, Plan, Trial } from '../../../lab/scenarios/trial.ts';
 import { grouped } from '../../../runtimes/check/counted.ts';
+import { shellLine } from '../../../runtimes/host/shell/words.ts';
 import { ALL_FAULT_KINDS } from '../../../runtimes/sim/swarm.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, type ExitCode } from '../../command.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { printable } from '../../../kernel/text/printable.ts';
-import { flagWords, shellLine } from '../../../kernel/text/shell.ts';
 import { type Endpoint, formatEndpoint, isWildcard, schemesOf } from '../../../runtimes/host/net/endpoint.ts';
+import { flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { addressTowards, freeClientPort, storedLocalAddress } from '../../../store/admin/local-address.ts';
 import { checkPort } from '../../../store/admin/ports.ts';
 import { WITHOUT_TLS } from '../../../store/api/security/options.ts';

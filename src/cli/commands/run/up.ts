@@ -2,7 +2,7 @@ import { extname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
-import { flagWords, shellLine } from '../../../kernel/text/shell.ts';
+import { flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { LocalCluster } from '../../../store/admin/local-cluster.ts';
 import {
   LOCAL_HOST,

@@ -1,5 +1,5 @@
 import { printable } from '../../../kernel/text/printable.ts';
-import { argumentWords, flagWords, shellLine } from '../../../kernel/text/shell.ts';
+import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { authService, type Permission, PermissionType } from '../../../store/api/auth_pb.ts';
 import type { Method } from '../../../store/api/codec.ts';
 import { isUnbounded } from '../../../store/api/span.ts';

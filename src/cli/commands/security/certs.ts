@@ -1,5 +1,5 @@
-import { flagWords, shellLine } from '../../../kernel/text/shell.ts';
 import { isAdvertisable, splitList } from '../../../runtimes/host/net/endpoint.ts';
+import { flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, UsageError } from '../../command.ts';
 import { bareHost } from '../../flags/host-port.ts';

@@ -1,6 +1,6 @@
 import { formatBytes } from '../../../kernel/size.ts';
 import { printable } from '../../../kernel/text/printable.ts';
-import { argumentWords, shellLine } from '../../../kernel/text/shell.ts';
+import { argumentWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import type { Overview } from '../../../store/sharding/placement/messages.ts';
 import { type Command, CommandFailure } from '../../command.ts';
 import { withShards } from '../../flags/shards-access.ts';

@@ -1,5 +1,5 @@
 import { printable } from '../../../kernel/text/printable.ts';
-import { flagWords, shellLine } from '../../../kernel/text/shell.ts';
+import { flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { AdminError } from '../../../store/admin/errors.ts';
 import { type Confirmation, confirmationOf, findDifferences } from '../../../store/admin/recovery/confirmation.ts';
 import {

@@ -1,4 +1,6 @@
-import { type ChildProcess, type StdioOptions, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
+import { invocationOf } from '../../../runtimes/host/shell/batch-files.ts';
+import { taskkill } from '../../../runtimes/host/shell/taskkill.ts';
 import type { ChildPipes, Launch } from './messages.ts';
 
 const IS_WINDOWS = process.platform === 'win32';
@@ -16,10 +18,20 @@ export interface ProcessGroup {
  * the end of a pipe from this process, and then kills the group. On Windows, Node's job object has that effect.
  */
 export function spawnGroup({ command, cwd, env }: Launch, pipes: ChildPipes | null): ProcessGroup {
-  const [file = '', ...words] = typeof command === 'string' ? [command] : command;
   const shell = typeof command === 'string';
+  const { file, words, isBatchFile } = shell
+    ? { file: command, words: [], isBatchFile: false }
+    : invocationOf(command, cwd);
   const stdio = [pipes?.stdin ?? 'pipe', pipes?.stdout ?? 'pipe', 'pipe'] satisfies StdioOptions;
-  const leader = spawn(file, words, { cwd, env, shell, stdio, detached: !IS_WINDOWS, windowsHide: true });
+  const leader = spawn(file, words, {
+    cwd,
+    env,
+    shell,
+    stdio,
+    detached: !IS_WINDOWS,
+    windowsHide: true,
+    windowsVerbatimArguments: isBatchFile,
+  });
   const { pid } = leader;
   if (pid === undefined) return { leader, kill: () => {} };
   const watcher = IS_WINDOWS
@@ -36,9 +48,8 @@ export function spawnGroup({ command, cwd, env }: Launch, pipes: ChildPipes | nu
     // Until a failed spawn has been reported, `kill` would use an uninitialized pid.
     if (watcher?.pid !== undefined) watcher.kill('SIGKILL');
     try {
-      if (!IS_WINDOWS) process.kill(-pid, 'SIGKILL');
-      else if (leader.exitCode === null)
-        spawnSync('taskkill', ['/pid', String(pid), '/t', '/f'], { windowsHide: true });
+      if (IS_WINDOWS) taskkill(leader);
+      else process.kill(-pid, 'SIGKILL');
     } catch {
       // The group is already empty.
     }

@@ -5,10 +5,11 @@
  *   3. The old files move to `format-2/`, and the new ones into place, the identity last. This step can be repeated.
  */
 import { existsSync } from 'node:fs';
-import { readFile, rename, rm } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { makeDirectory, replaceDurably, syncDirectory } from '../../../runtimes/host/disk.ts';
+import { rename } from '../../../runtimes/host/rename.ts';
 
 export const IDENTITY = 'identity.json';
 export const ORIGINAL = 'format-2';

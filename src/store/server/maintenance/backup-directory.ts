@@ -1,6 +1,6 @@
 /** Backups to a path: to a file, or periodically into a directory. */
 import { mkdir, stat } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join, resolve, sep } from 'node:path';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { sleep } from '../../../runtimes/host/time.ts';
 import { type Backup, explainFileError } from './backup-file.ts';
@@ -19,7 +19,7 @@ export interface BackupLocation {
 export async function prepareLocation(path: string, isDirectory: boolean): Promise<BackupLocation | null> {
   if (STREAM_LINK.test(resolve(path))) return null;
   const found = await stat(path).catch(() => null);
-  if (!(isDirectory || path.endsWith('/') || found?.isDirectory()))
+  if (!(isDirectory || path.endsWith('/') || path.endsWith(sep) || found?.isDirectory()))
     return found === null || found.isFile() ? { path, isDirectory: false } : null;
   await mkdir(path, { recursive: true, mode: 0o700 }).catch((error) => {
     const remedy = found?.isFile()

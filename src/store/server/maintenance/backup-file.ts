@@ -8,7 +8,7 @@
  */
 
 import { createHash, randomBytes } from 'node:crypto';
-import { type FileHandle, open, rename, rm, writeFile } from 'node:fs/promises';
+import { type FileHandle, open, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { CodecError } from '../../../kernel/data/codec.ts';
 import { decode } from '../../../kernel/data/decode.ts';
@@ -19,6 +19,7 @@ import { isError } from '../../../kernel/realms.ts';
 import { FORMAT, FORMAT_0_2, FORMAT_0_4 } from '../../../runtimes/host/directory/format.ts';
 import { syncDirectory } from '../../../runtimes/host/disk.ts';
 import { bytesAt } from '../../../runtimes/host/read-at.ts';
+import { rename } from '../../../runtimes/host/rename.ts';
 import type { Page } from '../../machine/portable-state.ts';
 import { pageV6 } from '../../sharding/formats/requests.ts';
 import type { Member } from '../api.ts';

@@ -2,9 +2,10 @@
  * Keeps the samples of a `Retention` in the data directory. Without them, a process that lives shorter than its
  * retention period would never compact. The file is only a hint: if it is lost or damaged, compaction happens later.
  */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { count, finite, list, oneOf, record } from '../../../kernel/data/schema.ts';
+import { renameSync } from '../../../runtimes/host/rename.ts';
 import type { Sample } from './retention.ts';
 
 export interface SavedSamples {

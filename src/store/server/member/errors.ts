@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../kernel/address.ts';
-import { shellLine } from '../../../kernel/text/shell.ts';
+import { shellLine } from '../../../runtimes/host/shell/words.ts';
 
 /**
  * This member has lost data: a peer remembers it having more than it has now. The member may have forgotten its Paxos

@@ -1,7 +1,7 @@
 /** Explains a failed run: checks that it repeats, shrinks its faults, and lists what the machines did. */
 import { resolve } from 'node:path';
 import { printable } from '../../../kernel/text/printable.ts';
-import { shellWord } from '../../../kernel/text/shell.ts';
+import { shellWord } from '../../../runtimes/host/shell/words.ts';
 import type { PlannedFault, RunRecord } from '../run-record.ts';
 import { firstDifference } from './difference.ts';
 import { type DescribedFault, describeFaults } from './faults.ts';

@@ -3,7 +3,7 @@
  * and the messages are those that programs see, such as HTTP requests, and not the packets that carried them.
  */
 import { createHash, randomUUID } from 'node:crypto';
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { address, type NodeId } from '../../../kernel/address.ts';
@@ -12,6 +12,7 @@ import { printable } from '../../../kernel/text/printable.ts';
 import { UNKNOWN_CAUSE } from '../../../kernel/traces/recorded-state.ts';
 import { formatLine, formatTrace, type StateUpdate, type Trace, type TraceStep } from '../../../kernel/traces/trace.ts';
 import { VERSION } from '../../../kernel/version.ts';
+import { rename } from '../../../runtimes/host/rename.ts';
 import type { DirectedLink } from '../../../runtimes/sim/faults.ts';
 import type { RunEvent, RunRecord } from '../run-record.ts';
 import { type DescribedFault, describeFaults } from './faults.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { it } from 'node:test';
-import { printable } from './printable.ts';
-import { argumentWords, flagWords, shellLine, shellWord } from './shell.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+import { argumentWords, flagWords, shellLine, shellWord } from './words.ts';
 
 function readBack(shell: string, words: readonly string[]): string[] {
   const line = shellLine(words);

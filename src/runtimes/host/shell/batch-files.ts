@@ -1,0 +1,51 @@
+/** On Windows, programs such as npm and Maven are batch files, which Node neither finds nor starts without cmd.exe. */
+import { existsSync } from 'node:fs';
+import { delimiter, join, resolve } from 'node:path';
+import { doubleQuoted } from './words.ts';
+
+/** In the order in which cmd.exe tries them by default. */
+const EXTENSIONS = ['.com', '.exe', '.bat', '.cmd'];
+/** cmd.exe has no escape for `%` inside quotes. This adds an empty substring of `%cd%`, so no variable's name follows. */
+const LITERAL_PERCENT = '%%cd:~,%';
+
+interface Invocation {
+  readonly file: string;
+  readonly words: readonly string[];
+  /** If true, `words` are already quoted, and `spawn` needs `windowsVerbatimArguments`. */
+  readonly isBatchFile: boolean;
+}
+
+/** Returns what to pass to `spawn`, so that the program receives these arguments. */
+export function invocationOf([program = '', ...words]: readonly string[], cwd = '.'): Invocation {
+  const found = process.platform === 'win32' ? findProgram(program, cwd) : undefined;
+  if (found === undefined || !/\.(?:bat|cmd)$/i.test(found)) return { file: program, words, isBatchFile: false };
+  if (words.some((word) => /[\r\n]/.test(word)))
+    throw new RangeError(
+      `the batch file "${found}" cannot take an argument with a line break: pass the text in a file`,
+    );
+  const line = [found, ...words].map(batchWord).join(' ');
+  return {
+    file: process.env['ComSpec'] ?? 'cmd.exe',
+    words: ['/d', '/e:on', '/v:off', '/s', '/c', `"${line}"`],
+    isBatchFile: true,
+  };
+}
+
+/** Returns the names of the files that a shell on this system would run for a command. */
+export function fileNamesOf(program: string): string[] {
+  const hasExtension = EXTENSIONS.some((extension) => program.toLowerCase().endsWith(extension));
+  return process.platform !== 'win32' || hasExtension ? [program] : EXTENSIONS.map((extension) => program + extension);
+}
+
+/** A bare name is not looked up in `cwd`, where a student's submission could have its own `mvn.cmd`. */
+function findProgram(program: string, cwd: string): string | undefined {
+  const directories = (process.env['PATH'] ?? '').replaceAll('"', '').split(delimiter);
+  const paths = /[\\/]/.test(program)
+    ? [resolve(cwd, program)]
+    : directories.filter((directory) => directory !== '').map((directory) => join(resolve(directory), program));
+  return paths.flatMap(fileNamesOf).find((path) => existsSync(path));
+}
+
+function batchWord(word: string): string {
+  return /^[\w./:\\@+-]+$/.test(word) ? word : doubleQuoted(word).replaceAll('%', LITERAL_PERCENT);
+}

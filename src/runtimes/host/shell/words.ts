@@ -1,0 +1,73 @@
+/** Quotes and arranges the command lines that error messages suggest, so that they can be pasted into the user's shell. */
+
+import { BYTES_PER_UNIT_MAX, writeText } from '../../../kernel/data/text.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+
+const PEM_PRIVATE_KEY = /-----BEGIN [\w ]*PRIVATE KEY-----/;
+
+/** Returns whether commands are typed into PowerShell or cmd.exe. Git Bash, a POSIX shell, sets MSYSTEM. */
+export function hasWindowsShell(): boolean {
+  return process.platform === 'win32' && !process.env['MSYSTEM'];
+}
+
+/**
+ * Quotes a word if a shell would otherwise change it. The result contains no control character. An inline private key
+ * becomes the placeholder FILE, because suggested commands end up in logs.
+ */
+export function shellWord(word: string): string {
+  if (PEM_PRIVATE_KEY.test(word)) return word.replace(/^(--[\w-]+=)?.*/s, '$1FILE');
+  return hasWindowsShell() ? windowsWord(word) : posixWord(word);
+}
+
+/** Quotes the path that starts a command. PowerShell takes a line that starts with a quote for a string. */
+export function programWord(path: string): string {
+  return hasWindowsShell() ? path.replace(/[^\\/]+/g, windowsWord) : posixWord(path);
+}
+
+export function shellLine(words: readonly string[]): string {
+  return words.map(shellWord).join(' ');
+}
+
+/** Returns a flag with its value. A value that starts with a dash is joined with `=`, or it would be read as a flag. */
+export function flagWords(flag: string, value: string): string[] {
+  return value.startsWith('-') ? [`--${flag}=${value}`] : [`--${flag}`, value];
+}
+
+/** Orders a command's arguments and flags. If an argument starts with a dash, the arguments go last, after `--`. */
+export function argumentWords(positionals: readonly string[], flags: readonly string[] = []): string[] {
+  return positionals.some((word) => /^-./s.test(word)) ? [...flags, '--', ...positionals] : [...positionals, ...flags];
+}
+
+/** Quotes a word for the C runtime of Windows, in which backslashes are special only before a quote. */
+export function doubleQuoted(word: string): string {
+  const escaped = word.replace(/(?<!\\)\\+(?="|$)/g, '$&$&').replaceAll('"', '""');
+  return `"${escaped}"`;
+}
+
+/**
+ * A program cannot tell PowerShell from cmd.exe, so this uses double quotes, which both know. Where the two differ, it
+ * follows PowerShell. That shell would also split a bare `a,b` or `-a.b`, and drop `--`, on the way through npm's shims.
+ */
+function windowsWord(word: string): string {
+  if (/^[\w./:+-][\w./:=@+-]*$/.test(word) && !/^--$|^-\w.*[.:]/.test(word)) return word;
+  return doubleQuoted(word)
+    .replace(/[$`“”„]/g, '`$&')
+    .replace(/[^ -~]/gu, (each) => (printable(each) === each ? each : `$([char]${each.charCodeAt(0)})`));
+}
+
+function posixWord(word: string): string {
+  if (/^[\w./:,@%+-][\w./:=,@%+-]*$/.test(word)) return word;
+  if (printable(word) === word) return `'${word.replaceAll("'", "'\\''")}'`;
+  // Write control characters with "$(printf …)", which every sh supports. That form drops a trailing newline, so a word
+  // that ends in one uses the less portable $'…'.
+  return word.endsWith('\n') ? `$'${withOctalEscapes(word)}'` : `"$(printf '${withOctalEscapes(word)}')"`;
+}
+
+/** Also escapes what is special to printf (`%`, a leading `-`) and to history expansion (`!`). */
+function withOctalEscapes(word: string): string {
+  return word.replace(/^-|[^ -~]|['\\%!]/gu, (character) => {
+    const bytes = new Uint8Array(BYTES_PER_UNIT_MAX * character.length);
+    const used = bytes.subarray(0, writeText(character, bytes, 0));
+    return Array.from(used, (byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
+  });
+}
