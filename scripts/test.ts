@@ -1,7 +1,8 @@
 /** `npm test`: runs groups of test files in a pool of processes, so that some compute while others wait. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { globSync } from 'node:fs';
+import { globSync, realpathSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
@@ -134,6 +135,8 @@ async function runStaticChecks(): Promise<void> {
 
 function prepareEnvironment({ files, isQuickRun }: Plan): void {
   const resolver = join(import.meta.dirname, '../test/resolve-sources.cjs');
+  // Tests compare paths. The temporary folder is behind a link on macOS, and may have a short (8.3) name on Windows.
+  process.env[process.platform === 'win32' ? 'TEMP' : 'TMPDIR'] = realpathSync.native(tmpdir());
   process.env['NODE_COMPILE_CACHE'] = COMPILE_CACHE;
   process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} --require ${JSON.stringify(resolver)}`;
   // The quick run starts few processes, and filling the cache would delay its first result.

@@ -473,6 +473,8 @@ const EXEMPT_FROM_SIMULATION = [
   // A `Store` can neither enable authentication nor take a backup, so their I/O never runs.
   'src/store/server/services/auth/passwords.ts',
   'src/store/server/maintenance/backup-file.ts',
+  // The report saves a trace with it.
+  'src/runtimes/host/rename.ts',
   // A member only formats addresses with it.
   'src/runtimes/host/net/endpoint.ts',
 ];

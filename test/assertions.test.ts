@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { globSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { withoutText } from '../src/lab/source-text.ts';
+import { globPaths } from './glob.ts';
 
 /** Matches what follows the first argument if it names no error: nothing, a message, or the class of all errors. */
 const NO_MATCHER = /^(,\s*)?(\)|['"`]|Error\s*[,)])/;
@@ -24,7 +25,7 @@ function endOfArgument(code: string, start: number): number {
 }
 
 test('every call of throws or rejects says which error it expects', () => {
-  const files = globSync(['src/**/*.{test,suite,fixture}.ts', 'test/**/*.ts'], { exclude: ['**/node_modules'] });
+  const files = globPaths(['src/**/*.{test,suite,fixture}.ts', 'test/**/*.ts'], { exclude: ['**/node_modules'] });
   assert.ok(files.includes('test/assertions.test.ts'));
   const found = files.flatMap((file) =>
     linesAcceptingAnyError(readFileSync(file, 'utf8')).map((line) => `${file}:${line}`),

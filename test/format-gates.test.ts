@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
-import { globSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FIRST_FORMAT } from '../src/kernel/format-gates.ts';
 import { withoutText } from '../src/lab/source-text.ts';
 import { OPENED_FORMATS } from '../src/runtimes/host/directory/format.ts';
+import { globPaths } from './glob.ts';
 
 const SOURCES = join(import.meta.dirname, '../src');
-const code = globSync('**/*.ts', { cwd: SOURCES, exclude: ['**/*.{test,suite,fixture}.ts'] })
+const code = globPaths('**/*.ts', { cwd: SOURCES, exclude: ['**/*.{test,suite,fixture}.ts'] })
   .sort()
   .map((path) => [path, readFileSync(join(SOURCES, path), 'utf8')])
   .flatMap(([path, source]) => (/format/i.test(source) ? [[path, withoutText(source)]] : []));

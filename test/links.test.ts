@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { existsSync, globSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { globPaths } from './glob.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 const read = (path) => readFileSync(join(ROOT, path), 'utf8');
@@ -25,7 +26,7 @@ function isDead(path, anchor) {
 
 test('every link in the docs leads to a file, and to a heading in it', () => {
   const dead = [];
-  for (const page of globSync(['*.md', 'docs/**/*.md'], { cwd: ROOT })) {
+  for (const page of globPaths(['*.md', 'docs/**/*.md'], { cwd: ROOT })) {
     for (const [link, path, anchor] of withoutCode(read(page)).matchAll(/\]\((?!https?:)([\w./-]*)(?:#([\w-]+))?\)/g)) {
       if (isDead(path === '' ? page : join(dirname(page), path), anchor)) dead.push(`${page}: ${link}`);
     }
@@ -35,7 +36,7 @@ test('every link in the docs leads to a file, and to a heading in it', () => {
 
 test('the index, which is the sidebar of the site, lists every page of the manual', () => {
   const index = read('docs/README.md');
-  const pages = globSync('*/**/*.md', { cwd: join(ROOT, 'docs'), exclude: ['internals/**'] });
+  const pages = globPaths('*/**/*.md', { cwd: join(ROOT, 'docs'), exclude: ['internals/**'] });
   const unlisted = pages.filter((page) => !index.includes(`](${page})`));
   assert.deepEqual(unlisted, [], `add to docs/README.md: ${unlisted.join(', ')}`);
 });
@@ -43,7 +44,7 @@ test('the index, which is the sidebar of the site, lists every page of the manua
 test('every page that the sources name exists', () => {
   const dead = [];
   const sources = ['{src,examples,bench,scripts}/**/*.{ts,js}', 'deploy/**/*.{yaml,yml,json,service,conf,txt}'];
-  for (const file of globSync(sources, { cwd: ROOT, exclude: ['**/node_modules'] })) {
+  for (const file of globPaths(sources, { cwd: ROOT, exclude: ['**/node_modules'] })) {
     for (const [name, path, anchor] of read(file).matchAll(/\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)) {
       if (isDead(path, anchor)) dead.push(`${file}: ${name}`);
     }
@@ -53,7 +54,7 @@ test('every page that the sources name exists', () => {
 
 test('every source file that the docs name exists', () => {
   const dead = [];
-  for (const page of globSync(['*.md', 'docs/**/*.md'], { cwd: ROOT })) {
+  for (const page of globPaths(['*.md', 'docs/**/*.md'], { cwd: ROOT })) {
     for (const [, path] of read(page).matchAll(
       /`((?:src|test|bench|docs|examples|store|runtimes|protocols)\/[\w./-]+(?:\.ts|\.md|\/))`/g,
     )) {

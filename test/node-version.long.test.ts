@@ -69,6 +69,14 @@ it('what is missing is installed: all to test, little to run, and Node itself wh
   }
 });
 
+it('the npm scripts use no syntax that cmd.exe lacks, and `exec` only after the step that provides it', () => {
+  const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  for (const script of Object.values(scripts)) {
+    const rest = script.replace(/^\(node scripts\/ensure-installed\.js[ \w]*\) && exec /, '').replace(/".*?"/g, '');
+    assert.doesNotMatch(rest, /\bexec\b|[';$]|(?:^|&& )\w+=/);
+  }
+});
+
 /** Notes what it is asked for, and leaves the marks of it. */
 const PRETENDED_NPM = `#!${process.execPath}
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -2,6 +2,7 @@
 import { existsSync, globSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { fileNamesOf } from '../src/runtimes/host/shell/batch-files.ts';
 
 const DIRECTORIES = [
   fileURLToPath(new URL('../.tmp/kubernetes/bin', import.meta.url)),
@@ -33,7 +34,9 @@ const DEBIAN_PACKAGES: Readonly<Record<string, string>> = {
 
 /** Returns the path of a program, or null if it is not installed. */
 export function findTool(name: string): string | null {
-  return DIRECTORIES.map((directory) => join(directory, name)).find((path) => existsSync(path)) ?? null;
+  return (
+    DIRECTORIES.flatMap((directory) => fileNamesOf(join(directory, name))).find((path) => existsSync(path)) ?? null
+  );
 }
 
 /** Returns the path of a program that `skipWithout` has found. */
@@ -63,4 +66,9 @@ export function skipWithout(...names: readonly string[]): string | false {
 export function skipWithoutClients(): string | false {
   const isInstalled = existsSync(new URL('clients/node_modules/.package-lock.json', import.meta.url));
   return skipUnless(isInstalled, 'needs third-party clients: npm ci --prefix test/clients --ignore-scripts');
+}
+
+/** Returns the `skip` option of a test that needs what Windows lacks: `sh`, signals, file modes, links or odd file names. */
+export function skipWithoutPosix(): string | false {
+  return process.platform === 'win32' && 'needs a POSIX system: use WSL';
 }

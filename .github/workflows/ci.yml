@@ -57,3 +57,42 @@ jobs:
       - run: .ci/run "$PART"
         env:
           PART: ${{ matrix.part }}
+
+  # The README's commands on other systems: the install from git with the smoke test, npm start and npm test.
+  systems:
+    name: ${{ matrix.system }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { system: macOS, runner: macos-latest }
+          - { system: Windows, runner: windows-latest }
+          - { system: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm start "--" --help
+      - run: npm run test:smoke
+      - run: npm test
+        if: ${{ !cancelled() }}
+
+  alpine:
+    name: Alpine
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    container:
+      image: node:24-alpine
+      options: --init
+    steps:
+      - run: apk add --no-cache bash coreutils git
+      - uses: actions/checkout@v4
+      - name: Let npm clone the checkout
+        run: git config --global --add safe.directory '*'
+      - run: npm start -- --help
+      - run: npm run test:smoke
+      - run: npm test
+        if: ${{ !cancelled() }}

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { describe, it } from 'node:test';
+import { shellWord } from '../runtimes/host/shell/words.ts';
 import { localNodes } from '../store/admin/local-member.ts';
 import { parse } from './arguments.ts';
 import { get } from './commands/keys/get.ts';
@@ -22,11 +23,11 @@ describe('where a command finds the store', () => {
   it('is named in what to type next, all members of it, where it is not the default', () => {
     const usual = nextSteps(['127.0.0.1:2379', '127.0.0.1:12379'], null);
     assert.match(usual, /coterie get greeting\n/);
-    assert.match(usual, /--endpoints 127.0.0.1:2379,127.0.0.1:12379 get/);
+    assert.match(usual, /--endpoints "?127.0.0.1:2379,127.0.0.1:12379"? get/);
     assert.doesNotMatch(usual, / call /);
     assert.match(
       nextSteps(['127.0.0.1:3379', '127.0.0.1:13379'], null),
-      /greeting --endpoints 127.0.0.1:3379,127.0.0.1:13379/,
+      /greeting --endpoints "?127.0.0.1:3379,127.0.0.1:13379/,
     );
   });
 
@@ -35,7 +36,7 @@ describe('where a command finds the store', () => {
       / call get greeting(.*)\n/.exec(nextSteps(['127.0.0.1:2379'], callFlags(parse(serve, typed), server)))?.[1];
     assert.equal(callOf([], '127.0.0.1:4600'), '');
     const flags = ['--request-reply-key', 'my key'];
-    assert.equal(callOf(flags, '[::1]:4700'), " --server '[::1]:4700' --key 'my key'");
+    assert.equal(callOf(flags, '[::1]:4700'), ` --server ${shellWord('[::1]:4700')} --key ${shellWord('my key')}`);
   });
 
   it('may be a program that is not a store, which the error says', async () => {

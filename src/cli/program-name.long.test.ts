@@ -34,7 +34,13 @@ function link(path, target): void {
 const checkout = join(top, 'a checkout');
 const bin = join(checkout, 'bin/coterie.cjs');
 const main = join(checkout, 'src/cli/main.ts');
-for (const path of ['src/kernel', 'src/cli/program-name.ts', 'src/cli/command.ts', 'src/cli/output/thrown.ts'])
+for (const path of [
+  'src/kernel',
+  'src/runtimes/host/shell',
+  'src/cli/program-name.ts',
+  'src/cli/command.ts',
+  'src/cli/output/thrown.ts',
+])
   cpSync(join(ROOT, path), join(checkout, path), { recursive: true });
 const { start, coterie } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).scripts;
 write(
@@ -55,6 +61,9 @@ write('project/src/index.js', '');
 link('project/node_modules/coterie', checkout);
 link('project/node_modules/.bin/coterie', bin);
 link('global/coterie', bin);
+// pnpm installs a script instead of a link.
+link('pnpm/node_modules/coterie', checkout);
+write('pnpm/node_modules/.bin/coterie', `#!/bin/sh\nexec node '${bin}'`);
 write('other/coterie', '#!/bin/sh\necho another copy');
 link('tools/node', process.execPath);
 
@@ -78,6 +87,8 @@ function shell(line, directory, path): string {
 for (const [typed, directory, path, suggested] of [
   ['coterie', '.', ['global'], 'coterie'],
   ['coterie', 'project', ['project/node_modules/.bin'], 'coterie'],
+  ['coterie', 'pnpm', ['pnpm/node_modules/.bin'], 'coterie'],
+  ['npm_command=exec coterie', 'pnpm', ['pnpm/node_modules/.bin'], 'npx coterie'],
   ['npx coterie', 'project/src', [], 'npx coterie'],
   ['npm start -s', 'project', ['other'], 'npx coterie'],
   ['npm --prefix project start -s', '.', [], `node '${bin}'`],

@@ -30,7 +30,7 @@ export function programName(directory?: string): string {
   if (existsSync(LAUNCHER)) return isOnPath('coterie', LAUNCHER) ? 'coterie' : programWord(LAUNCHER);
 
   const { npm_lifecycle_event: npmScript, INIT_CWD: startedIn = process.cwd() } = process.env;
-  if (npmScript !== undefined) {
+  if (isUnderPackageManager()) {
     const directories = withAncestors(directory ?? startedIn);
     const project = directories.find((each) => existsSync(join(each, 'node_modules/.bin/coterie')));
     if (project !== undefined && isSameFile(join(project, 'node_modules/coterie'), PACKAGE)) return 'npx coterie';
@@ -86,11 +86,16 @@ function isShimOnPath(): boolean {
 
 /** The user's shell lacks the directories that npm adds to PATH. */
 function findOnPath(name: string): string | undefined {
-  const { PATH = '', npm_lifecycle_event: npmScript } = process.env;
+  const { PATH = '' } = process.env;
   return PATH.split(delimiter)
-    .filter((directory) => npmScript === undefined || !directory.endsWith(`node_modules${sep}.bin`))
+    .filter((directory) => !isUnderPackageManager() || !directory.endsWith(`node_modules${sep}.bin`))
     .flatMap((directory) => fileNamesOf(join(directory, name)))
     .find((path) => existsSync(path));
+}
+
+/** Unlike npx, `pnpm exec` names no script. */
+function isUnderPackageManager(): boolean {
+  return process.env['npm_lifecycle_event'] !== undefined || process.env['npm_command'] === 'exec';
 }
 
 function isSameFile(first: string, second: string): boolean {

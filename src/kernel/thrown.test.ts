@@ -54,3 +54,16 @@ test('a stack is parsed into frames, which are formatted with shortened file nam
   );
   assert.deepEqual(framesOf('no error'), []);
 });
+
+test('a frame from Windows has a path of that system', () => {
+  const error = new Error('x');
+  error.stack = String.raw`Error: x
+    at a (file:///C:/my%20app/a.mjs:1:1)
+    at b (C:\app\b.cjs:1:1)
+    at c (file://server/share/c.mjs:1:1)
+    at d (\\server\share\d.cjs:1:1)`;
+  assert.deepEqual(
+    framesOf(error).map(({ file }) => file),
+    ['C:\\my app\\a.mjs', 'C:\\app\\b.cjs', '\\\\server\\share\\c.mjs', '\\\\server\\share\\d.cjs'],
+  );
+});

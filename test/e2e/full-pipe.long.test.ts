@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
+import { skipWithoutPosix } from '../tools.ts';
 import { MAIN } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { until } from './until.ts';
@@ -32,7 +33,7 @@ const COMMANDS = {
 
 for (const [command, flags] of Object.entries(COMMANDS)) {
   test(`${command} serves and stops while its output is a full pipe`, {
-    skip: process.platform === 'win32',
+    skip: skipWithoutPosix(),
   }, async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'coterie-pipe-'));
     const pipe = openFullPipe(join(directory, 'pipe'));

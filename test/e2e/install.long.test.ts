@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises';
+import { chmod, cp, mkdir, mkdtemp, readdir, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -23,6 +23,8 @@ const { version } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'
 /** About twice the package, so that only an accident fails: a packed `node_modules`, data directory or build cache. */
 const FILES_MAX = 5_000;
 const UNPACKED_BYTES_MAX = 20_000_000;
+/** A user and a group without an entry in /etc/passwd, as in many containers. */
+const NON_ROOT = { uid: 54_321, gid: 54_321 };
 const NOT_COPIED = /^(?:\.git|\.tmp|dist|coterie-data|node_modules)$/;
 
 /** Returns a user's environment: without what `npm test` has set, and with the machine's own Node unless one is given. */
@@ -72,7 +74,7 @@ function projectWith(source: string): Promise<string> {
 }
 
 async function install(source: string): Promise<string> {
-  const project = join(directory, source);
+  const project = join(directory, `from ${source}`);
   await mkdir(project);
   await writeFile(join(project, 'package.json'), '{}');
   // An install from git has to build, even where development dependencies are omitted.
@@ -165,6 +167,26 @@ for (const source of IS_WIDE ? ['git', 'tarball'] : ['tarball']) {
   });
 }
 
+test('the smoke test passes without root, with a read-only home and a linked temporary folder', async () => {
+  const cwd = await projectWith('tarball');
+  const env = { PATH: '/usr/bin:/bin', HOME: join(directory, 'home'), TMPDIR: join(directory, 'tmp') };
+  await mkdir(env.HOME, { mode: 0o555 });
+  await symlink(cwd, env.TMPDIR);
+  await chmod(directory, 0o755);
+  await chmod(cwd, 0o1777);
+  // The other user may be unable to enter this checkout.
+  const node = join(directory, 'my node');
+  await cp(process.execPath, node);
+  const options = { cwd, env, ...(process.getuid?.() === 0 && NON_ROOT) };
+  const { stdout } = await promisify(execFile)(node, [join(checkout, 'test/smoke/smoke.ts')], options);
+  assert.match(stdout, /\bpass [1-9]/);
+});
+
+test('a clone has LF line endings, also with the default of Git for Windows', async () => {
+  await shell(`git -c core.autocrlf=true clone -q '${checkout}' crlf`, directory);
+  assert.doesNotMatch(await shell('git ls-files --eol', join(directory, 'crlf')), /^i\/lf +w\/crlf/m);
+});
+
 test("the installed studio runs a user's module, its workers and the questions", { skip: skipBrowser }, async (t) => {
   const cwd = await projectWith('tarball');
   await cp(join(ROOT, 'examples/lock'), join(cwd, 'lock'), { recursive: true });
@@ -209,4 +231,20 @@ test('a fresh clone runs the studio in one command, and builds nothing', async (
   assert.ok(existsSync(join(clone, 'site/src/kernel/library.bundle.js')));
   assert.equal(existsSync(join(clone, 'dist')), false);
   assert.equal(existsSync(join(clone, 'node_modules/typescript')), false);
+});
+
+test("a SIGTERM to 'npm start' stops the server before npm ends", async () => {
+  const [client, peer] = await freePorts(2);
+  const flags = [`--data=${join(directory, 'started')}`, `--client=127.0.0.1:${client}`, `--peer=127.0.0.1:${peer}`];
+  const npm = spawn('npm', ['start', '-s', '--', ...flags], {
+    cwd: ROOT,
+    env: environment(),
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  const exited = once(npm, 'exit');
+  const [line] = await once(createInterface({ input: npm.stdout }), 'line');
+  const pid = Number(/pid (\d+)/.exec(line)?.[1]);
+  npm.kill('SIGTERM');
+  await exited;
+  assert.throws(() => process.kill(pid), { code: 'ESRCH' });
 });

@@ -40,7 +40,9 @@ async function serve(...flags: string[]) {
   return await execute(tool('python3'), ['-c', MANAGER, join(directory.path, 'notify'), ...service, ...flags]);
 }
 
-describe('serve under systemd', { skip: process.platform !== 'linux' || skipWithout('python3', 'perl') }, () => {
+describe('serve under systemd', {
+  skip: process.platform !== 'linux' ? 'needs Linux' : skipWithout('python3', 'perl'),
+}, () => {
   it('reports readiness, has its own name, ignores SIGUSR1, and gives no advice for a terminal', async () => {
     const { stdout, stderr } = await serve();
     assert.match(stdout, /^coterie READY=1\nSTATUS=serving\nexit 0/);

@@ -4,6 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { skipWithoutPosix } from '../../../test/tools.ts';
 import { serveMember } from '../../store/server/served.fixture.ts';
 import { parse } from '../arguments.ts';
 import { sim } from '../commands/lab/sim.ts';
@@ -72,7 +73,7 @@ test('an error is one escaped line', async () => {
 });
 
 test('the hint to give a password is quoted', async () => {
-  assert.match(await printed(['get', 'k', '--user=-a b']), /write '--user=-a b:PASSWORD'\n$/);
+  assert.match(await printed(['get', 'k', '--user=-a b']), /write ['"]--user=-a b:PASSWORD['"]\n$/);
 });
 
 test('a log entry is one escaped line', () => {
@@ -94,7 +95,7 @@ test('names from a history are escaped in the report and on the page', async () 
   }
 });
 
-test('a suggested command line gives the same arguments when a shell runs it', () => {
+test('a suggested command line gives the same arguments when a shell runs it', { skip: skipWithoutPosix() }, () => {
   const line = parse(sim, [`--trace=-${TEXT}`, '--', "-it's $x.jsonc"]).commandLine({ seed: '7' });
   const words = execFileSync('sh', ['-c', `printf '%s\\0' ${line}`], { encoding: 'utf8' }).split('\0');
   const again = parse(sim, words.slice(0, -1));

@@ -3,6 +3,7 @@ import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
+import { skipWithoutPosix } from '../../../test/tools.ts';
 import { makeDirectory, spaceOf } from './disk.ts';
 
 describe('the space on a file system', () => {
@@ -33,7 +34,7 @@ describe('making a directory', () => {
     assert((await stat(path)).isDirectory());
   });
 
-  it("keeps the machine's other users out", { skip: process.platform === 'win32' }, async () => {
+  it("keeps the machine's other users out", { skip: skipWithoutPosix() }, async () => {
     await makeDirectory(join(parent, 'data'));
     assert.equal((await stat(join(parent, 'data'))).mode & 0o077, 0);
   });

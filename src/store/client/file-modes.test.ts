@@ -4,6 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { skipWithoutPosix } from '../../../test/tools.ts';
 import { open } from '../../exports/coterie.ts';
 import { collectWarnings } from './kv/warnings.fixture.ts';
 
@@ -28,7 +29,9 @@ async function storeWithModes(t, folderMode, fileMode) {
   return directory;
 }
 
-test('a new store in a directory that everybody can read is closed to other users', async (t) => {
+test('a new store in a directory that everybody can read is closed to other users', {
+  skip: skipWithoutPosix(),
+}, async (t) => {
   const directory = directoryWithMode(t, 0o755);
   const store = await open(directory);
   await store.put('secret', 'kept');
@@ -37,7 +40,9 @@ test('a new store in a directory that everybody can read is closed to other user
   assert.deepEqual([whileOpen, openTo(0o077, directory), modeOf(directory)], [[], [], 0o755]);
 });
 
-test("an existing store is closed, but not the user's directory, files and link targets", async (t) => {
+test("an existing store is closed, but not the user's directory, files and link targets", {
+  skip: skipWithoutPosix(),
+}, async (t) => {
   const directory = await storeWithModes(t, 0o755, 0o644);
   writeFileSync(join(directory, 'notes'), '');
   chmodSync(join(directory, 'notes'), 0o644);
@@ -46,14 +51,14 @@ test("an existing store is closed, but not the user's directory, files and link 
   assert.deepEqual([openTo(0o077, directory).toSorted(), modeOf(directory)], [['notes', 'storage/link'], 0o755]);
 });
 
-test('a volume with an fsGroup stays open to that group', async (t) => {
+test('a volume with an fsGroup stays open to that group', { skip: skipWithoutPosix() }, async (t) => {
   const directory = await storeWithModes(t, 0o2775, 0o664);
   await (await open(directory)).close();
   assert.deepEqual(openTo(0o007, directory), []);
   assert.deepEqual([modeOf(directory, 'storage'), modeOf(directory, 'storage/data.mdb')], [0o2770, 0o660]);
 });
 
-test('a store whose modes cannot be changed warns once, and starts', async (t) => {
+test('a store whose modes cannot be changed warns once, and starts', { skip: skipWithoutPosix() }, async (t) => {
   const directory = await storeWithModes(t, 0o755, 0o644);
   const warnings = collectWarnings(t);
   const { mock } = t.mock.method(fs, 'chmodSync', () => assert.fail('operation not permitted'));

@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { skipWithoutPosix } from '../../../../test/tools.ts';
 import { checkLookAlike } from './look-alike.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'coterie-look-alike-'));
@@ -14,7 +15,9 @@ async function storeAt(path) {
   return path;
 }
 
-test('a new store is refused beside one whose path looks the same, and both paths are named', async () => {
+test('a new store is refused beside one whose path looks the same, and both paths are named', {
+  skip: skipWithoutPosix(),
+}, async () => {
   const data = await storeAt(join(root, 'données', 'a'));
   for (const [path, shown] of [
     [`${data}\r`, 'a\\r"'],
@@ -38,7 +41,9 @@ test('a new store is refused beside one whose path looks the same, and both path
   await assert.rejects(checkLookAlike(join(root, 'new\r')), /probably stands for ".*new".*CRLF/);
 });
 
-test('a store in a misspelled directory opens with a warning, and the corrected path does not start empty', async () => {
+test('a store in a misspelled directory opens with a warning, and the corrected path does not start empty', {
+  skip: skipWithoutPosix(),
+}, async () => {
   for (const [name, ending] of [
     ['one', '\r'],
     ['two', '/\r'],

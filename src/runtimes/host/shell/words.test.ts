@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { it } from 'node:test';
+import { skipWithoutPosix } from '../../../../test/tools.ts';
 import { printable } from '../../../kernel/text/printable.ts';
-import { argumentWords, flagWords, shellLine, shellWord } from './words.ts';
+import { pretendWindows } from '../windows.fixture.ts';
+import { argumentWords, flagWords, programWord, shellLine, shellWord } from './words.ts';
 
 function readBack(shell: string, words: readonly string[]): string[] {
   const line = shellLine(words);
@@ -12,13 +14,13 @@ function readBack(shell: string, words: readonly string[]): string[] {
     .slice(0, -1);
 }
 
-it('a shell reads a quoted word back as it was', () => {
+it('a shell reads a quoted word back as it was', { skip: skipWithoutPosix() }, () => {
   const words = ['plain', './a/b-c.d', '', 'two words', "it's", '$HOME', '*', '"', 'a\\b', '~', '=ls', 'é'];
   assert.deepEqual(readBack('sh', words), words);
   assert.equal(shellWord('./a/b-c.d'), './a/b-c.d');
 });
 
-it('a word with control characters is quoted without them', () => {
+it('a word with control characters is quoted without them', { skip: skipWithoutPosix() }, () => {
   const words = ['a\nb', "-\x1b[2J%s'\\n!", '\u009b1\u202e😀$HOME`true`"'];
   assert.deepEqual(readBack('sh', words), words);
   assert.deepEqual(readBack('bash', [...words, "it's\n"]), [...words, "it's\n"]);
@@ -27,4 +29,21 @@ it('a word with control characters is quoted without them', () => {
 it('a value or an argument that starts with a dash is not taken for a flag', () => {
   assert.deepEqual(argumentWords(['a'], flagWords('name', 'b')), ['a', '--name', 'b']);
   assert.deepEqual(argumentWords(['-a'], flagWords('name', '-b')), ['--name=-b', '--', '-a']);
+});
+
+it('on Windows, a word is quoted for both PowerShell and cmd.exe', (t) => {
+  pretendWindows(t);
+  const words = ['--to=a/b.c', 'C:\\a', 'C:\\my data\\', "it's", 'a,b', '@a', '--', '', '{"a":1}'];
+  assert.equal(shellLine(words), String.raw`--to=a/b.c "C:\a" "C:\my data\\" "it's" "a,b" "@a" "--" "" "{""a"":1}"`);
+  assert.equal(programWord('C:\\Program Files\\node.exe'), 'C:\\"Program Files"\\node.exe');
+});
+
+it('on Windows, PowerShell expands nothing in a word, and control characters are not printed', (t) => {
+  pretendWindows(t);
+  assert.equal(shellWord('$(a)`”\n'), '"`$(a)```”$([char]10)"');
+});
+
+it('Git Bash gets the quotes of a POSIX shell', (t) => {
+  pretendWindows(t, { MSYSTEM: 'MINGW64' });
+  assert.equal(shellWord('C:\\a'), "'C:\\a'");
 });

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { globSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
 import { test } from 'node:test';
+import { globPaths } from '../../../../test/glob.ts';
 import { withoutComments } from '../../../lab/source-text.ts';
 
 const PRIVATE_USES = [
@@ -13,9 +14,11 @@ const PRIVATE_USES = [
 const read = (path: string): string => readFileSync(join(import.meta.dirname, path), 'utf8');
 
 function sourcesIn(folder: string): string[] {
-  const paths = globSync('**/*.ts', { cwd: join(import.meta.dirname, folder) });
+  const paths = globPaths('**/*.ts', { cwd: join(import.meta.dirname, folder) });
   assert.notEqual(paths.length, 0, `${folder} has moved`);
-  return paths.filter((path) => !/\.(?:test|fixture)\.|^node-internals/.test(path)).map((path) => join(folder, path));
+  return paths
+    .filter((path) => !/\.(?:test|fixture)\.|^node-internals/.test(path))
+    .map((path) => posix.join(folder, path));
 }
 
 test("only node-internals uses Node's private interfaces", () => {

@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { test } from 'node:test';
+import timers from 'node:timers/promises';
+import { skipWithoutPosix } from '../../../test/tools.ts';
+import { localDisk } from './disk.ts';
+import { renameSync } from './rename.ts';
+import { pretendWindows } from './windows.fixture.ts';
+
+/** Makes the next renames fail with these codes, and the later ones succeed. Returns the mock. */
+function failWith(t, codes) {
+  const attempt = t.mock.fn(() => {
+    if (codes.length > 0) throw Object.assign(new Error('cannot rename'), { code: codes.shift() });
+  });
+  t.mock.method(fs, 'renameSync', attempt);
+  t.mock.method(fs.promises, 'rename', async () => attempt());
+  t.mock.method(timers, 'setTimeout', async () => {});
+  t.mock.method(Atomics, 'wait', () => 'timed-out');
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  return attempt.mock;
+}
+
+for (const [name, rename] of Object.entries({
+  rename: () => localDisk.rename('a', 'b'),
+  renameSync: async () => renameSync('a', 'b'),
+})) {
+  test(`on Windows, ${name} outlasts a program that has the file open`, async (t) => {
+    pretendWindows(t);
+    const attempts = failWith(t, ['EPERM', 'EBUSY', 'EACCES']);
+    await rename();
+    assert.equal(attempts.callCount(), 4);
+  });
+
+  test(`on Windows, ${name} reports another error at once, and a lasting one in the end`, async (t) => {
+    pretendWindows(t);
+    failWith(t, ['ENOENT', ...Array(100).fill('EPERM')]);
+    await assert.rejects(rename(), { code: 'ENOENT' });
+    await assert.rejects(rename(), { code: 'EPERM' });
+  });
+
+  test(`elsewhere, ${name} does not retry`, { skip: skipWithoutPosix() }, async (t) => {
+    failWith(t, ['EPERM']);
+    await assert.rejects(rename(), { code: 'EPERM' });
+  });
+}
