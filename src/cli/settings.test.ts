@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { savedForms } from '../runtimes/host/encodings.fixture.ts';
+import { shellLine } from '../runtimes/host/shell/words.ts';
 import { type Arguments, parse } from './arguments.ts';
 import type { Command } from './command.ts';
 import { del } from './commands/keys/del.ts';
@@ -25,7 +26,7 @@ async function flagsOf(command: Command, typed: string[], env: Terminal['env']):
     flags = Object.fromEntries(names.map((name) => [name, given.text(name)]));
     assert.equal(
       given.commandLine({}),
-      typed.join(' '),
+      shellLine(typed),
       'a command line that is printed shows no settings, which may be secrets',
     );
     return 0;

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { invocationOf } from '../../src/runtimes/host/shell/batch-files.ts';
 import { MAIN } from './cluster.ts';
 import { PATIENCE_MS } from './until.ts';
 
@@ -19,7 +20,9 @@ export function execute(
   }: { readonly input?: string; readonly env?: Readonly<Record<string, string>>; readonly cwd?: string } = {},
 ): Promise<CommandResult> {
   return new Promise((resolve, reject) => {
-    const child = spawn(program, typed, {
+    const { file, words, isBatchFile } = invocationOf([program, ...typed], cwd);
+    const child = spawn(file, words, {
+      windowsVerbatimArguments: isBatchFile,
       env: { ...process.env, ...env },
       cwd,
       timeout: PATIENCE_MS,

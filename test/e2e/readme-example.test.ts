@@ -12,7 +12,7 @@ test('the program of the README runs as it stands', async () => {
   await mkdir(join(ROOT, '.tmp'), { recursive: true });
   const inCheckout = await mkdtemp(join(ROOT, '.tmp', 'tour-'));
   try {
-    const data = join(inCheckout, 'data');
+    const data = join(inCheckout, 'data').replaceAll('\\', '/');
     await writeFile(join(inCheckout, 'tour.ts'), program.replace('./.data', data));
     const typed = ['run', '-s', 'example', join(inCheckout, 'tour.ts')];
     assert.deepEqual(await execute('npm', typed, { cwd: ROOT }), { code: 0, stdout: shown, stderr: '' });

@@ -127,7 +127,7 @@ test('a server keeps a key through a defragmentation, and runs a script under a 
   const endpoints = `--endpoints=${client}`;
   await coterie('serve', '--data=served', `--client=${client}`, `--peer=${peer}`).waitFor(/put greeting/);
   await coterie('put', 'greeting', 'hello', endpoints).output();
-  // `fetch` cannot connect under Wine 8.
+  // Unlike `fetch`, this leaves no connection open.
   const sent = request(`http://${client}/v3/maintenance/defragment`, { method: 'POST', agent: false }).end('{}');
   const [response] = await once(sent, 'response');
   assert.equal(response.resume().statusCode, 200);

@@ -43,7 +43,9 @@ describe('making a directory', () => {
     const file = join(parent, 'file');
     await writeFile(file, '');
     await assert.rejects(makeDirectory(file), { code: 'EEXIST' });
-    await assert.rejects(makeDirectory(join(file, 'below', 'it')), { code: 'ENOTDIR' });
+    await assert.rejects(makeDirectory(join(file, 'below', 'it')), {
+      code: process.platform === 'win32' ? 'EEXIST' : 'ENOTDIR',
+    });
   });
 
   it(

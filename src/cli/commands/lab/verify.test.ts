@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { type Printed, runRecorded } from '../../recorded-terminal.fixture.ts';
 
@@ -153,9 +153,10 @@ describe('coterie verify', () => {
       [STALE, '--model', 'list-append', '--consistency', 'causal'],
       'list-append is a transaction model: use --isolation, not --consistency',
     );
+    const missing = resolve('nowhere.edn');
     await refused(
-      ['nowhere.edn', '--model', 'kv'],
-      "cannot read the history: ENOENT: no such file or directory, open 'nowhere.edn'",
+      [missing, '--model', 'kv'],
+      `cannot read the history: ENOENT: no such file or directory, open '${missing}'`,
     );
     await refused(
       [STALE, '--model', 'queue'],

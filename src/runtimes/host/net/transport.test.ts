@@ -153,7 +153,7 @@ test('nodes that know the id of their cluster go by it; who does not know it yet
   const renamed = node(t, 'a', { cluster: 'new name', clusterId: '1d', peers });
   const young = node(t, 'Y', { cluster: 'old name', peers });
   await b.until(() => b.transport.isConnected('a') && b.transport.isConnected('Y'));
-  assert.ok(renamed.transport.isConnected('b') || young.transport.isConnected('b'));
+  for (const each of [renamed, young]) await each.until(() => each.transport.isConnected('b'));
   const foreign = node(t, 'X', { cluster: 'old name', clusterId: '2d', peers });
   const refused = 'it belongs to cluster "old name" (2d), but node "b" belongs to cluster "old name" (1d)';
   await b.until(() => b.lines.some((line) => line.includes(refused)));

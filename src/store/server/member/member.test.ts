@@ -34,8 +34,7 @@ test('a member that was closed after many writes does not execute them again whe
   await first.close();
   const applied = t.mock.method(StoreMachine.prototype, 'apply');
   const again = await startMember({ name: 'a', directory, cluster: null });
-  t.after(() => again.close());
-  const found = await again.call(range(key));
+  const found = await again.call(range(key)).finally(() => again.close());
   assert.deepEqual([found.type === 'range' && found.kvs[0]?.version, applied.mock.callCount()], [10, 0]);
 });
 

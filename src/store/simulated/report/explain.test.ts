@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { formatTrace, parseTrace } from '../../../kernel/traces/trace.ts';
+import { shellWord } from '../../../runtimes/host/shell/words.ts';
 import { RecordedStatesRun } from '../../../studio/runs/recorded-states-run.ts';
 import { briefOf } from '../../../studio/views/step-rows.ts';
 import { MessageEnd } from '../../../studio/views/timeline.ts';
@@ -66,7 +67,7 @@ test('a failure is shrunk to the faults that cause the same error, and told with
     '  12.0 ms  stderr: retrying\\u001b[2J',
     'bank:',
     '   7.0 ms  from shop: POST /charges {"order":7} → 200',
-    `to view: coterie studio ${tracePath}`,
+    `to view: coterie studio ${shellWord(tracePath)}`,
   ]);
 });
 
