@@ -45,7 +45,7 @@ export function doubleQuoted(word: string): string {
 }
 
 /**
- * A program cannot tell PowerShell from cmd.exe, so this uses double quotes, which both know. Where the two differ, it
+ * The shell may be PowerShell or cmd.exe, so this uses double quotes, which both know. Where the two differ, it
  * follows PowerShell. That shell would also split a bare `a,b` or `-a.b`, and drop `--`, on the way through npm's shims.
  */
 function windowsWord(word: string): string {
