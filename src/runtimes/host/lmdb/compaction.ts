@@ -1,8 +1,9 @@
-import { closeSync, existsSync, fsyncSync, openSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, openSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
 import { localDisk, syncDirectory } from '../disk.ts';
+import { renameSync } from '../rename.ts';
 
 /**
  * Shrinks the storage by copying the LMDB environment, whose file never shrinks in place.
