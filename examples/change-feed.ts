@@ -7,7 +7,7 @@
 import { op, open } from 'coterie';
 
 // No `keepHistory`: after any downtime, the feed needs the revisions that it has not processed yet.
-await using store = await open(process.argv[2] ?? './coterie-data/change-feed');
+await using store = await open(process.argv[2] ?? './.coterie-data/change-feed');
 await using feed = await store.lock('revenue-feed'); // only one instance processes the feed at a time
 const last = await store.get('revenue');
 let { total, place } = last === null ? { total: 0, place: 0 } : (last.json() as { total: number; place: number });

@@ -5,7 +5,7 @@
  */
 import { compare, op, open } from 'coterie';
 
-const directory = process.argv[2] ?? './coterie-data/example';
+const directory = process.argv[2] ?? './.coterie-data/example';
 
 await using store = await open(directory, { keepHistory: '1h' });
 

@@ -11,7 +11,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { open } from 'coterie';
 
-const { CLUSTER = 'a=127.0.0.1:7001,b=127.0.0.1:7002,c=127.0.0.1:7003', DATA = './coterie-data/flags' } = process.env;
+const { CLUSTER = 'a=127.0.0.1:7001,b=127.0.0.1:7002,c=127.0.0.1:7003', DATA = './.coterie-data/flags' } = process.env;
 const cluster = Object.fromEntries(CLUSTER.split(',').map((member) => member.split('=')));
 const name = process.argv[2] ?? 'a';
 const port = Number(process.env['PORT'] ?? 8001 + Object.keys(cluster).indexOf(name));

@@ -4,8 +4,8 @@ const {
   COTERIE_ENDPOINTS = '127.0.0.1:2379',
   CLUSTER,
   INSTANCE,
-  DATA = `./coterie-data/shop/${INSTANCE}`,
-  BACKUPS = './coterie-data/shop/backups',
+  DATA = `./.coterie-data/shop/${INSTANCE}`,
+  BACKUPS = './.coterie-data/shop/backups',
   KEEP_HISTORY = '1h',
 } = process.env;
 

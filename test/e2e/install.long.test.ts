@@ -25,7 +25,7 @@ const FILES_MAX = 5_000;
 const UNPACKED_BYTES_MAX = 20_000_000;
 /** A user and a group without an entry in /etc/passwd, as in many containers. */
 const NON_ROOT = { uid: 54_321, gid: 54_321 };
-const NOT_COPIED = /^(?:\.git|\.tmp|dist|coterie-data|node_modules)$/;
+const NOT_COPIED = /^(?:\.git|\.tmp|\.data|dist|\.?coterie-data|node_modules)$/;
 
 /** Returns a user's environment: without what `npm test` has set, and with the machine's own Node unless one is given. */
 function environment(node?: string): NodeJS.ProcessEnv {

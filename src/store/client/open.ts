@@ -136,7 +136,7 @@ const CLIENT_IGNORES_CONSOLE = `open() ignores "console" in a client: mount crea
  * ```ts
  * import { open } from 'coterie';
  *
- * await using store = await open('./data');
+ * await using store = await open('./.data');
  * await store.put('greeting', 'hello');
  * ```
  */

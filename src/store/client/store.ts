@@ -29,7 +29,7 @@ import type { Topic, TopicOptions } from './recipes/topic/topic.ts';
  * ```ts
  * import { compare, op, open } from 'coterie';
  *
- * await using store = await open('./data');
+ * await using store = await open('./.data');
  * await store.put('greeting', 'hello');
  * console.log((await store.get('greeting'))?.valueText); // hello
  *
