@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'node:test';
-import timers from 'node:timers/promises';
 import { skipWithoutPosix } from '../../../test/tools.ts';
 import { localDisk } from './disk.ts';
 import { renameSync } from './rename.ts';
@@ -15,11 +14,13 @@ function failWith(t, codes) {
   });
   t.mock.method(fs, 'renameSync', attempt);
   t.mock.method(fs.promises, 'rename', async () => attempt());
-  t.mock.method(timers, 'setTimeout', async () => {});
+  // An application's test may have fake timers that it never advances.
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  t.mock.method(Atomics, 'waitAsync', () => ({ value: 'timed-out' }));
   t.mock.method(Atomics, 'wait', () => 'timed-out');
   syncBuiltinESMExports();
   t.after(() => {
-    t.mock.restoreAll();
+    t.mock.reset();
     syncBuiltinESMExports();
   });
   return attempt.mock;

@@ -1,8 +1,8 @@
 /** Renames files. On Windows, a rename fails while a virus scanner or an indexer has the file open, so it is retried. */
 import { renameSync as renameOnceSync } from 'node:fs';
 import { rename as renameOnce } from 'node:fs/promises';
-import { setTimeout } from 'node:timers/promises';
 import { isError } from '../../kernel/realms.ts';
+import { realSleep } from './time.ts';
 
 /** About five seconds in all. A missing permission has the same codes, and is reported only after that time. */
 const RETRY_DELAYS_MS = [10, 20, 40, 80, 160, 320, 640, 1280, 2560];
@@ -15,7 +15,7 @@ export async function rename(from: string, to: string): Promise<void> {
     } catch (error) {
       if (!mayBeInUse(error)) throw error;
     }
-    await setTimeout(delayMs);
+    await realSleep(delayMs);
   }
   await renameOnce(from, to);
 }
