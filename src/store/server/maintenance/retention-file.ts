@@ -2,10 +2,9 @@
  * Keeps the samples of a `Retention` in the data directory. Without them, a process that lives shorter than its
  * retention period would never compact. The file is only a hint: if it is lost or damaged, compaction happens later.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { count, finite, list, oneOf, record } from '../../../kernel/data/schema.ts';
-import { renameSync } from '../../../runtimes/host/rename.ts';
 import type { Sample } from './retention.ts';
 
 export interface SavedSamples {
@@ -43,6 +42,7 @@ export class RetentionFile {
   write(saved: SavedSamples): void {
     try {
       writeFileSync(`${this.#path}.new`, JSON.stringify(saved), { mode: 0o600 });
+      // Not retried on Windows, because that would block the member. The next write makes up for a failure.
       renameSync(`${this.#path}.new`, this.#path);
     } catch {
       // A full disk must not stop the compaction that would free it.

@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { pretendWindows } from '../../../runtimes/host/windows.fixture.ts';
+import { RetentionFile } from './retention-file.ts';
+
+test('on Windows, a member does not wait for a program that has the file open', (t) => {
+  const directory = fs.mkdtempSync(join(tmpdir(), 'coterie-retention-'));
+  pretendWindows(t);
+  const { mock } = t.mock.method(fs, 'renameSync', () => {
+    throw Object.assign(new Error('cannot rename'), { code: 'EPERM' });
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+    fs.rmSync(directory, { recursive: true });
+  });
+  new RetentionFile(directory).write({ unit: 'count', samples: [] });
+  assert.equal(mock.callCount(), 1);
+});
