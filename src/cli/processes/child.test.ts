@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
+import { pretendWindows } from '../../runtimes/host/windows.fixture.ts';
+import { CommandFailure } from '../command.ts';
 import { runChild } from './child.ts';
 
 /** A process that ignores SIGTERM, prints its pid and then closes its stdout. */
@@ -47,4 +49,17 @@ describe('an aborted command', { concurrency: true, skip: process.platform !== '
   it('is not started', async () => {
     await assert.rejects(runChild(['true'], { env: {}, signal: AbortSignal.abort() }), { name: 'AbortError' });
   });
+});
+
+it('on Windows, a batch file that is not found is a failure that says why', async (t) => {
+  pretendWindows(t);
+  for (const [program, reason] of [
+    ['deploy.cmd', /^cannot run 'deploy.cmd': .*not on the PATH.* \.\/deploy.cmd/],
+    ['./missing.BAT', /^cannot run '.\/missing.BAT': .*does not exist/],
+  ]) {
+    await assert.rejects(
+      runChild([program], { env: {}, signal: t.signal }),
+      (error) => error instanceof CommandFailure && reason.test(error.message),
+    );
+  }
 });

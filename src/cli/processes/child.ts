@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { constants } from 'node:os';
-import { invocationOf } from '../../runtimes/host/shell/batch-files.ts';
+import { errorMessage } from '../../kernel/realms.ts';
+import { type Invocation, invocationOf } from '../../runtimes/host/shell/batch-files.ts';
 import { CommandFailure } from '../command.ts';
 import { endProcessTree, markEnvironment } from './process-tree.ts';
 
@@ -35,7 +36,7 @@ export async function runChild(
   signal.throwIfAborted();
   const isDetached = input !== undefined;
   const marker = randomUUID();
-  const { file, words, isBatchFile } = invocationOf([program, ...typed]);
+  const { file, words, isBatchFile } = prepareInvocation(program, typed);
   const child = spawn(file, words, {
     stdio: [isDetached ? 'pipe' : 'inherit', onOutput === undefined ? 'inherit' : 'pipe', 'inherit'],
     env: markEnvironment({ ...originalEnvironment(), ...env }, marker),
@@ -56,13 +57,25 @@ export async function runChild(
   signal.addEventListener('abort', end, { once: true });
   try {
     return await new Promise((resolve, reject) => {
-      child.once('error', ({ message }) => reject(new CommandFailure(`cannot run '${program}': ${message}`)));
+      child.once('error', (error) => reject(cannotRun(program, error)));
       child.once('close', (code, killedBy) => resolve(code ?? 128 + constants.signals[killedBy ?? 'SIGTERM']));
     });
   } finally {
     signal.removeEventListener('abort', end);
     await ended;
   }
+}
+
+function prepareInvocation(program: string, typed: readonly string[]): Invocation {
+  try {
+    return invocationOf([program, ...typed]);
+  } catch (error) {
+    throw cannotRun(program, error);
+  }
+}
+
+function cannotRun(program: string, error: unknown): CommandFailure {
+  return new CommandFailure(`cannot run '${program}': ${errorMessage(error)}`);
 }
 
 /** Restores the variables that scripts/release/launcher.sh hides from the bundled Node. */

@@ -7,18 +7,22 @@ import { doubleQuoted } from './words.ts';
 const EXTENSIONS = ['.com', '.exe', '.bat', '.cmd'];
 /** cmd.exe has no escape for `%` inside quotes. This adds an empty substring of `%cd%`, so no variable's name follows. */
 const LITERAL_PERCENT = '%%cd:~,%';
+const BATCH_FILE = /\.(?:bat|cmd)$/i;
 
-interface Invocation {
+export interface Invocation {
   readonly file: string;
   readonly words: readonly string[];
   /** If true, `words` are already quoted, and `spawn` needs `windowsVerbatimArguments`. */
   readonly isBatchFile: boolean;
 }
 
-/** Returns what to pass to `spawn`, so that the program receives these arguments. */
+/**
+ * Returns what to pass to `spawn`, so that the program receives these arguments.
+ * @throws RangeError if a batch file is missing, or cannot take the arguments
+ */
 export function invocationOf([program = '', ...words]: readonly string[], cwd = '.'): Invocation {
   const found = process.platform === 'win32' ? findProgram(program, cwd) : undefined;
-  if (found === undefined || !/\.(?:bat|cmd)$/i.test(found)) return { file: program, words, isBatchFile: false };
+  if (found === undefined || !BATCH_FILE.test(found)) return { file: program, words, isBatchFile: false };
   if (words.some((word) => /[\r\n]/.test(word)))
     throw new RangeError(
       `the batch file "${found}" cannot take an argument with a line break: pass the text in a file`,
@@ -40,10 +44,15 @@ export function fileNamesOf(program: string): string[] {
 /** A bare name is not looked up in `cwd`, where a student's submission could have its own `mvn.cmd`. */
 function findProgram(program: string, cwd: string): string | undefined {
   const directories = (process.env['PATH'] ?? '').replaceAll('"', '').split(delimiter);
-  const paths = /[\\/]/.test(program)
+  const isPath = /[\\/]/.test(program);
+  const paths = isPath
     ? [resolve(cwd, program)]
     : directories.filter((directory) => directory !== '').map((directory) => join(resolve(directory), program));
-  return paths.flatMap(fileNamesOf).find((path) => existsSync(path));
+  const found = paths.flatMap(fileNamesOf).find((path) => existsSync(path));
+  if (found !== undefined || !BATCH_FILE.test(program)) return found;
+  // Node reports any other missing program, but for this name it would throw only "spawn EINVAL".
+  const problem = isPath ? 'does not exist' : `is not on the PATH: write ./${program} for a file in this directory`;
+  throw new RangeError(`the batch file "${program}" ${problem}`);
 }
 
 function batchWord(word: string): string {
