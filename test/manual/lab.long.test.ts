@@ -28,7 +28,7 @@ async function follow({ text }, flags = []) {
   const commands = [...text.matchAll(/^\$ coterie (.*)\n([^$]*)/gm)];
   assert.ok(commands.length > 0, text);
   for (const [, command, shown] of commands) {
-    const { code, stdout, stderr } = await runRecorded([...command.split(' '), ...flags]);
+    const { code, stdout, stderr } = await runRecorded([...command.replaceAll('"', '').split(' '), ...flags]);
     assert.equal(stderr, '');
     assert.match(`\n${stdout}`, patternOf(`\n${shown}`));
     assert.equal(code, /^.*: (violated|Violation found)/.test(stdout) ? 1 : 0, command);
