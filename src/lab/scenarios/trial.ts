@@ -221,7 +221,7 @@ export function protocolTrial(protocol: Protocol, given: Setting | null): Trial 
   const setting = given ?? defaultSetting(protocol);
   checkNames(setting, [...protocol.nodes.keys(), ...Object.keys(protocol.roles)]);
   const { goals = {}, eventually = {} } = protocol.spec;
-  const reaches = [...Object.keys(goals), ...Object.keys(eventually)];
+  const reaches = Object.keys({ ...goals, ...eventually });
   // The default scenario may be shorter than a timeout that only a fault triggers, so aimed faults may extend it.
   const { durationMs } = settingOf({}, protocol.name);
   const aiming = { faultsMax: AIMED_FAULTS_MAX, ...(given === null && { longestMs: durationMs, untilMs: durationMs }) };
