@@ -110,6 +110,17 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     assert.equal(run('dist/main.js'), ALL_WORK);
   });
 
+  it('a copy of the package without lmdb refuses a directory with the setting', (t) => {
+    const dependencies = join(project.path, 'node_modules/coterie/node_modules');
+    renameSync(dependencies, `${dependencies}-away`);
+    t.after(() => renameSync(`${dependencies}-away`, dependencies));
+    const program = `
+      const { open } = await import('coterie');
+      for (const options of [{}, { name: 'a', cluster: { a: '127.0.0.1:${port}' } }])
+        await open('traced', options).catch((error) => console.log(error.code));`;
+    assert.equal(project.node(['--input-type=module', '-e', program]).output, 'bundled\nbundled\n');
+  });
+
   it("threads take neither the program's flags nor its preloads", () => {
     const note = (name: string) =>
       `if (!process.getBuiltinModule('worker_threads').isMainThread) process.getBuiltinModule('fs').writeFileSync('preloaded', '${name}');`;

@@ -56,10 +56,23 @@ export function threadFile(thread: ThreadScript): string {
   return file;
 }
 
+/**
+ * Checks that our files and lmdb are on disk, and returns a `require` that finds lmdb.
+ * @throws BundledError
+ */
+export function requireInstallation(): NodeJS.Require {
+  const load = process.getBuiltinModule('node:module').createRequire(threadFile('lmdbWriter'));
+  try {
+    load.resolve('lmdb');
+  } catch {
+    throw new BundledError(); // a file tracer, such as that of Next.js, can copy our files without this dependency
+  }
+  return load;
+}
+
 /** @throws BundledError */
 export function loadLmdb(): typeof import('lmdb') {
-  const load = process.getBuiltinModule('node:module').createRequire(threadFile('lmdbWriter'));
-  return load('lmdb');
+  return requireInstallation()('lmdb');
 }
 
 /**

@@ -2,6 +2,7 @@ import { resolve as absolutePath } from 'node:path';
 import { isError } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
+import { requireInstallation } from '../../../runtimes/host/installation.ts';
 import { startThread, type Thread } from '../../../runtimes/host/thread.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { onAbort } from '../../api/calls/abort.ts';
@@ -128,6 +129,7 @@ export class ThreadedBackend implements Backend {
     signal: AbortSignal | undefined,
     onConsole?: InstanceOptions['onConsole'],
   ): Promise<ThreadedBackend> {
+    requireInstallation();
     const directory = absolutePath(options.directory);
     if (starting.has(directory)) {
       throw new InUseError(
