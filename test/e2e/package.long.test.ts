@@ -72,7 +72,7 @@ describe('an installed package', () => {
     for (const [, folders, line] of topics) {
       for (const [, folder] of folders.matchAll(/`(.*?)`/g)) await access(join(ROOT, 'src', folder));
       const { code, stderr } = await typed(line);
-      assert.deepEqual({ code, stderr }, { code: line.endsWith('--mistake') ? 1 : 0, stderr: '' }, line);
+      assert.deepEqual({ code, stderr }, { code: /--mistake|naive/.test(line) ? 1 : 0, stderr: '' }, line);
     }
     const recommended = new Set<string>();
     for (const command of ['sim', 'replay', 'check', 'verify', 'ask', 'protocols']) {
