@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -43,4 +43,21 @@ test('a failure of progress shows the lost message, folds the retries, and is no
   assert.match(tests[2].failure.counterexample, /cut \{c1\} \| the rest/);
   const { steps } = parseTrace(readFileSync(join(directory, tests[1].failure.trace), 'utf8'));
   assert.match(steps.at(-1).text, /more steps of the same kinds follow until the deadline/);
+});
+
+test('a test that is added to lab 4 may use any keys in a transaction', async (t) => {
+  const directory = await solution(t, 'sharding', 'typescript');
+  const module = join(directory, 'extended.mjs');
+  writeFileSync(
+    module,
+    `import { kv, shardingLab } from '${new URL('../../src/exports/course.ts', import.meta.url)}';
+     function run(cluster) {
+       const both = { type: 'transaction', operations: [kv.get('alice0'), kv.put('bob5', 'b')] };
+       for (const request of [kv.put('alice0', 'a'), both, kv.get('bob5')]) cluster.perform('c1', request, 5000);
+     }
+     const added = { name: 'added', description: 'Any keys.', points: 5, nodes: shardingLab.tests[0].nodes, run };
+     export const lab = { ...shardingLab, name: 'extended', tests: [...shardingLab.tests, added] };`,
+  );
+  for (const flags of [[], ['--seed=7']])
+    assert.equal((await grade(directory, '--lab', module, '--only=added', ...flags)).score, 5);
 });

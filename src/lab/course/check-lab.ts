@@ -36,6 +36,7 @@ const LAB_RULES: Readonly<Record<string, Rule>> = {
     'a sequential model, with the functions init and apply',
     (value) => isObject(value) && typeof value['init'] === 'function' && typeof value['apply'] === 'function',
   ],
+  refineModel: optional(FUNCTION),
   checkReply: optional(FUNCTION),
   maySend: optional(FUNCTION),
   variation: optional(['an object', isObject]),
@@ -52,6 +53,7 @@ const TEST_RULES: Readonly<Record<string, Rule>> = {
   stepsMax: optional(COUNT),
   nodes: [`an object from node names (not '${APP}') to configurations such as { role: 'server' }`, isNodeTable],
   run: FUNCTION,
+  faultPoints: optional(['those of a built-in test', (value) => isObject(value) && Array.isArray(value['scenarios'])]),
 };
 
 /** Returns the `lab` export of the module `file`. Throws `LabError` if it is invalid. */

@@ -8,6 +8,7 @@ import {
   checkHistory,
   checkReply,
   findViolation,
+  modelFor,
   pendingRequest,
   showJson,
 } from './history.ts';
@@ -169,7 +170,8 @@ function findWrongReply(lab: Lab, events: readonly TracedEvent[]): LocatedFailur
   const failure = checkHistory(lab, events);
   if (failure === null) return null;
   const operations = tracedOperations(events);
-  const result = findViolation(operations, lab.model);
+  const model = modelFor(lab, operations);
+  const result = findViolation(operations, model);
   if (result === null) return null;
   const { cannotPlace, longestPrefix, concurrent, partition } = result;
   const idOf = ({ invokeAt }: Operation<Body, Body>): number => invokeAt;
@@ -182,6 +184,6 @@ function findWrongReply(lab: Lab, events: readonly TracedEvent[]): LocatedFailur
     offending: idOf(cannotPlace),
     order: longestPrefix.map(idOf),
     concurrent: concurrent.map(idOf),
-    unrelated: operations.filter(({ input }) => (lab.model.partition?.(input) ?? '') !== partition).map(idOf),
+    unrelated: operations.filter(({ input }) => (model.partition?.(input) ?? '') !== partition).map(idOf),
   };
 }

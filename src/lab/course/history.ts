@@ -54,8 +54,9 @@ export function checkDestination(lab: Lab, { nodes }: LabTest, from: NodeId, to:
 }
 
 /** Returns a failure if the history is not linearizable. A search that reaches its limit is not held against the solution. */
-export function checkHistory({ model }: Lab, events: readonly ClientEvent[]): TestFailure | null {
-  const result = findViolation(operationsOf(events), model);
+export function checkHistory(lab: Lab, events: readonly ClientEvent[]): TestFailure | null {
+  const history = operationsOf(events);
+  const result = findViolation(history, modelFor(lab, history));
   if (result === null) return null;
   const { longestPrefix, cannotPlace, concurrent } = result;
   const list = (heading: string, operations: readonly Operation<Body, Body>[]): string[] =>
@@ -67,6 +68,11 @@ export function checkHistory({ model }: Lab, events: readonly ClientEvent[]): Te
     ...list('These operations ran at the same time:', concurrent),
   ];
   return new TestFailure('linearizability', lines.join('\n'));
+}
+
+export function modelFor({ model, refineModel }: Lab, operations: readonly Operation<Body, Body>[]): Lab['model'] {
+  const requests = operations.map(({ input }) => input);
+  return refineModel?.(model, requests) ?? model;
 }
 
 /**

@@ -36,6 +36,12 @@ export interface Lab {
   };
   /** The sequential specification. The requests and replies of every run must be linearizable with respect to it. */
   readonly model: SequentialModel<unknown, Body, Body>;
+  /**
+   * Returns `model` with the smaller partitions that a history's requests allow, so that a failure leaves out unrelated
+   * operations. Default: `model` itself.
+   * @internal
+   */
+  readonly refineModel?: (model: Lab['model'], requests: readonly Body[]) => Lab['model'];
   /** Returns what is wrong with the form of a reply, or null. Default: only `model` judges replies. */
   readonly checkReply?: (request: Body, reply: Body) => string | null;
   /** Whether a node with one role may send to another node with the other role. Default: every node may send to every node. */

@@ -6,7 +6,7 @@ import { controllerTests } from './controller-tests.ts';
 import { costTests } from './cost-tests.ts';
 import { migrationTests } from './migration-tests.ts';
 import { replicationTests } from './replication-tests.ts';
-import { checkShardedStoreReply, shardedStoreModel } from './service.ts';
+import { checkShardedStoreReply, partitionByKey, shardedStoreModel } from './service.ts';
 import { transactionTests } from './transaction-tests.ts';
 
 export const lab: Lab = {
@@ -14,10 +14,11 @@ export const lab: Lab = {
   summary: 'A sharded store with a controller, shard migration and cross-shard transactions',
   ...courseMaterials('sharding'),
   model: shardedStoreModel,
+  refineModel: partitionByKey,
   checkReply: checkShardedStoreReply,
   maySend: (from, to) => from !== 'client' || to !== 'client',
-  // A key's last digit is its shard, and its first letter tells the model whether transactions use it.
-  variation: { nodes: true, values: true, keys: (key, letters) => `${key.at(0)}${letters}${key.at(-1)}` },
+  // A key's last digit is its shard.
+  variation: { nodes: true, values: true, keys: (key, letters) => `${letters}${key.at(-1)}` },
   tests: [
     ...controllerTests,
     ...migrationTests,

@@ -46,3 +46,20 @@ test('a malformed reply is explained', () => {
   const strangers = { type: 'join_ok', ...configuration('1111122222'), members: ['g1'] };
   assert.match(checkShardedStoreReply(admin.join('g3'), strangers) ?? '', /one of the members/);
 });
+
+test('a transaction may use any key, also one that single operations use before and after it', () => {
+  const done = (body, result) => [request('c1', body), reply('c1', result)];
+  const both = { type: 'transaction', operations: [kv.get('a0'), kv.put('b5', 'b')] };
+  const history = (first, second) => [
+    ...done(kv.put('a0', 'a'), { type: 'put_ok' }),
+    ...done(both, { type: 'transaction_ok', results: [{ type: 'get_ok', value: first }, { type: 'put_ok' }] }),
+    ...done(kv.put('unrelated3', 'c'), { type: 'put_ok' }),
+    ...done(kv.get('b5'), { type: 'get_ok', value: second }),
+  ];
+  for (const each of [lab, { ...lab, model: { ...lab.model } }]) {
+    assert.equal(checkHistory(each, history('a', 'b')), null);
+    assert.equal(checkHistory(each, history(null, 'b'))?.property, 'linearizability');
+    assert.equal(checkHistory(each, history('a', null))?.property, 'linearizability');
+  }
+  assert.doesNotMatch(checkHistory(lab, history('a', null))?.message ?? '', /unrelated3/);
+});

@@ -4,7 +4,7 @@ import type { Json } from '../../../../kernel/data/json.ts';
 import { isObject } from '../../../../kernel/is-object.ts';
 import { ILLEGAL, type SequentialModel, UNKNOWN } from '../../../histories/sequential-model.ts';
 import { checkKeyValueReply, keyValueModel } from '../../key-value.ts';
-import type { Body } from '../../lab.ts';
+import type { Body, Lab } from '../../lab.ts';
 import {
   applyAdministrative,
   type Configuration,
@@ -20,31 +20,18 @@ export const INITIAL: Configuration = {
   owners: ['g1', 'g1', 'g1', 'g1', 'g1', 'g2', 'g2', 'g2', 'g2', 'g2'],
 };
 
-/** Transactions use only keys with this prefix, so the history of every other key can be checked on its own. */
-const TRANSACTIONAL = 't';
-
-/** Returns a key of the shard that no transaction uses. */
+/** Returns a key of the shard that the built-in tests keep out of transactions. */
 export function plainKey(shard: number): string {
   return `k${shard}`;
 }
 
-/** Returns a key of the shard that transactions may use. */
+/** Returns a key of the shard that the built-in tests use in transactions. */
 export function transactionalKey(shard: number): string {
-  return `${TRANSACTIONAL}${shard}`;
+  return `t${shard}`;
 }
 
 export function transaction(...operations: readonly Body[]): Body {
-  assert(
-    operations.every((operation) => partition(operation) === TRANSACTIONAL),
-    'a transaction uses a key whose history is checked on its own',
-  );
   return { type: 'transaction', operations };
-}
-
-function partition(request: Body): string {
-  if (isAdministrative(request)) return 'configuration';
-  const key = request.type === 'transaction' ? TRANSACTIONAL : String(request['key']);
-  return key.startsWith(TRANSACTIONAL) ? TRANSACTIONAL : key;
 }
 
 function operationsOf(request: Body): readonly Body[] {
@@ -60,7 +47,7 @@ interface Store {
 export const shardedStoreModel: SequentialModel<Store, Body, Body> = {
   name: 'sharded store',
   init: () => ({ configuration: INITIAL, values: {} }),
-  partition,
+  partition: (request) => (isAdministrative(request) ? 'configuration' : 'keys'),
   // A query is left out because it can reveal the assignment that an unanswered join or leave has chosen.
   changesNothing: (request) => operationsOf(request).every(({ type }) => type === 'get'),
   apply(store, request, reply) {
@@ -78,6 +65,21 @@ export const shardedStoreModel: SequentialModel<Store, Body, Body> = {
     return { ...store, values };
   },
 };
+
+/** Gives a partition of its own to each key that no transaction among the requests uses. */
+export function partitionByKey(model: Lab['model'], requests: readonly Body[]): Lab['model'] {
+  // A teacher's model may have other requests that span keys.
+  if (model !== shardedStoreModel) return model;
+  const transactions = requests.filter(({ type }) => type === 'transaction');
+  const shared = new Set(transactions.flatMap(operationsOf).map(({ key }) => key));
+  return {
+    ...model,
+    partition(request) {
+      if (isAdministrative(request)) return 'configuration';
+      return request.type === 'transaction' || shared.has(request['key']) ? 'keys' : `key ${request['key']}`;
+    },
+  };
+}
 
 function resultAt(index: number, request: Body, reply: Body | typeof UNKNOWN): Body | typeof UNKNOWN {
   if (reply === UNKNOWN || request.type !== 'transaction') return reply;
