@@ -380,6 +380,6 @@ testMistakes('consensus', 'raft', [
     what: 'acknowledges all entries of an append that starts below its snapshot',
     edits: [['this.acknowledge(src, true, state.applied)', 'this.acknowledge(src, true, after + entries.length)']],
     fails: { 'catch-up': 'progress' },
-    needsFaultPoint: true,
+    needs: 'fault point',
   },
 ]);

@@ -141,8 +141,8 @@ export interface Mistake {
   readonly edits: readonly (readonly [before: string, after: string])[];
   /** The tests that must catch it, each with the property that it reports. */
   readonly fails: Readonly<Record<string, string>>;
-  /** Whether only a run at a fault point catches it, which is a method of its own. */
-  readonly needsFaultPoint?: true;
+  /** The only kind of run that catches it, which is a method of its own. */
+  readonly needs?: 'fault point' | 'interrupted write' | 'interrupted commit' | 'cut-off replica';
 }
 
 /** The kinds of failure for which each lab has a mistake so far. */
@@ -161,9 +161,8 @@ function addsKind(kinds: readonly string[]): boolean {
  */
 export function testMistakes(lab, name, mistakes: readonly Mistake[]) {
   const language = languageOf(name);
-  for (const { what, edits, fails, needsFaultPoint } of mistakes) {
-    const simulation = needsFaultPoint ? 'fault point' : 'simulation';
-    const methodOf = (test: string) => `${lab} ${test.startsWith('search') ? 'search' : simulation}`;
+  for (const { what, edits, fails, needs = 'simulation' } of mistakes) {
+    const methodOf = (test: string) => `${lab} ${test.startsWith('search') ? 'search' : needs}`;
     const isNewMethod = addsKind(Object.keys(fails).map(methodOf));
     const isNewKind = addsKind(Object.entries(fails).map(([test, property]) => `${methodOf(test)} ${property}`));
     if (!IS_WIDE && !isNewKind) {

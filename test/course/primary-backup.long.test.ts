@@ -221,7 +221,7 @@ testMistakes('primary-backup', 'typescript', [
       ],
     ],
     fails: { 'earlier-views': 'linearizability' },
-    needsFaultPoint: true,
+    needs: 'fault point',
   },
   {
     what: 'takes a copy of the acknowledgement of the state transfer for that of the first operation',
@@ -232,7 +232,7 @@ testMistakes('primary-backup', 'typescript', [
       ],
     ],
     fails: { 'earlier-views': 'linearizability' },
-    needsFaultPoint: true,
+    needs: 'fault point',
   },
   {
     what: 'forgets the number of the latest view when it becomes a spare',
@@ -243,6 +243,65 @@ testMistakes('primary-backup', 'typescript', [
       ],
     ],
     fails: { 'changing-views': 'linearizability' },
-    needsFaultPoint: true,
+    needs: 'fault point',
+  },
+]);
+
+// Mistakes that lose a write which is half done when a fault strikes.
+
+const INSTALL = 'state.store = body.store;';
+const EXECUTE_AT_BACKUP = 'execute(state.store, body.call);';
+
+testMistakes('primary-backup', 'typescript', [
+  {
+    what: 'keeps the cached reply to a write that a state transfer has undone',
+    edits: [
+      [
+        EXECUTE_AT_BACKUP,
+        `if (body.call.seq > (state.store.replies[body.call.client]?.seq ?? 0)) ${EXECUTE_AT_BACKUP}`,
+      ],
+      [
+        INSTALL,
+        `for (const [client, reply] of Object.entries(state.store.replies))
+           if (reply.seq > (body.store.replies[client]?.seq ?? 0)) body.store.replies[client] = reply;
+         ${INSTALL}`,
+      ],
+    ],
+    fails: { 'retry-after-failover': 'linearizability' },
+    needs: 'interrupted write',
+  },
+  {
+    what: 'skips the state transfer if both servers have executed as many operations',
+    edits: [
+      [
+        INSTALL,
+        `const count = ({ replies }) => Object.values(replies).reduce((sum, { seq }) => sum + seq, 0);
+         if (count(body.store) !== count(state.store)) ${INSTALL}`,
+      ],
+    ],
+    fails: { 'retry-after-failover': 'linearizability' },
+    needs: 'interrupted write',
+  },
+  {
+    what: 'leaves empty values out of the state transfer',
+    edits: [
+      [
+        INSTALL,
+        `${INSTALL} for (const key in body.store.values) if (!body.store.values[key]) delete body.store.values[key];`,
+      ],
+    ],
+    fails: { 'retry-after-failover': 'linearizability' },
+  },
+  {
+    what: 'skips a put of the value that it already has',
+    edits: [
+      [
+        ENQUEUE,
+        `if (call.request.type === 'put' && state.store.values[call.request.key] === call.request.value)
+           return node.send(call.client, { type: 'result', seq: call.seq, result: { type: 'put_ok' } });
+         ${ENQUEUE}`,
+      ],
+    ],
+    fails: { 'deposed-primary': 'linearizability' },
   },
 ]);

@@ -5,13 +5,14 @@ import { grade, solution, testMistakes, testSampledReference, testSkeletons } fr
 testSkeletons('sharding', 'configurations');
 testSampledReference('sharding', 'typescript');
 
-// A full grade of the second design would take as long again. These tests are the ones that catch its mistakes below.
+// A full grade of the second design would take as long again. These tests are the ones that catch its mistakes below,
+// and those that guess at its coordinator and leaders.
 wideTest('a solution of sharding with sequential configurations and aborts passes too', {}, async (t) => {
-  const only = 'retry-after-move,missed-configurations,no-starvation,late-votes';
+  const only = 'retry-after-move,missed-configurations,no-starvation,late-votes,blocked-transaction,replicated-groups';
   const { tests } = await grade(await solution(t, 'sharding', 'sequential'), '--only', only);
   assert.deepEqual(
     tests.map(({ failure }) => failure),
-    [null, null, null, null],
+    only.split(',').map(() => null),
   );
 });
 
@@ -315,7 +316,7 @@ testMistakes('sharding', 'typescript', [
       ],
     ],
     fails: { 'moving-transaction': 'linearizability' },
-    needsFaultPoint: true,
+    needs: 'fault point',
   },
   {
     what: 'acknowledges a transfer before its log has committed it',
@@ -328,6 +329,110 @@ testMistakes('sharding', 'typescript', [
       ],
     ],
     fails: { 'replicated-groups': 'progress' },
-    needsFaultPoint: true,
+    needs: 'fault point',
+  },
+]);
+
+// Stale reads at a server that is cut off from its group.
+
+const PROPOSE = 'if (raft.isLeader && !service.answer';
+const IS_IDLE_LEADER = 'raft.isLeader && state.applied === raft.lastIndex';
+const LOCAL_GET = `request.type === 'get' && data.shards[request.key.at(-1)]?.queue.length === 0 &&
+  { type: 'get_ok', value: data.shards[request.key.at(-1)].values[request.key] ?? null }`;
+
+/** Lets a server that meets a condition answer a `request` from its own `data`, unless the result is false. */
+const answering = (condition: string, result: string): [string, string] => [
+  PROPOSE,
+  `const [{ request }, { data }] = [body, state];
+   const result = body.type === 'call' && ${condition} && ${result};
+   if (result) return node.send(src, { type: 'return', seq: body.seq, result });
+   ${PROPOSE}`,
+];
+
+testMistakes('sharding', 'typescript', [
+  {
+    what: "answers a query from the state of the controller's leader",
+    edits: [answering(IS_IDLE_LEADER, "request.type === 'query' && { type: 'query_ok', ...data.history.at(-1) }")],
+    fails: { 'replicated-groups': 'linearizability' },
+    needs: 'cut-off replica',
+  },
+  {
+    what: 'refuses a join without a log entry',
+    edits: [
+      answering(
+        IS_IDLE_LEADER,
+        `request.type === 'join' && body.seq > (data.replies[src]?.seq ?? 0) &&
+         data.history.at(-1).members.includes(request.group) && { type: 'refused' }`,
+      ),
+    ],
+    fails: { 'replicated-groups': 'linearizability' },
+    needs: 'cut-off replica',
+  },
+  {
+    what: "answers a get from the state of a group's leader",
+    edits: [answering(IS_IDLE_LEADER, LOCAL_GET)],
+    fails: { 'replicated-groups': 'linearizability' },
+    needs: 'cut-off replica',
+  },
+  {
+    what: 'answers a get at a new leader that has not committed an entry yet',
+    edits: [answering('raft.isLeader && raft.termAt(state.applied) !== state.term', LOCAL_GET)],
+    fails: { 'replicated-groups': 'linearizability' },
+    needs: 'cut-off replica',
+  },
+]);
+
+// Locks that are never released, because a decision is lost and not sent again.
+
+const DECIDE = 'for (const to of participants) {';
+const KEEP_DECISION = 'shard.decisions.push(decision);';
+
+testMistakes('sharding', 'typescript', [
+  {
+    what: "keeps only the decision of each client's latest transaction",
+    edits: [
+      [
+        DECIDE,
+        `if (participants.length > 0) shard.decisions = shard.decisions.filter((sent) => sent.client !== client); ${DECIDE}`,
+      ],
+    ],
+    fails: { 'blocked-transaction': 'progress' },
+    needs: 'interrupted commit',
+  },
+  {
+    what: 'sends a decision at most twenty times',
+    edits: [
+      [
+        'of shard.decisions) context',
+        'of shard.decisions) if ((decision.tries = (decision.tries ?? 1) + 1) <= 20) context',
+      ],
+    ],
+    fails: { 'blocked-transaction': 'progress' },
+    needs: 'interrupted commit',
+  },
+  {
+    what: 'sends the decision only once to a shard that a writing transaction only reads',
+    edits: [
+      [
+        KEEP_DECISION,
+        `const written = operationsOf(request).filter(({ type }) => type !== 'get').map(shardOf);
+         if (written.length === 0 || written.includes(to)) ${KEEP_DECISION}`,
+      ],
+    ],
+    fails: { 'blocked-transaction': 'progress' },
+    needs: 'interrupted commit',
+  },
+  {
+    what: 'acknowledges a decision for a shard that has moved away with its lock',
+    edits: [
+      [
+        FIND_SHARD,
+        `${FIND_SHARD}
+         if (shard === undefined && message.type === 'commit')
+           router(node, data)({ ...message, type: 'committed', to: message.from, from: message.to });`,
+      ],
+    ],
+    fails: { 'blocked-transaction': 'progress' },
+    needs: 'interrupted commit',
   },
 ]);

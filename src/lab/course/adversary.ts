@@ -12,6 +12,8 @@ export const INSTANT_MS = 0.01;
 const COMPACTED_SHARE = 0.9;
 /** Fields below this depth are taken to be data, which does not tell one kind of message from another. */
 const KIND_DEPTH = 2;
+/** Two heartbeats, at the longest interval that the handouts recommend. */
+const RECENT_MS = 400;
 
 /**
  * Selects a few messages of each kind on each link, for `cluster.redeliver`: the latest `recent`, those 1, 2, 4, 8, …
@@ -90,6 +92,13 @@ export function runUntilCompacted(cluster: Cluster, node: NodeId, clients: reado
 /** Runs until the clients have answered all their requests, for at most `withinMs`. No reply is required. */
 export function runWhileBusy(cluster: Cluster, clients: readonly NodeId[], withinMs: number): void {
   cluster.runUntil(() => !clients.some((client) => cluster.isBusy(client)), withinMs);
+}
+
+/** Returns the server that has recently sent most messages: the leader, if the protocol has one. */
+export function busiestOf(cluster: Cluster, servers: readonly NodeId[]): NodeId {
+  const recent = cluster.messages.filter(({ atMs }) => atMs > cluster.nowMs - RECENT_MS);
+  const sent = (server: NodeId): number => recent.filter(({ from }) => from === server).length;
+  return servers.reduce((best, server) => (sent(server) > sent(best) ? server : best));
 }
 
 export function without(nodes: readonly NodeId[], ...excluded: readonly NodeId[]): NodeId[] {

@@ -1,8 +1,9 @@
 /** Lab 1: exactly-once RPC between clients and one server. The handout is course/rpc/README.md. */
 import type { Cluster, NetworkConditions } from '../cluster.ts';
 import { checkKeyValueReply, KEY_VALUE_VARIATION, keyValueModel, kv, randomRequests } from '../key-value.ts';
-import type { Lab, LabTest } from '../lab.ts';
+import type { Body, Lab, LabTest } from '../lab.ts';
 import { courseMaterials } from '../workspace.ts';
+import { inTurn } from './cases.ts';
 
 const SERVER = 'server';
 const ONE_CLIENT = ['c1'];
@@ -35,6 +36,26 @@ function underFaults(conditions: NetworkConditions): LabTest['run'] {
     cluster.finish(REPLY_WITHIN_MS);
     cluster.runFor(REORDERING.maxMs); // the last duplicates arrive
     for (const key of KEYS) cluster.perform('c1', kv.get(key), REPLY_WITHIN_MS);
+  };
+}
+
+/** Cuts off c1 while its request is half done. c2 goes on meanwhile, and both do afterwards. */
+function longOutage(request: Body, lost: 'request' | 'reply'): LabTest['run'] {
+  return (cluster) => {
+    cluster.perform('c1', kv.put('x', 'a'), REPLY_WITHIN_MS);
+    cluster.perform('c2', kv.append('x', 'before;'), REPLY_WITHIN_MS);
+    cluster.cut([lost === 'reply' ? [SERVER, 'c1'] : ['c1', SERVER]]);
+    cluster.begin('c1', request);
+    cluster.runFor(1_000);
+    cluster.isolate('c1');
+    cluster.perform('c2', kv.append('x', 'c'), REPLY_WITHIN_MS);
+    const before = cluster.messages.length;
+    cluster.runFor(60_000);
+    cluster.requireAtMost('messages per second', (cluster.messages.length - before) / 60, 50);
+    cluster.perform('c2', kv.append('x', 'd'), REPLY_WITHIN_MS);
+    cluster.heal();
+    for (const client of TWO_CLIENTS) cluster.submit(client, [kv.get('x'), kv.append('x', `${client};`)]);
+    cluster.finish(REPLY_WITHIN_MS);
   };
 }
 
@@ -89,19 +110,13 @@ const tests: readonly LabTest[] = [
     description: 'A client is cut off for a minute. It sends at most 50 messages a second, and then recovers in time.',
     points: 5,
     nodes: nodesWith(TWO_CLIENTS),
-    run(cluster) {
-      cluster.perform('c1', kv.put('x', 'a'), REPLY_WITHIN_MS);
-      cluster.cut([[SERVER, 'c1']]);
-      cluster.begin('c1', kv.append('x', 'b'));
-      cluster.runFor(1_000);
-      cluster.isolate('c1');
-      cluster.perform('c2', kv.append('x', 'c'), REPLY_WITHIN_MS);
-      const before = cluster.messages.length;
-      cluster.runFor(60_000);
-      cluster.requireAtMost('messages per second', (cluster.messages.length - before) / 60, 50);
-      cluster.heal();
-      cluster.perform('c1', kv.get('x'), REPLY_WITHIN_MS);
-    },
+    ...inTurn([
+      longOutage(kv.append('x', 'b'), 'reply'),
+      longOutage(kv.put('x', 'b'), 'reply'),
+      longOutage(kv.get('x'), 'reply'),
+      longOutage(kv.put('x', 'b'), 'request'),
+      longOutage(kv.get('x'), 'request'),
+    ]),
   },
   {
     name: 'duplicates',

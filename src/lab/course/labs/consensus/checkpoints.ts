@@ -1,11 +1,12 @@
 /** The tests that restart a server at the rare moments at which it rewrites its disk. */
+
+import { busiestOf } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
 import { caseOf } from '../cases.ts';
 import { catchUpBySnapshot, handOver, READER, strandLeader, writeUntilCheckpoint } from './handover.ts';
 import {
-  busiestOf,
   CLIENTS,
   ELECTION_MS,
   MANY_WRITES_STEPS_MAX,

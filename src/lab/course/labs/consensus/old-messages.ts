@@ -1,6 +1,6 @@
 /** The tests that deliver old messages at the moment at which they do most harm. */
 import type { NodeId } from '../../../../kernel/address.ts';
-import { deliver, reboot, replay, sentBy } from '../../adversary.ts';
+import { busiestOf, deliver, reboot, replay, sentBy } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
@@ -16,7 +16,6 @@ import {
   writeUntilCheckpoint,
 } from './handover.ts';
 import {
-  busiestOf,
   CLIENTS,
   ELECTION_MS,
   FIVE,

@@ -144,6 +144,8 @@ function runFault(moment: Moment, fault: Fault): void {
   const secondMinority = [leaving, ...random.shuffle(without(servers, leaving, pivot))];
   const firstMinority = secondMinority.splice(0, Math.floor(servers.length / 2));
 
+  // Some mistakes need a write that starts with the fault, and others need a leader without requests.
+  if (random.fork('put').chance(1 / 3)) cluster.submit('c3', [kv.put('y', 'early;')]);
   fault.inject(moment);
   split(moment, firstMinority, ['c1', 'c3']);
   if (random.chance(0.25)) reboot(cluster, pivot);
@@ -151,6 +153,7 @@ function runFault(moment: Moment, fault: Fault): void {
   cluster.heal();
   cluster.releaseTimers(...servers);
   cluster.submit('c2', KEYS.map(kv.get));
+  for (const client of without(CLIENTS, 'c2')) cluster.submit(client, [kv.append('x', `${client}.last;`)]);
   cluster.finish(REPLY_WITHIN_MS);
 }
 
@@ -170,7 +173,8 @@ function split({ cluster, servers, point }: Moment, minority: Servers, stranded:
   const candidate = point.random.pick(majority);
   cluster.releaseTimers(candidate);
   cluster.holdTimers(...without(servers, candidate));
-  const [writer = 'c2'] = clients;
+  const [writer = 'c2', reader = 'c4'] = clients;
+  cluster.submit(reader, [kv.get('y')]);
   cluster.submit(writer, [kv.get('x'), kv.append('x', `${writer}.majority;`)]);
   runWhileBusy(cluster, clients, ELECTION_MS / 2);
   cluster.releaseTimers(...majority);

@@ -101,13 +101,6 @@ export function proposerOf(cluster: Cluster, value: string, servers: readonly No
   return servers.reduce((best, server) => (reach(server) > reach(best) ? server : best));
 }
 
-/** Returns the server that has recently sent most messages: the leader, if the protocol has one. */
-export function busiestOf(cluster: Cluster, servers: readonly NodeId[]): NodeId {
-  const recent = cluster.messages.filter(({ atMs }) => atMs > cluster.nowMs - 2 * HEARTBEAT_MS);
-  const sent = (server: NodeId): number => recent.filter(({ from }) => from === server).length;
-  return servers.reduce((best, server) => (sent(server) > sent(best) ? server : best));
-}
-
 /** Lets c1 write until the servers have settled, and returns the server that proposed the last write. */
 export function warmUp(cluster: Cluster, servers: readonly NodeId[]): NodeId {
   const value = `warm-${Math.round(cluster.nowMs)};`;

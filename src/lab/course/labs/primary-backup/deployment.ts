@@ -15,6 +15,12 @@ export const KEYS: readonly string[] = ['x', 'y'];
 
 /** The handout's deadline for a reply, and for a new backup to have the whole state. */
 export const SETTLING_MS = 4_000;
+/** Longer than the handout lets a failure detector wait, so a state transfer starts in this time. */
+export const DETECTION_MS = 1_500;
+/** Enough for a heartbeat or a retry, and too short for a failure detector, with the usual timers. */
+export const RETRY_MS = 220;
+/** The longest time that the handout recommends for a heartbeat and two retries. */
+export const ANSWER_MS = 1_200;
 /** Enough for a message and its answer on a network without faults. */
 export const ROUND_TRIP_MS = 10;
 /** Enough for a boot counter, and too little for the store. */

@@ -3,10 +3,9 @@ import type { NodeId } from '../../../../kernel/address.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { FaultPoints, FaultScenario } from '../../fault-points/definition.ts';
 import { kv } from '../../key-value.ts';
-import { CLIENTS, type Roles, SERVERS, SETTLING_MS, TWO_SERVERS } from './deployment.ts';
+import { CLIENTS, DETECTION_MS, type Roles, SERVERS, SETTLING_MS, TWO_SERVERS } from './deployment.ts';
 import { Outage } from './outage.ts';
 import { POINT_FAULTS, READER, WRITER } from './point-faults.ts';
-import { DETECTION_MS } from './scripted-runs.ts';
 
 /** Enough to keep a client busy from a repair until the next heartbeat. */
 const BUSY_REQUESTS = 24;

@@ -2,8 +2,9 @@
 import { reboot, replay, sampleMessages, sentBy } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
-import { caseOf } from '../cases.ts';
+import { inTurn } from '../cases.ts';
 import {
+  DETECTION_MS,
   type Deployment,
   ROUND_TRIP_MS,
   type Roles,
@@ -13,7 +14,6 @@ import {
   VIEW_SERVICE,
 } from './deployment.ts';
 import { THREE_SERVER_POINTS, TWO_SERVER_POINTS } from './fault-scenarios.ts';
-import { DETECTION_MS } from './scripted-runs.ts';
 
 /** A run has few writes and views, and a wrong solution may be fooled by only one of them. */
 const RECENT_MESSAGES = 16;
@@ -111,10 +111,9 @@ export const OLD_MESSAGE_RUNS: readonly Scenario[] = [
     description:
       'Two servers regain their roles, and get the transfers, acknowledgements and views of the first time. Has fault points.',
     points: 3,
-    seeds: CASES.length,
     servers: TWO_SERVERS,
     faultPoints: TWO_SERVER_POINTS,
-    run: (cluster, deployment) => caseOf(cluster, CASES).chosen(cluster, deployment),
+    ...inTurn(CASES),
   },
   {
     name: 'changing-views',

@@ -8,9 +8,17 @@ import { deliver, runWhileBusy, sampleMessages, sentBy, without } from '../../ad
 import type { Cluster, ObservedMessage } from '../../cluster.ts';
 import type { FaultPoint, PointFault } from '../../fault-points/definition.ts';
 import { kv } from '../../key-value.ts';
-import { CLIENTS, ROUND_TRIP_MS, SETTLING_MS, VIEW_SERVICE } from './deployment.ts';
+import {
+  ANSWER_MS,
+  CLIENTS,
+  DETECTION_MS,
+  KEYS,
+  RETRY_MS,
+  ROUND_TRIP_MS,
+  SETTLING_MS,
+  VIEW_SERVICE,
+} from './deployment.ts';
 import type { Outage } from './outage.ts';
-import { DETECTION_MS } from './scripted-runs.ts';
 
 /** The clients that stay with the old primary. */
 export const READER = 'c1';
@@ -18,12 +26,10 @@ export const WRITER = 'c3';
 /** The client that moves on to the new primary. */
 const FOLLOWER = 'c2';
 
-/** Enough for a heartbeat or a retry, and too short for a failure detector, with the usual timers. */
-const RETRY_MS = 220;
-/** The longest time that the handout recommends for a heartbeat and two retries. */
-const ANSWER_MS = 1_200;
 /** A run has few views, and a wrong solution may be fooled by only one of them. */
 const RECENT_MESSAGES = 4;
+/** The share of runs in which a put starts with the fault. Some mistakes need a primary without requests instead. */
+const EARLY_WRITE_SHARE = 1 / 3;
 
 interface Target {
   readonly primary: NodeId;
@@ -130,6 +136,7 @@ function runFault(cluster: Cluster, point: FaultPoint, outage: Outage, fault: Fa
   const old = replays === undefined ? [] : point[replays];
   const target = targetOf(outage, point.message);
   inject(outage, target);
+  if (point.random.chance(EARLY_WRITE_SHARE)) cluster.submit(FOLLOWER, [kv.put('y', 'early;')]);
   replayAll(cluster, old);
   if (failover === 'caused') {
     useBothPrimaries(cluster, outage, target[stranded], point.beforePoint);
@@ -143,7 +150,8 @@ function runFault(cluster: Cluster, point: FaultPoint, outage: Outage, fault: Fa
     outage.isolate(primary);
     useBothPrimaries(cluster, outage, primary, point.beforePoint);
   }
-  cluster.submit(FOLLOWER, [kv.get('x')]);
+  cluster.submit(FOLLOWER, KEYS.map(kv.get));
+  for (const client of [READER, WRITER]) cluster.submit(client, [kv.append('x', `${client}.last;`)]);
   recover(cluster, outage, 'answered');
   outage.deployment.checkDisks();
 }

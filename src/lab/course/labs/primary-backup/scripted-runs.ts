@@ -2,10 +2,18 @@
 import { linksBetween, oneWay } from '../../../../runtimes/sim/faults.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
-import { CLIENTS, type Deployment, KEYS, type Scenario, SERVERS, SETTLING_MS, VIEW_SERVICE } from './deployment.ts';
-
-/** Longer than the handout lets a failure detector wait, so a state transfer starts in this time. */
-export const DETECTION_MS = 1_500;
+import { caseOf, inTurn } from '../cases.ts';
+import {
+  CLIENTS,
+  DETECTION_MS,
+  type Deployment,
+  KEYS,
+  type Scenario,
+  SERVERS,
+  SETTLING_MS,
+  VIEW_SERVICE,
+} from './deployment.ts';
+import { INTERRUPTED_WRITES } from './interrupted-writes.ts';
 
 /** A backup restarts and becomes the primary. Only then does the view service get what it sent before the restart. */
 function receiveOldHeartbeats(cluster: Cluster, deployment: Deployment): void {
@@ -23,6 +31,26 @@ function receiveOldHeartbeats(cluster: Cluster, deployment: Deployment): void {
   deployment.settle();
   deployment.requireRoles(roles);
   deployment.readBack();
+}
+
+/** An append takes effect, but its client hears nothing until one or two primaries have crashed. */
+function loseReply(crashes: 1 | 2): Scenario['run'] {
+  return (cluster, deployment) => {
+    let { primary } = deployment.start(['c1', 'c2']);
+    cluster.cut(oneWay({ from: SERVERS, to: ['c1'] }));
+    cluster.begin('c1', kv.append('x', 'a'));
+    cluster.runFor(500);
+    cluster.isolate('c1');
+    deployment.perform('c2', kv.append('x', 'b'));
+    if (crashes === 2) {
+      cluster.crash(primary);
+      ({ primary } = deployment.settleWithBackup());
+    }
+    cluster.crash(primary);
+    cluster.heal();
+    cluster.finish(SETTLING_MS);
+    deployment.readBack();
+  };
 }
 
 export const SCRIPTED_RUNS: readonly Scenario[] = [
@@ -159,38 +187,27 @@ export const SCRIPTED_RUNS: readonly Scenario[] = [
   },
   {
     name: 'retry-after-failover',
-    description: 'An append takes effect, but its client hears nothing until one or two primaries have crashed.',
+    description:
+      'The view changes while writes are half done. Their clients retry at once, after the recovery or after another failover.',
     points: 5,
-    seeds: 2,
-    run(cluster, deployment) {
-      let { primary } = deployment.start(['c1', 'c2']);
-      cluster.cut(oneWay({ from: SERVERS, to: ['c1'] }));
-      cluster.begin('c1', kv.append('x', 'a'));
-      cluster.runFor(500);
-      cluster.isolate('c1');
-      deployment.perform('c2', kv.append('x', 'b'));
-      if (cluster.seed === 2) {
-        cluster.crash(primary);
-        ({ primary } = deployment.settleWithBackup());
-      }
-      cluster.crash(primary);
-      cluster.heal();
-      cluster.finish(SETTLING_MS);
-      deployment.readBack();
-    },
+    ...inTurn([loseReply(1), loseReply(2), ...INTERRUPTED_WRITES]),
   },
   {
     name: 'deposed-primary',
     description: 'A client reads or writes at a replaced primary, which may still reach the other servers.',
     points: 7,
-    seeds: 4,
+    seeds: 6,
     run(cluster, deployment) {
+      // To the replaced primary, this put seems to change nothing.
+      const put = kv.put('x', 'first;');
+      const { chosen: request, round } = caseOf(cluster, [kv.get('x'), kv.append('x', 'old;'), put]);
       const { primary } = deployment.start(['c1', 'c2']);
+      deployment.perform('c1', put);
       deployment.cutOff(primary, 'c1');
-      if (cluster.seed <= 2) cluster.partition([primary, 'c1'], [...SERVERS.filter((s) => s !== primary), 'c2']);
+      if (round === 1) cluster.partition([primary, 'c1'], [...SERVERS.filter((s) => s !== primary), 'c2']);
       deployment.settle([primary]);
       deployment.perform('c2', kv.append('x', 'new;'));
-      cluster.begin('c1', cluster.seed % 2 === 1 ? kv.get('x') : kv.append('x', 'old;'));
+      cluster.begin('c1', request);
       cluster.runFor(SETTLING_MS);
       deployment.perform('c2', kv.get('x'));
       cluster.heal();

@@ -7,9 +7,8 @@ import { linksBetween } from '../../../../runtimes/sim/faults.ts';
 import { sampleMessages, sentBy } from '../../adversary.ts';
 import type { Cluster, SearchOptions } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
-import { type Deployment, type Roles, type Scenario, TWO_SERVERS, VIEW_SERVICE } from './deployment.ts';
+import { DETECTION_MS, type Deployment, type Roles, type Scenario, TWO_SERVERS, VIEW_SERVICE } from './deployment.ts';
 import { loseBackup } from './old-messages.ts';
-import { DETECTION_MS } from './scripted-runs.ts';
 
 /** A message with this delay never arrives in the simulation, so it is in flight when the search starts. */
 const AN_HOUR_MS = 3_600_000;

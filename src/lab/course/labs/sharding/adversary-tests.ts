@@ -15,6 +15,7 @@ import {
   interrupt,
   isBetweenGroups,
   nodesWith,
+  PAIR,
   perform,
   REPLY_WITHIN_MS,
   readAll,
@@ -25,8 +26,6 @@ import { plainKey, transactionalKey } from './service.ts';
 
 const BOTH = ['g1', 'g2'];
 const NODES = nodesWith(1, BOTH);
-/** One shard of g1 and one of g2, in the first configuration. */
-const PAIR = [0, 5];
 const [LEFT, RIGHT] = [transactionalKey(0), transactionalKey(5)];
 /** The handout requires a group to truncate its log within this many requests. */
 const REQUESTS_PER_CHECKPOINT = 150;

@@ -1,7 +1,9 @@
 import { runWhileBusy } from '../../adversary.ts';
+import type { Cluster } from '../../cluster.ts';
 import type { LabTest } from '../../lab.ts';
 import { admin, checkRebalancing, configurationIn, SHARDS } from './configuration.ts';
 import {
+  ALL_CLIENTS,
   CLIENTS,
   CONTROLLER,
   nodesWith,
@@ -9,11 +11,23 @@ import {
   perform,
   REPLY_WITHIN_MS,
   randomChanges,
+  recoveryDeadline,
   SINGLE_SERVERS,
 } from './scenario.ts';
 import { INITIAL } from './service.ts';
 
 const TWELVE_GROUPS = Array.from({ length: 12 }, (_, index) => `g${index + 1}`);
+
+/** A client that has missed a change must not answer a query from its cache, however long it waits. */
+function queryWhileCutOff(cluster: Cluster): void {
+  const { members } = configurationIn(cluster.perform(OPERATOR, admin.query(), REPLY_WITHIN_MS));
+  cluster.isolate(OPERATOR);
+  cluster.perform('c1', admin.move(0, cluster.random.pick(members)), recoveryDeadline(0));
+  cluster.submit(OPERATOR, [admin.query()]);
+  cluster.runFor(1_000 * cluster.seed);
+  cluster.heal();
+  cluster.finish(recoveryDeadline(0));
+}
 
 export const controllerTests: readonly LabTest[] = [
   {
@@ -52,7 +66,7 @@ export const controllerTests: readonly LabTest[] = [
   {
     name: 'controller-faults',
     description:
-      'Three clients change the configuration while messages are lost and duplicated, and the controller restarts.',
+      'Three clients change the configuration while messages are lost and duplicated, and the controller restarts. Then a client is cut off.',
     points: 3,
     seeds: 5,
     nodes: SINGLE_SERVERS,
@@ -64,12 +78,12 @@ export const controllerTests: readonly LabTest[] = [
       }
       cluster.inject([{ type: 'crash', nodes: [CONTROLLER], atMs: 200 * cluster.seed, forMs: 100 }]);
       cluster.runFor(200 * cluster.seed + 100);
-      runWhileBusy(cluster, [...CLIENTS, OPERATOR], 3_000);
+      runWhileBusy(cluster, ALL_CLIENTS, 3_000);
       cluster.setNetwork({});
       cluster.finish(REPLY_WITHIN_MS);
       cluster.crash(CONTROLLER);
       cluster.restart(CONTROLLER);
-      perform(cluster, OPERATOR, admin.query());
+      queryWhileCutOff(cluster);
     },
   },
 ];

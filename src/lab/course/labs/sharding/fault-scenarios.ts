@@ -5,19 +5,25 @@ import { kv } from '../../key-value.ts';
 import type { Body } from '../../lab.ts';
 import { admin } from './configuration.ts';
 import { type Activity, FAULTS_OF_REPLICATED_GROUPS, FAULTS_OF_SINGLE_SERVERS } from './point-faults.ts';
-import { appendToAll, CONTROLLER, change, GROUPS, OPERATOR, readAll, recoveryDeadline, serversOf } from './scenario.ts';
+import {
+  appendToAll,
+  CONTROLLER,
+  GROUPS,
+  joinThirdGroup,
+  MIGRATION_MS,
+  OPERATOR,
+  readAll,
+  recoveryDeadline,
+  type Shards,
+  serversOf,
+} from './scenario.ts';
 import { transactionalKey } from './service.ts';
 
-const { join, leave, move } = admin;
-/** Enough for groups that poll as the handout recommends to learn of a change, and to act on it. */
-const MIGRATION_MS = 350;
+const { leave, move } = admin;
 /** Enough to be unfinished when the groups learn of a change. */
 const BUSY_REQUESTS = 30;
 /** The join, and the four moves of `makeHistory`. */
 const CHANGES_IN_HISTORY = 5;
-
-/** One shard each of g1, g2 and g3. */
-type Shards = readonly [number, number, number];
 
 interface Plan {
   readonly event: string;
@@ -64,11 +70,7 @@ const TRANSACTIONS: readonly Plan[] = [
 function makeHistory(cluster: Cluster): Shards {
   const perform = (client: string, request: Body): Body =>
     cluster.perform(client, request, recoveryDeadline(CHANGES_IN_HISTORY));
-  const { owners } = change(cluster, join('g3'));
-  // The test `rebalancing` judges the assignment. Here, a group without shards only makes the run easier.
-  const shardOf = (group: string): number => Math.max(0, owners.indexOf(group));
-  const shards: Shards = [shardOf('g1'), shardOf('g2'), shardOf('g3')];
-  cluster.runFor(MIGRATION_MS);
+  const shards = joinThirdGroup(cluster);
   perform(OPERATOR, appendToAll(shards, 'first;'));
   for (const [first, second] of [
     ['g2', 'g1'],

@@ -5,6 +5,7 @@ import type { LabTest } from '../../lab.ts';
 import { caseOf } from '../cases.ts';
 import { admin, type Configuration, SHARDS } from './configuration.ts';
 import {
+  ALL_CLIENTS,
   appends,
   CLIENTS,
   CONTROLLER,
@@ -202,7 +203,7 @@ export const migrationTests: readonly LabTest[] = [
       cluster.submit(OPERATOR, changes, 200);
       for (const client of CLIENTS)
         cluster.submit(client, randomRequests(cluster, client, 4 * cluster.seed, shards.map(plainKey)), 50);
-      runWhileBusy(cluster, [...CLIENTS, OPERATOR], 1_000 * cluster.seed);
+      runWhileBusy(cluster, ALL_CLIENTS, 1_000 * cluster.seed);
       cluster.setNetwork({});
       cluster.finish(recoveryDeadline(changes.length));
       for (const request of gets(shards)) cluster.perform('c1', request, recoveryDeadline(changes.length));

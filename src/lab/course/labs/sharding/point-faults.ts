@@ -9,7 +9,16 @@ import type { Cluster, ObservedMessage } from '../../cluster.ts';
 import type { FaultPoint, PointFault } from '../../fault-points/definition.ts';
 import { kv } from '../../key-value.ts';
 import type { Body } from '../../lab.ts';
-import { appendToAll, OPERATOR, ROUND_TRIP_MS, recoveryDeadline } from './scenario.ts';
+import {
+  appendToAll,
+  ELECTION_MS,
+  OPERATOR,
+  RETRIES_MS,
+  ROUND_TRIP_MS,
+  readAll,
+  recoveryDeadline,
+  type Shards,
+} from './scenario.ts';
 import { transactionalKey } from './service.ts';
 
 /** What a scenario has set in motion. */
@@ -17,7 +26,7 @@ export interface Activity {
   /** The servers of each group, and of the controller, which comes first. */
   readonly groups: readonly (readonly NodeId[])[];
   /** The shards that migrate or are in a transaction. */
-  readonly shards: readonly [number, number, number];
+  readonly shards: Shards;
   /** Number of changes so far, none of which need have settled. */
   readonly changes: number;
   /** The changes that follow the fault. */
@@ -39,11 +48,6 @@ interface Fault {
   /** Whether the next moves start while the fault lasts. Default: they start after it. */
   readonly overlapsMoves?: true;
 }
-
-/** Enough for a node to learn a configuration and retry, with the usual timers. */
-const RETRIES_MS = 350;
-/** Enough for most elections, with the timeouts that lab 3 recommends. */
-const ELECTION_MS = 1_000;
 
 export const FAULTS_OF_SINGLE_SERVERS: readonly PointFault<Activity>[] = pointFaults([
   {
@@ -140,6 +144,8 @@ function runFault(moment: Moment, { inject, overlapsMoves }: Fault): void {
   inject(moment);
   // This transaction may commit between two steps of an interrupted one. It may also wait, which would delay the moves.
   if (!overlapsMoves) cluster.submit(OPERATOR, [appendToAll(shards.slice(1), 'others;')]);
+  // The client of an interrupted transaction goes on as soon as it has its reply.
+  cluster.submit('c3', [kv.append(transactionalKey(point.random.pick(shards)), 'next;')]);
   useBothSides(moment);
   replayToServers(moment, point.beforePoint);
   if (overlapsMoves) moveOn();
@@ -152,11 +158,11 @@ function runFault(moment: Moment, { inject, overlapsMoves }: Fault): void {
 }
 
 /** c2 writes wherever the first shard is now. c1 does not hear of changes, and then reads and writes where it was. */
-function useBothSides({ cluster, groups: [controllers = []], shards: [first, ...others] }: Moment): void {
+function useBothSides({ cluster, point, groups: [controllers = []], shards: [first, ...others] }: Moment): void {
   const key = transactionalKey(first);
   cluster.partition(['c1'], controllers);
   cluster.submit('c2', [kv.append(key, 'new;'), ...others.map((shard) => kv.get(transactionalKey(shard)))]);
   runWhileBusy(cluster, ['c2'], RETRIES_MS);
-  cluster.submit('c1', [kv.get(key), kv.append(key, 'old;')]);
+  cluster.submit('c1', [point.random.pick([kv.get(key), readAll([first])]), kv.append(key, 'old;')]);
   runWhileBusy(cluster, ['c1'], 2 * ROUND_TRIP_MS);
 }

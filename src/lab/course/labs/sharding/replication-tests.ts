@@ -1,6 +1,9 @@
+import type { Cluster } from '../../cluster.ts';
 import type { LabTest } from '../../lab.ts';
 import { type RandomFaultKind, randomFaults } from '../../random-faults.ts';
+import { inTurn } from '../cases.ts';
 import { admin } from './configuration.ts';
+import { CUT_OFF_REPLICAS } from './cut-off-replicas.ts';
 import { REPLICATED_POINTS } from './fault-scenarios.ts';
 import {
   appends,
@@ -42,6 +45,27 @@ function underAllFaults(replicas: 1 | 3): LabTest['run'] {
   };
 }
 
+function crashEachServer(cluster: Cluster): void {
+  const servers = [CONTROLLER, 'g1', 'g2'].flatMap((group) => serversOf(group, 3));
+  const work = (shard: number): void => {
+    const withinMs = recoveryDeadline(shard + 1);
+    cluster.perform(OPERATOR, admin.move(shard, 'g2'), withinMs);
+    for (const request of [...appends([shard, 4, 5], `${shard}`), appendToAll([0, 4, 5], `${shard}`)])
+      cluster.perform('c1', request, withinMs);
+  };
+  work(0);
+  for (const [index, letter] of ['a', 'b', 'c'].entries()) {
+    const down = servers.filter((server) => server.endsWith(letter));
+    cluster.crash(...down);
+    work(index + 1);
+    cluster.restart(...down);
+  }
+  cluster.crash(...servers);
+  cluster.restart(...servers);
+  for (const request of [admin.query(), readAll([0, 4, 5]), ...gets([0, 1, 2, 3, 4, 5])])
+    cluster.perform('c2', request, recoveryDeadline(4));
+}
+
 export const replicationTests: readonly LabTest[] = [
   {
     name: 'all-faults',
@@ -54,31 +78,12 @@ export const replicationTests: readonly LabTest[] = [
   {
     name: 'replicated-groups',
     description:
-      'The controller and the groups have three servers. Each server is down in turn, and then all restart at once. Has fault points.',
+      'The controller and the groups have three servers. Each is down in turn, all restart at once, and clients use one that is cut off. Has fault points.',
     points: 4,
     stepsMax: REPLICATED_STEPS_MAX,
     nodes: nodesWith(3, ['g1', 'g2']),
     faultPoints: REPLICATED_POINTS,
-    run(cluster) {
-      const servers = [CONTROLLER, 'g1', 'g2'].flatMap((group) => serversOf(group, 3));
-      const work = (shard: number): void => {
-        const withinMs = recoveryDeadline(shard + 1);
-        cluster.perform(OPERATOR, admin.move(shard, 'g2'), withinMs);
-        for (const request of [...appends([shard, 4, 5], `${shard}`), appendToAll([0, 4, 5], `${shard}`)])
-          cluster.perform('c1', request, withinMs);
-      };
-      work(0);
-      for (const [index, letter] of ['a', 'b', 'c'].entries()) {
-        const down = servers.filter((server) => server.endsWith(letter));
-        cluster.crash(...down);
-        work(index + 1);
-        cluster.restart(...down);
-      }
-      cluster.crash(...servers);
-      cluster.restart(...servers);
-      for (const request of [admin.query(), readAll([0, 4, 5]), ...gets([0, 1, 2, 3, 4, 5])])
-        cluster.perform('c2', request, recoveryDeadline(4));
-    },
+    ...inTurn([crashEachServer, ...CUT_OFF_REPLICAS]),
   },
   {
     name: 'replicated-all-faults',

@@ -16,6 +16,12 @@ export const SETTLE_MS = 3_000;
 export const RECOVERY_MS = 5_000;
 /** Enough for a message and its answer on a network without faults. */
 export const ROUND_TRIP_MS = 10;
+/** Enough for a node to learn a configuration and retry, with the usual timers. */
+export const RETRIES_MS = 350;
+/** Enough for most elections, with the timeouts that lab 3 recommends. */
+export const ELECTION_MS = 1_000;
+/** Enough for groups that poll as the handout recommends to learn of a change, and to act on it. */
+export const MIGRATION_MS = 350;
 
 /** Returns the deadline for a reply after the last fault, if this many changes may not have settled. */
 export function recoveryDeadline(changes: number): Deadline {
@@ -29,6 +35,9 @@ export function recoveryDeadline(changes: number): Deadline {
 export const CLIENTS: readonly NodeId[] = ['c1', 'c2', 'c3'];
 /** The client to which most administrative requests go. */
 export const OPERATOR = 'c4';
+export const ALL_CLIENTS: readonly NodeId[] = [...CLIENTS, OPERATOR];
+/** One shard of g1 and one of g2, in the first configuration. */
+export const PAIR: readonly number[] = [0, 5];
 export const CONTROLLER = 'ctl';
 export const GROUPS: readonly string[] = ['g1', 'g2', 'g3'];
 export const UNRELIABLE = { loss: 0.1, duplication: 0.1, latency: { minMs: 1, meanMs: 10, maxMs: 200 } };
@@ -47,7 +56,7 @@ export function nodesWith(replicas: 1 | 3, groupNames: readonly string[] = GROUP
   for (const [group, servers] of Object.entries(groups)) {
     for (const node of servers) nodes[node] = { role: 'server', group, servers, ...shared };
   }
-  for (const node of [...CLIENTS, OPERATOR]) nodes[node] = { role: 'client', ...shared };
+  for (const node of ALL_CLIENTS) nodes[node] = { role: 'client', ...shared };
   return nodes;
 }
 
@@ -69,6 +78,19 @@ export function changeAndSettle(cluster: Cluster, request: Body): Configuration 
   const configuration = change(cluster, request);
   cluster.runFor(SETTLE_MS);
   return configuration;
+}
+
+/** One shard each of g1, g2 and g3. */
+export type Shards = readonly [number, number, number];
+
+/** Lets g3 join. The change need not have settled when this returns. */
+export function joinThirdGroup(cluster: Cluster): Shards {
+  const { owners } = change(cluster, admin.join('g3'));
+  // The test `rebalancing` judges the assignment. Here, a group without shards only makes the run easier.
+  const shardOf = (group: string): number => Math.max(0, owners.indexOf(group));
+  const shards: Shards = [shardOf('g1'), shardOf('g2'), shardOf('g3')];
+  cluster.runFor(MIGRATION_MS);
+  return shards;
 }
 
 export function appends(shards: readonly number[], value: string): Body[] {

@@ -1,9 +1,11 @@
 import { linksBetween, oneWay } from '../../../../runtimes/sim/faults.ts';
+import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
-import { caseOf } from '../cases.ts';
+import { caseOf, inTurn } from '../cases.ts';
 import { admin, SHARDS } from './configuration.ts';
 import { MIGRATION_POINTS, TRANSACTION_POINTS } from './fault-scenarios.ts';
+import { INTERRUPTED_COMMITS } from './interrupted-commits.ts';
 import {
   appends,
   appendToAll,
@@ -16,6 +18,7 @@ import {
   INTERRUPTIONS,
   interrupt,
   OPERATOR,
+  PAIR,
   perform,
   REPLY_WITHIN_MS,
   randomTransactions,
@@ -29,13 +32,33 @@ import {
 import { transaction, transactionalKey } from './service.ts';
 
 const { join, leave, move } = admin;
-/** One shard of g1 and one of g2, in the first configuration. */
-const PAIR = [0, 5];
 const [LEFT, RIGHT] = [transactionalKey(0), transactionalKey(5)];
 /** The slowest network without faults, on which a client that never pauses takes the fewest steps. */
 const SLOWEST = { minMs: 5, meanMs: 5, maxMs: 5 };
 /** As many requests as a client can complete before the deadlines of two replies and a change. */
 const ENDLESS = (2 * REPLY_WITHIN_MS + SETTLE_MS) / (2 * SLOWEST.minMs);
+
+/** Cuts off the client of one transaction, and crashes a group of the next. The seed selects their phases. */
+function blockTransactions(cluster: Cluster): void {
+  const { chosen: down, round } = caseOf(cluster, ['g1', 'g2']);
+  perform(cluster, 'c1', kv.get(LEFT), kv.get(RIGHT));
+  cluster.begin('c1', appendToAll(PAIR, 'a'));
+  runUntilSent(cluster, cluster.seed, bypassesController);
+  cluster.isolate('c1');
+  cluster.runFor(50);
+  perform(cluster, 'c2', appendToAll(PAIR, 'b'));
+  cluster.runFor(SETTLE_MS);
+  cluster.begin('c2', appendToAll(PAIR, 'c'));
+  runUntilSent(cluster, round, bypassesController);
+  cluster.crash(down);
+  cluster.runFor(200);
+  const others = down === 'g1' ? [6, 7] : [1, 2];
+  perform(cluster, 'c3', ...appends(others, 'd'), appendToAll(others, 'e'));
+  cluster.restart(down);
+  cluster.heal();
+  cluster.finish(recoveryDeadline(0));
+  perform(cluster, 'c3', readAll(PAIR));
+}
 
 export const transactionTests: readonly LabTest[] = [
   {
@@ -133,30 +156,10 @@ export const transactionTests: readonly LabTest[] = [
   {
     name: 'blocked-transaction',
     description:
-      'A transaction whose client is cut off blocks nobody. One that waits for a group blocks no other shards.',
+      'A transaction whose client is cut off blocks nobody. One that waits for a group blocks no other shards, and ends whatever clients do meanwhile.',
     points: 4,
-    seeds: 8,
     nodes: SINGLE_SERVERS,
-    run(cluster) {
-      const { chosen: down, round } = caseOf(cluster, ['g1', 'g2']);
-      perform(cluster, 'c1', kv.get(LEFT), kv.get(RIGHT));
-      cluster.begin('c1', appendToAll(PAIR, 'a'));
-      runUntilSent(cluster, cluster.seed, bypassesController);
-      cluster.isolate('c1');
-      cluster.runFor(50);
-      perform(cluster, 'c2', appendToAll(PAIR, 'b'));
-      cluster.runFor(SETTLE_MS);
-      cluster.begin('c2', appendToAll(PAIR, 'c'));
-      runUntilSent(cluster, round, bypassesController);
-      cluster.crash(down);
-      cluster.runFor(200);
-      const others = down === 'g1' ? [6, 7] : [1, 2];
-      perform(cluster, 'c3', ...appends(others, 'd'), appendToAll(others, 'e'));
-      cluster.restart(down);
-      cluster.heal();
-      cluster.finish(recoveryDeadline(0));
-      perform(cluster, 'c3', readAll(PAIR));
-    },
+    ...inTurn([...Array.from({ length: 8 }, () => blockTransactions), ...INTERRUPTED_COMMITS]),
   },
   {
     name: 'late-votes',
