@@ -436,3 +436,26 @@ testMistakes('sharding', 'typescript', [
     needs: 'interrupted commit',
   },
 ]);
+
+const ABORT_ONCE: [string, string] = [
+  "if (results === null) return decide(node, data, attempt, 'abort');",
+  `if (results === null) {
+     decide(node, data, attempt, 'abort');
+     return delete data.attempts[attempt.id.number];
+   }`,
+];
+
+testMistakes('sharding', 'sequential', [
+  {
+    what: 'sends an abort only once after a refusal',
+    edits: [ABORT_ONCE],
+    fails: { 'blocked-transaction': 'progress' },
+    needs: 'interrupted commit',
+  },
+  {
+    what: 'prepares the groups in descending order, and sends an abort only once after a refusal',
+    edits: [ABORT_ONCE, ['configuration.owners[id]))].sort()', 'configuration.owners[id]))].sort().reverse()']],
+    fails: { 'blocked-transaction': 'progress' },
+    needs: 'interrupted commit',
+  },
+]);

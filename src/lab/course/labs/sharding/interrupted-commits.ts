@@ -1,8 +1,8 @@
 /**
- * Runs in which the two groups of a transaction are cut apart, and clients go on at both. Later requests must neither
+ * Runs in which two groups of a transaction are cut apart, and clients go on at both. Later requests must neither
  * see half of the transaction, nor make a group forget a decision that the other one needs to release its locks.
  */
-import { reboot, runWhileBusy } from '../../adversary.ts';
+import { reboot, runWhileBusy, sentBy, without } from '../../adversary.ts';
 import type { Cluster, ObservedMessage } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { Body, LabTest } from '../../lab.ts';
@@ -23,6 +23,7 @@ import {
   readAll,
   recoveryDeadline,
   runUntilSent,
+  type Shards,
 } from './scenario.ts';
 import { transaction, transactionalKey } from './service.ts';
 
@@ -63,16 +64,15 @@ export const INTERRUPTED_COMMITS: readonly LabTest['run'][] = [
   interruptCommit(DECISION, useCoordinator, [read, read]),
   interruptCommit(DECISION, useParticipant, [write, read]),
   interruptCommit(DECISION, useParticipant, [read, write]),
+  loseAbort('g3', 2),
+  loseAbort('g2', 1),
+  loseAbort('g1', 0),
 ];
 
 function interruptCommit(lost: number, outage: Outage, [atG1, atG2]: Operations = [write, write]): LabTest['run'] {
   return (cluster) => {
-    const shards = joinThirdGroup(cluster);
+    const shards = warmUp(cluster);
     const [first, second, uninvolved] = shards;
-    cluster.perform('c1', appendToAll(shards, 'first;'), DEADLINE);
-    // Every client learns the configuration, and that transaction ends.
-    for (const client of ALL_CLIENTS) cluster.perform(client, read(uninvolved), DEADLINE);
-    cluster.runFor(RETRIES_MS);
 
     const sentBefore = cluster.messages.length;
     cluster.begin('c1', transaction(atG1(first), atG2(second)));
@@ -82,15 +82,52 @@ function interruptCommit(lost: number, outage: Outage, [atG1, atG2]: Operations 
     const coordinatingGroup = cluster.messages.slice(sentBefore).find(isToOtherGroup)?.from ?? 'g1';
     const [coordinator, participant] = coordinatingGroup === 'g2' ? [second, first] : [first, second];
     outage(cluster, { coordinator, participant, uninvolved, coordinatingGroup });
-
-    // A further request of c1 might release its locks, which must not depend on that.
-    cluster.heal();
-    cluster.isolate('c1');
-    cluster.perform('c2', appendToAll(shards, 'after;'), DEADLINE);
-    cluster.heal();
-    cluster.finish(DEADLINE);
-    cluster.perform('c1', appendToAll(shards, 'last;'), DEADLINE);
+    requireFreeLocks(cluster, shards);
   };
+}
+
+/**
+ * One of a transaction's three groups has given its shard away unnoticed, so it may refuse. The other two exchange a
+ * prepare and a vote, and whatever follows the prepare on its link is lost.
+ */
+function loseAbort(refusingGroup: string, index: 0 | 1 | 2): LabTest['run'] {
+  return (cluster) => {
+    const shards = warmUp(cluster);
+    const others = without(GROUPS, refusingGroup);
+    cluster.partition(['c1', ...others], [CONTROLLER]);
+    cluster.begin(OPERATOR, admin.move(shards[index], cluster.random.pick(others)));
+    cluster.runFor(MIGRATION_MS);
+
+    const sentBefore = cluster.messages.length;
+    const isBetweenOthers = (message: ObservedMessage): boolean =>
+      message.from !== message.to && sentBy(others, others)(message);
+    cluster.begin('c1', appendToAll(shards, 'refused;'));
+    runUntilSent(cluster, VOTE, isBetweenOthers);
+    const prepare = cluster.messages.slice(sentBefore).find(isBetweenOthers);
+    if (prepare !== undefined) cluster.cut([[prepare.from, prepare.to]]);
+    cluster.isolate('c1');
+    cluster.runFor(RETRIES_MS);
+    requireFreeLocks(cluster, shards);
+  };
+}
+
+/** Lets g3 join, and runs a transaction until it has ended. Every client learns the configuration. */
+function warmUp(cluster: Cluster): Shards {
+  const shards = joinThirdGroup(cluster);
+  cluster.perform('c1', appendToAll(shards, 'first;'), DEADLINE);
+  for (const client of ALL_CLIENTS) cluster.perform(client, read(shards[2]), DEADLINE);
+  cluster.runFor(RETRIES_MS);
+  return shards;
+}
+
+/** Ends the faults. c1 returns last, because the release of its locks must not depend on its further requests. */
+function requireFreeLocks(cluster: Cluster, shards: Shards): void {
+  cluster.heal();
+  cluster.isolate('c1');
+  cluster.perform('c2', appendToAll(shards, 'after;'), DEADLINE);
+  cluster.heal();
+  cluster.finish(DEADLINE);
+  cluster.perform('c1', appendToAll(shards, 'last;'), DEADLINE);
 }
 
 function isToOtherGroup({ from, to }: ObservedMessage): boolean {
