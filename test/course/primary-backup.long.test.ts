@@ -247,7 +247,7 @@ testMistakes('primary-backup', 'typescript', [
   },
 ]);
 
-// Mistakes that lose a write which is half done when a fault strikes.
+// Mistakes that need a request which is half done when a fault strikes.
 
 const INSTALL = 'state.store = body.store;';
 const EXECUTE_AT_BACKUP = 'execute(state.store, body.call);';
@@ -291,6 +291,20 @@ testMistakes('primary-backup', 'typescript', [
       ],
     ],
     fails: { 'retry-after-failover': 'linearizability' },
+  },
+  {
+    what: 'answers waiting reads when the backup acknowledges an earlier operation',
+    edits: [
+      [
+        'state.index + 1) completeFirst(node, state);',
+        `state.index + 1) {
+           do completeFirst(node, state);
+           while (state.queue[0]?.request.type === 'get');
+           state.index = body.index;
+         }`,
+      ],
+    ],
+    fails: { 'deposed-primary': 'linearizability' },
   },
   {
     what: 'skips a put of the value that it already has',

@@ -1,13 +1,17 @@
 /** Runs that each force one situation, whatever the solution's messages are. */
 import { linksBetween, oneWay } from '../../../../runtimes/sim/faults.ts';
+import { sentBy } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
-import { caseOf, inTurn } from '../cases.ts';
+import type { Body } from '../../lab.ts';
+import { inTurn } from '../cases.ts';
 import {
   CLIENTS,
   DETECTION_MS,
   type Deployment,
   KEYS,
+  RETRY_MS,
+  ROUND_TRIP_MS,
   type Scenario,
   SERVERS,
   SETTLING_MS,
@@ -47,6 +51,48 @@ function loseReply(crashes: 1 | 2): Scenario['run'] {
       ({ primary } = deployment.settleWithBackup());
     }
     cluster.crash(primary);
+    cluster.heal();
+    cluster.finish(SETTLING_MS);
+    deployment.readBack();
+  };
+}
+
+const FIRST_PUT = kv.put('x', 'first;');
+/** To a replaced primary, the put seems to change nothing. */
+const STALE_REQUESTS = [kv.get('x'), kv.append('x', 'old;'), FIRST_PUT];
+
+function useReplacedPrimary(request: Body, reaches: 'nobody' | 'servers'): Scenario['run'] {
+  return (cluster, deployment) => {
+    const { primary } = deployment.start(['c1', 'c2']);
+    deployment.perform('c1', FIRST_PUT);
+    deployment.cutOff(primary, 'c1');
+    if (reaches === 'nobody') cluster.partition([primary, 'c1'], [...SERVERS.filter((s) => s !== primary), 'c2']);
+    deployment.settle([primary]);
+    deployment.perform('c2', kv.append('x', 'new;'));
+    cluster.begin('c1', request);
+    cluster.runFor(SETTLING_MS);
+    deployment.perform('c2', kv.get('x'));
+    cluster.heal();
+    cluster.finish(SETTLING_MS);
+    deployment.readBack();
+  };
+}
+
+/** The backup's answer to a request reaches the primary after its replacement. It proves nothing about a later read. */
+function acknowledgeLate(request: Body): Scenario['run'] {
+  return (cluster, deployment) => {
+    const { primary, backup } = deployment.start(CLIENTS);
+    const sentBefore = cluster.messages.length;
+    cluster.cut([[backup, primary]]);
+    cluster.begin('c1', request);
+    cluster.runFor(RETRY_MS);
+    const answers = cluster.messages.slice(sentBefore).filter(sentBy([backup], [primary]));
+    cluster.isolate(primary, 'c1', 'c3');
+    deployment.perform('c2', kv.append('x', 'new;'));
+    cluster.begin('c3', kv.get('x'));
+    cluster.runFor(ROUND_TRIP_MS);
+    cluster.redeliver(answers);
+    cluster.runFor(RETRY_MS);
     cluster.heal();
     cluster.finish(SETTLING_MS);
     deployment.readBack();
@@ -196,24 +242,12 @@ export const SCRIPTED_RUNS: readonly Scenario[] = [
     name: 'deposed-primary',
     description: 'A client reads or writes at a replaced primary, which may still reach the other servers.',
     points: 7,
-    seeds: 6,
-    run(cluster, deployment) {
-      // To the replaced primary, this put seems to change nothing.
-      const put = kv.put('x', 'first;');
-      const { chosen: request, round } = caseOf(cluster, [kv.get('x'), kv.append('x', 'old;'), put]);
-      const { primary } = deployment.start(['c1', 'c2']);
-      deployment.perform('c1', put);
-      deployment.cutOff(primary, 'c1');
-      if (round === 1) cluster.partition([primary, 'c1'], [...SERVERS.filter((s) => s !== primary), 'c2']);
-      deployment.settle([primary]);
-      deployment.perform('c2', kv.append('x', 'new;'));
-      cluster.begin('c1', request);
-      cluster.runFor(SETTLING_MS);
-      deployment.perform('c2', kv.get('x'));
-      cluster.heal();
-      cluster.finish(SETTLING_MS);
-      deployment.readBack();
-    },
+    ...inTurn([
+      ...STALE_REQUESTS.map((request) => useReplacedPrimary(request, 'nobody')),
+      ...STALE_REQUESTS.map((request) => useReplacedPrimary(request, 'servers')),
+      acknowledgeLate(kv.get('x')),
+      acknowledgeLate(kv.append('x', 'old;')),
+    ]),
   },
   {
     name: 'same-order',
