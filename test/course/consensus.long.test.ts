@@ -383,3 +383,28 @@ testMistakes('consensus', 'raft', [
     needs: 'fault point',
   },
 ]);
+
+testMistakes('consensus', 'raft', [
+  {
+    what: 'answers a get when an earlier one is acknowledged',
+    edits: [
+      [
+        'const text = JSON.stringify(command);',
+        `const { client, seq, request } = command;
+         const waiting = this.entriesAfter(this.state.applied);
+         if (request.type === 'get' && waiting.length === 1 && waiting[0].command?.request.type === 'get') {
+           const result = { type: 'get_ok', value: this.state.data.values[request.key] ?? null };
+           return void (this.state.reads = { ...this.state.reads, [client]: { type: 'return', seq, result } });
+         }
+         const text = JSON.stringify(command);`,
+      ],
+      [
+        'state.applied += 1;',
+        `state.applied += 1;
+         if (this.isLeader) for (const client in state.reads) this.node.send(client, state.reads[client]);
+         state.reads = {};`,
+      ],
+    ],
+    fails: { 'isolated-server': 'linearizability' },
+  },
+]);

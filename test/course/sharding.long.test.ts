@@ -337,6 +337,7 @@ testMistakes('sharding', 'typescript', [
 
 const PROPOSE = 'if (raft.isLeader && !service.answer';
 const IS_IDLE_LEADER = 'raft.isLeader && state.applied === raft.lastIndex';
+const LOCAL_QUERY = "request.type === 'query' && { type: 'query_ok', ...data.history.at(-1) }";
 const LOCAL_GET = `request.type === 'get' && data.shards[request.key.at(-1)]?.queue.length === 0 &&
   { type: 'get_ok', value: data.shards[request.key.at(-1)].values[request.key] ?? null }`;
 
@@ -349,10 +350,29 @@ const answering = (condition: string, result: string): [string, string] => [
    ${PROPOSE}`,
 ];
 
+/** Lets a read that has a result wait for the leader's uncommitted entries, instead of appending one of its own. */
+const sharingAcknowledgements = (result: string): [string, string][] => [
+  [
+    PROPOSE,
+    `const [{ request }, { data }] = [body, state];
+     const isReading = ({ command }) => ['get', 'query'].includes(command?.request?.type);
+     const waiting = raft.isLeader && body.type === 'call' ? raft.entriesAfter(state.applied) : [];
+     const result = waiting.length > 0 && waiting.every(isReading) && ${result};
+     if (result) return void (state.reads = { ...state.reads, [src]: { type: 'return', seq: body.seq, result } });
+     ${PROPOSE}`,
+  ],
+  [
+    'state.applied += 1;',
+    `state.applied += 1;
+     if (this.isLeader) for (const [client, reply] of Object.entries(state.reads ?? {})) this.node.send(client, reply);
+     state.reads = {};`,
+  ],
+];
+
 testMistakes('sharding', 'typescript', [
   {
     what: "answers a query from the state of the controller's leader",
-    edits: [answering(IS_IDLE_LEADER, "request.type === 'query' && { type: 'query_ok', ...data.history.at(-1) }")],
+    edits: [answering(IS_IDLE_LEADER, LOCAL_QUERY)],
     fails: { 'replicated-groups': 'linearizability' },
     needs: 'cut-off replica',
   },
@@ -371,6 +391,18 @@ testMistakes('sharding', 'typescript', [
   {
     what: "answers a get from the state of a group's leader",
     edits: [answering(IS_IDLE_LEADER, LOCAL_GET)],
+    fails: { 'replicated-groups': 'linearizability' },
+    needs: 'cut-off replica',
+  },
+  {
+    what: 'answers a query when an earlier one is acknowledged',
+    edits: sharingAcknowledgements(LOCAL_QUERY),
+    fails: { 'replicated-groups': 'linearizability' },
+    needs: 'cut-off replica',
+  },
+  {
+    what: 'answers a get when an earlier one is acknowledged',
+    edits: sharingAcknowledgements(LOCAL_GET),
     fails: { 'replicated-groups': 'linearizability' },
     needs: 'cut-off replica',
   },

@@ -1,7 +1,10 @@
 /** The tests of normal operation, and of which servers must and must not answer. */
-import { replay, sentBy } from '../../adversary.ts';
+import { oneWay } from '../../../../runtimes/sim/faults.ts';
+import { replay, sentBy, without } from '../../adversary.ts';
+import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
+import { inTurn } from '../cases.ts';
 import {
   CLIENTS,
   ELECTION_MS,
@@ -16,7 +19,42 @@ import {
   submitRandom,
   THREE,
   warmUp,
+  warmUpAll,
 } from './steps.ts';
+
+function isolateEachServer(cluster: Cluster): void {
+  const leader = warmUp(cluster, THREE);
+  for (const server of rotated(THREE, THREE.indexOf(leader))) {
+    const cutAtMs = cluster.nowMs;
+    cluster.isolate(server, ...CLIENTS.slice(0, 2));
+    cluster.begin('c2', kv.get('x'));
+    perform(cluster, 'c3', kv.append('x', `without-${server};`));
+    cluster.begin('c1', kv.get('x'));
+    cluster.runFor(HEARTBEAT_MS);
+    replay(cluster, (message) => message.atMs < cutAtMs && sentBy(THREE, [server])(message));
+    requireNoReply(cluster, ['c1', 'c2'], [server]);
+    recover(cluster, THREE);
+  }
+}
+
+/** The answers for one read reach the leader after its replacement. They prove nothing about a later read. */
+function acknowledgeLate(cluster: Cluster): void {
+  const leader = warmUpAll(cluster, THREE);
+  const followers = without(THREE, leader);
+  const sentBefore = cluster.messages.length;
+  cluster.cut(oneWay({ from: followers, to: [leader] }));
+  cluster.begin('c2', kv.get('x'));
+  cluster.runFor(HEARTBEAT_MS);
+  const answers = cluster.messages.slice(sentBefore).filter(sentBy(followers, [leader]));
+  cluster.holdTimers(leader);
+  cluster.isolate(leader, 'c1', 'c2');
+  perform(cluster, 'c3', kv.append('x', 'new;'));
+  cluster.begin('c1', kv.get('x'));
+  cluster.runFor(HEARTBEAT_MS);
+  cluster.redeliver(answers);
+  cluster.runFor(HEARTBEAT_MS);
+  recover(cluster, THREE);
+}
 
 export const availabilityTests: readonly LabTest[] = [
   {
@@ -101,19 +139,6 @@ export const availabilityTests: readonly LabTest[] = [
       'Each of three servers is cut off in turn, with a client that reads while the others write. Old answers reach it.',
     points: 4,
     nodes: nodesWith(THREE),
-    run(cluster) {
-      const leader = warmUp(cluster, THREE);
-      for (const server of rotated(THREE, THREE.indexOf(leader))) {
-        const cutAtMs = cluster.nowMs;
-        cluster.isolate(server, ...CLIENTS.slice(0, 2));
-        cluster.begin('c2', kv.get('x'));
-        perform(cluster, 'c3', kv.append('x', `without-${server};`));
-        cluster.begin('c1', kv.get('x'));
-        cluster.runFor(HEARTBEAT_MS);
-        replay(cluster, (message) => message.atMs < cutAtMs && sentBy(THREE, [server])(message));
-        requireNoReply(cluster, ['c1', 'c2'], [server]);
-        recover(cluster, THREE);
-      }
-    },
+    ...inTurn([isolateEachServer, acknowledgeLate]),
   },
 ];

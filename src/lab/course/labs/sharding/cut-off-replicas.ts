@@ -3,6 +3,7 @@
  * every kind of request, and must answer none from its outdated state. Replies are required only after the cut.
  */
 import type { NodeId } from '../../../../kernel/address.ts';
+import { oneWay } from '../../../../runtimes/sim/faults.ts';
 import { busiestOf, deliver, replay, runWhileBusy, sentBy, without } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
@@ -64,8 +65,11 @@ function ofGroup(group: string, shard: number, reader: 'get' | 'transaction'): W
   };
 }
 
-/** Which server is cut off. A busy leader has a write that it has not replicated. */
-type Target = 'idleLeader' | 'busyLeader' | 'follower';
+/**
+ * Which server is cut off. A busy leader has a write that it has not replicated. A reading leader has a read whose
+ * acknowledgements arrive only after later reads, about which they prove nothing.
+ */
+type Target = 'idleLeader' | 'busyLeader' | 'readingLeader' | 'follower';
 
 /** Both groups have runs, because only one of them coordinates the transactions. */
 export const CUT_OFF_REPLICAS: readonly LabTest['run'][] = [
@@ -77,6 +81,8 @@ export const CUT_OFF_REPLICAS: readonly LabTest['run'][] = [
   cutOff('follower', OF_CONTROLLER),
   cutOff('follower', ofGroup('g2', 5, 'get')),
   cutOff('idleLeader', { ...OF_CONTROLLER, toCutOffServer: [admin.join('g2'), admin.move(5, 'g2')] }),
+  cutOff('readingLeader', OF_CONTROLLER),
+  cutOff('readingLeader', ofGroup('g1', 0, 'get')),
 ];
 
 function cutOff(target: Target, { group, changes, read, writes, toCutOffServer }: Workload): LabTest['run'] {
@@ -91,6 +97,7 @@ function cutOff(target: Target, { group, changes, read, writes, toCutOffServer }
     const server = target === 'follower' ? cluster.random.pick(without(servers, leader)) : leader;
     const majority = without(servers, server);
 
+    if (target === 'readingLeader') readWithoutAcknowledgements(cluster, read, server, majority);
     // Without its timers, a leader neither steps down nor sees a lease expire.
     cluster.holdTimers(server);
     const cutAtMs = cluster.nowMs;
@@ -118,6 +125,12 @@ function cutOff(target: Target, { group, changes, read, writes, toCutOffServer }
     cluster.finish(deadline);
     cluster.perform('c1', appendToAll(PAIR, 'last;'), deadline);
   };
+}
+
+function readWithoutAcknowledgements(cluster: Cluster, read: Body, leader: NodeId, followers: readonly NodeId[]): void {
+  cluster.cut(oneWay({ from: followers, to: [leader] }));
+  cluster.submit('c2', [read]);
+  cluster.runFor(2 * ROUND_TRIP_MS);
 }
 
 /** A new leader may not know yet that the latest write is committed. A copy of the read follows each of its first steps. */
