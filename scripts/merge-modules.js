@@ -13,7 +13,7 @@ import { rollup } from 'rollup';
 /** A module belongs to the first stage whose roots import it statically. So no stage loads a later one. */
 const STAGES = {
   client: ['exports/coterie.js'],
-  member: ['store/client/backends/embedded.js', 'store/server/index.js'],
+  member: ['store/client/backends/embedded.js', 'store/client/embedded/development-tools.js', 'store/server/index.js'],
 };
 
 /** This thread needs only a few small modules. They are not merged, so that the thread loads no bundle. */
