@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readFileSync, renameSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
@@ -113,7 +113,11 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
   it('a copy of the package without lmdb refuses a directory with the setting', (t) => {
     const dependencies = join(project.path, 'node_modules/coterie/node_modules');
     renameSync(dependencies, `${dependencies}-away`);
-    t.after(() => renameSync(`${dependencies}-away`, dependencies));
+    t.after(() => {
+      rmSync(dependencies, { recursive: true, force: true });
+      renameSync(`${dependencies}-away`, dependencies);
+    });
+    cpSync(`${dependencies}-away/croner`, join(dependencies, 'croner'), { recursive: true });
     const program = `
       const { open } = await import('coterie');
       for (const options of [{}, { name: 'a', cluster: { a: '127.0.0.1:${port}' } }])
