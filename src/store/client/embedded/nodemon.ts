@@ -6,6 +6,7 @@
 import { readFile } from 'node:fs/promises';
 import { isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { isRecord } from '../../../kernel/is-object.ts';
+import { withoutByteOrderMark } from '../../../kernel/text/text-file.ts';
 import { IDENTITY_FILE } from '../../../runtimes/host/directory/directory.ts';
 
 interface NodemonSettings {
@@ -116,7 +117,7 @@ async function readJson(project: string, file: string): Promise<Readonly<Record<
   try {
     const path = resolve(/* turbopackIgnore: true */ project, file);
     const text = await readFile(/* turbopackIgnore: true */ path, 'utf8');
-    const value: unknown = JSON.parse(text.trimStart()); // without a byte order mark
+    const value: unknown = JSON.parse(withoutByteOrderMark(text));
     return isRecord(value) ? value : null;
   } catch {
     return null;
