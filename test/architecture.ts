@@ -230,7 +230,7 @@ interface ImportRule {
 const SERVER = 'src/store/server/';
 const inServer = (...paths: string[]): string[] => paths.map((path) => SERVER + path);
 /** The files that assemble a server from its parts. */
-const ASSEMBLY = inServer('start.ts', 'etcd.ts', 'client-server.ts', 'request-reply.ts');
+const ASSEMBLY = inServer('start.ts', 'etcd.ts', 'client-server.ts', 'shared-server.ts', 'request-reply.ts');
 /** The files that connect the console to a member. Its pages know only `Store`. */
 const CONSOLE_AT_MEMBER = ['src/store/client/console/member.ts', 'src/store/client/console/listener.ts'];
 const CLUSTER_INSTANCE = ['instance', 'readiness', 'advice'].map((name) => `src/store/client/embedded/${name}.ts`);
@@ -295,7 +295,12 @@ const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     from: ['src/store/client/'],
-    exceptFrom: ['src/store/client/backends/embedded.ts', ...CLUSTER_INSTANCE, ...CONSOLE_AT_MEMBER],
+    exceptFrom: [
+      'src/store/client/backends/embedded.ts',
+      'src/store/client/shared/owner.thread.ts',
+      ...CLUSTER_INSTANCE,
+      ...CONSOLE_AT_MEMBER,
+    ],
     to: [SERVER],
     reason: 'only the backends that run a member may import the server; shared code belongs in store/api',
   },

@@ -84,7 +84,8 @@ export type { DeleteResult, OperationResult, PutResult, TxnResult } from '../sto
 export type { Selection } from '../store/client/kv/selection.ts';
 export type { Transaction, TransactionRangeOptions, TransactOptions } from '../store/client/kv/transact/transaction.ts';
 export type { TxnBuilder } from '../store/client/kv/txn-builder.ts';
-export { type OpenOptions, open } from '../store/client/open.ts';
+export { open } from '../store/client/open.ts';
+export type { OpenOptions } from '../store/client/open-options.ts';
 export type { BulkOptions, BulkWriter } from '../store/client/recipes/collection/bulk-types.ts';
 export type {
   Collection,

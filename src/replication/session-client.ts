@@ -178,7 +178,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
       case 'cancel':
         return this.onCancel(message);
       case 'giveUp':
-        return this.endOverdue(Number.POSITIVE_INFINITY);
+        return this.endOverdue(this.now() + (message.dueWithinMs ?? Number.POSITIVE_INFINITY));
       case 'opened':
         return this.onOpened(from, message);
       case 'reply':

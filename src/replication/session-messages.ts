@@ -28,8 +28,12 @@ export type Question = {
 };
 /** Stops retrying a request, and outputs nothing for it. A command may still be executed. */
 export type Cancel = { readonly type: 'cancel'; readonly id: number };
-/** Fails all requests in flight now, as if they had timed out. */
-type GiveUp = { readonly type: 'giveUp' };
+/** Fails the requests in flight now, as if they had timed out. */
+type GiveUp = {
+  readonly type: 'giveUp';
+  /** Spares the requests that have more time left than this. Default: none is spared. @internal */
+  readonly dueWithinMs?: number;
+};
 
 /**
  * A refusal by a replica that works, but needs something for this one request that does not, such as a shard. If it is

@@ -21,6 +21,8 @@ export interface HostOptions extends PeerOptions {
   readonly leaves?: boolean;
   /** The data directory, created if missing. If null, all data stays in memory and counts as durable at once. */
   readonly directory: string | null;
+  /** Whether the caller holds the directory's lock, and will release it. Default: false. @internal */
+  readonly isLocked?: boolean | undefined;
   /** Creates the processes that this node runs. */
   readonly definition: NodeDefinition;
   /** The address on which to accept peers. If null, the node does not listen until `Host.listen` is called. */

@@ -12,6 +12,7 @@ import { brandErrors } from '../../kernel/error-brand.ts';
 /** The script of each worker thread, as a path under `src/` or `dist/` without the extension. */
 const THREADS = {
   member: 'store/client/backends/member.thread',
+  owner: 'store/client/shared/owner.thread',
   lmdbWriter: 'runtimes/host/lmdb/writer.thread',
   bcrypt: 'store/server/services/auth/bcrypt.thread',
   children: 'lab/external/child/children.thread',

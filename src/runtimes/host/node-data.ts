@@ -63,7 +63,7 @@ export async function openNodeData(
 
   const misspelling = await checkLookAlike(path);
   if (misspelling !== null) warn(misspelling, { level: 'warn', event: 'lookAlikeDirectory' }, options);
-  const directory = await DataDirectory.open(path, { node, cluster, clusterId });
+  const directory = await DataDirectory.open(path, { node, cluster, clusterId }, options.isLocked);
   const opened: { close(): Promise<void> }[] = [directory];
   try {
     closeOwnEntries(directory, options);

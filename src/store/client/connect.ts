@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import type { Socket } from 'node:net';
 import { Channel, OtherProtocolError } from '../../runtimes/host/net/channel.ts';
 import {
   formatEndpoint,
@@ -14,7 +15,7 @@ import { dial, onTlsFailure } from '../../runtimes/host/tls/tls.ts';
 import type { ToClient, ToMember } from '../api/calls/native-messages.ts';
 import { BackedStore } from './backed-store.ts';
 import { GrpcEndpoint } from './backends/grpc-endpoint.ts';
-import type { NativeTransport } from './backends/links.ts';
+import type { ChannelListener, NativeChannel, NativeTransport } from './backends/links.ts';
 import { CALL_TIMEOUT_MS, NativeBackend } from './backends/native.ts';
 import { RemoteBackend } from './backends/remote.ts';
 import { describe } from './kv/bytes.ts';
@@ -116,7 +117,7 @@ export function connectNatively(endpoints: string | readonly string[], options: 
 }
 
 /** Carries the native protocol over TCP, or over TLS if there are credentials. */
-function socketTransport(credentials: Credentials | null): NativeTransport {
+export function socketTransport(credentials: Credentials | null): NativeTransport {
   return {
     randomBytes,
     afterInBackground: localClock.after,
@@ -125,13 +126,17 @@ function socketTransport(credentials: Credentials | null): NativeTransport {
       if (endpoint === null) return null;
       const socket = dial(endpoint, credentials).unref();
       onTlsFailure(socket, listener.onTlsFailure);
-      return new Channel<ToMember>(socket, {
-        frameBytesMax: FRAME_BYTES_MAX,
-        onMessages: (messages) => listener.onMessages(messages as ToClient[]),
-        onClosed: (reason) => listener.onClosed(reason instanceof OtherProtocolError),
-      });
+      return nativeChannel(socket, listener);
     },
   };
+}
+
+export function nativeChannel(socket: Socket, listener: ChannelListener): NativeChannel {
+  return new Channel<ToMember>(socket, {
+    frameBytesMax: FRAME_BYTES_MAX,
+    onMessages: (messages) => listener.onMessages(messages as ToClient[]),
+    onClosed: (reason) => listener.onClosed(reason instanceof OtherProtocolError),
+  });
 }
 
 /** Creates a backend that uses only etcd's gRPC API. */

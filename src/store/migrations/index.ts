@@ -13,9 +13,13 @@ export async function ownerAfterMigration(directory: string): Promise<Identity |
   return ownerOf(directory);
 }
 
+export async function needsMigration(directory: string): Promise<boolean> {
+  return (await stageOf(directory)) !== 'other';
+}
+
 /** Migrates one directory, unless its format is current. Throws the same errors as `ownerAfterMigration`. */
 export async function migrateIfNeeded(directory: string): Promise<void> {
-  if ((await stageOf(directory)) === 'other') return;
+  if (!(await needsMigration(directory))) return;
   // Imported lazily, so that a program that is only a client does not load the storage engine.
   const { migrateSingle } = await import('./format-2/migrate.ts');
   await migrateSingle(directory);

@@ -303,6 +303,7 @@ test('status reports the member as etcd does its own', async (t) => {
     ...{ historyBytes: 0, isMostlyHistory: false, keepHistoryMs: 0, keepHistoryRevisions: 0 },
     ...{ clientCertificateExpiresAtMs: 0, peerCertificateExpiresAtMs: 0, caCertificateExpiresAtMs: 0 },
     crlExpiresAtMs: 0,
+    embedded: null,
     storageVersion: '3.6.0',
     downgrade: { enabled: false, targetVersion: '' },
   });

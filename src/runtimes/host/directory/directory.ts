@@ -78,10 +78,11 @@ export function setDirectoryMigration(migrate: (path: string) => Promise<void>):
 /** A node's data directory, locked by this process until `close`. */
 export class DataDirectory {
   readonly path: string;
-  readonly #lock: DirectoryLock;
+  /** Null if the caller holds the lock. */
+  readonly #lock: DirectoryLock | null;
   #identity: IdentityFile;
 
-  private constructor(path: string, contents: IdentityFile, lock: DirectoryLock) {
+  private constructor(path: string, contents: IdentityFile, lock: DirectoryLock | null) {
     this.path = path;
     this.#identity = contents;
     this.#lock = lock;
@@ -90,18 +91,18 @@ export class DataDirectory {
   /**
    * Locks a directory for a node, creating it if needed. The cluster's name is compared only while the cluster has no
    * id.
+   * @param isLocked  whether the caller holds the lock already, and will release it
    * @throws DirectoryError if the directory is unusable or belongs to another node
    * @throws DirectoryHeldError if it is locked
    */
-  static async open(path: string, identity: RequestedIdentity): Promise<DataDirectory> {
+  static async open(path: string, identity: RequestedIdentity, isLocked = false): Promise<DataDirectory> {
     await ensureWritable(path);
     await migration?.(path);
-    await useOrMakeReserve(path);
-    const lock = await takeLock(path);
+    const lock = isLocked ? null : await lockDirectory(path, false);
     try {
       return new DataDirectory(path, await loadOrCreateIdentity(path, identity), lock);
     } catch (error) {
-      await lock.release();
+      await lock?.release();
       throw error;
     }
   }
@@ -173,8 +174,8 @@ export class DataDirectory {
     return join(this.path, name);
   }
 
-  close(): Promise<void> {
-    return this.#lock.release();
+  async close(): Promise<void> {
+    await this.#lock?.release();
   }
 }
 
@@ -202,7 +203,7 @@ export function writeInitialIdentity(
   return writeIdentityFile(path, { ...identity, format: FORMAT, history });
 }
 
-async function ensureWritable(path: string): Promise<void> {
+export async function ensureWritable(path: string): Promise<void> {
   try {
     await makeDirectory(path);
     await access(path, constants.R_OK | constants.W_OK | constants.X_OK);
@@ -211,9 +212,10 @@ async function ensureWritable(path: string): Promise<void> {
   }
 }
 
-async function takeLock(path: string): Promise<DirectoryLock> {
+export async function lockDirectory(path: string, isShared: boolean): Promise<DirectoryLock> {
+  await useOrMakeReserve(path);
   try {
-    return await DirectoryLock.take(path);
+    return await DirectoryLock.take(path, isShared);
   } catch (error) {
     throw error instanceof DirectoryHeldError ? error : unusable(path, error);
   }

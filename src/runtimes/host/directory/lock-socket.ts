@@ -60,7 +60,11 @@ export async function probeSocket(directory: LockDirectory, name: string): Promi
  * Calls `use` with a path to the socket that fits the length limit of Unix socket paths (about 100 bytes), however long
  * the directory's own path is.
  */
-async function withAddress<T>(directory: LockDirectory, name: string, use: (path: string) => Promise<T>): Promise<T> {
+export async function withAddress<T>(
+  directory: LockDirectory,
+  name: string,
+  use: (path: string) => Promise<T>,
+): Promise<T> {
   if (process.platform === 'win32') return use(`\\\\.\\pipe\\coterie-${directory.id}-${name}`);
   const direct = join(directory.path, name);
   if (Buffer.byteLength(direct) <= SOCKET_PATH_BYTES_MAX) return use(direct);

@@ -51,28 +51,45 @@ export const REUSE_REMEDY: string =
   'Use the store that is already open, or close it first. If a development server reloads your modules, keep the store ' +
   'across reloads: const store = await (globalThis.store ??= open(directory))';
 
+/** Ends the description in the claim of a holder that serves other processes (private-socket.ts). */
+const SHARED_SUFFIX = ', shared';
+
 /** The data directory is locked by another process, or by another store in this process. */
 export class DirectoryHeldError extends Error {
   override readonly name = 'DirectoryHeldError';
   readonly code = 'directoryHeld';
   /** The holder's pid, in the holder's pid namespace. 0 if the holder's lock files were deleted. */
   readonly pid: number;
+  /** The message without its advice. @internal */
+  readonly problem: string;
+  /** How the other process holds the lock. @internal */
+  readonly mode: 'exclusive' | 'shared' | 'acquiring' | 'unverified';
 
-  constructor(directory: string, pid: number, description: string, details: HolderDetails = {}) {
+  /** @param description  null while the other process is still acquiring the lock */
+  constructor(directory: string, pid: number, description: string | null, details: HolderDetails = {}) {
     const { isPidLocal = true, unverifiedFile = null } = details;
     const local = pid === process.pid ? `this process (${pid})` : `process ${pid}`;
     const known = isPidLocal ? local : `process ${pid} of another container or machine`;
     const who = pid === 0 ? 'another process' : known;
     const isSelf = isPidLocal && pid === process.pid;
-    const remedy = isSelf ? REUSE_REMEDY : 'Stop that process, or use another directory: each node needs its own';
+    const remedy = isSelf ? REUSE_REMEDY : 'Stop that process, or use another directory';
+    const holder = `${who}: ${description ?? 'it is starting, or left no description'}`;
+    const problem = `the data directory "${directory}" ${unverifiedFile === null ? 'is' : 'may be'} in use by ${holder}`;
     super(
       unverifiedFile === null
-        ? `the data directory "${directory}" is in use by ${who}: ${description}. ${remedy}`
-        : `the data directory "${directory}" may be in use by ${who}: ${description}. Its lock cannot be checked from ` +
-            `here. If that process is running, stop it. If you are sure that it is not, delete "${unverifiedFile}" and start again`,
+        ? `${problem}. ${remedy}`
+        : `${problem}. Its lock cannot be checked from here. If that process is running, stop it. ` +
+            `If you are sure that it is not, delete "${unverifiedFile}" and start again`,
     );
     this.pid = pid;
+    this.problem = problem;
+    this.mode = unverifiedFile === null ? modeOf(description) : 'unverified';
   }
+}
+
+function modeOf(description: string | null): 'exclusive' | 'shared' | 'acquiring' {
+  if (description === null) return 'acquiring';
+  return description.endsWith(SHARED_SUFFIX) ? 'shared' : 'exclusive';
 }
 
 const ATTEMPTS_MAX = 20;
@@ -97,8 +114,11 @@ export class DirectoryLock {
     this.#socketPath = socketPath;
   }
 
-  /** @throws DirectoryHeldError */
-  static async take(path: string): Promise<DirectoryLock> {
+  /**
+   * @param isShared  tells other processes that the holder is about to serve them
+   * @throws DirectoryHeldError
+   */
+  static async take(path: string, isShared = false): Promise<DirectoryLock> {
     const here = await locate(path);
     const directory = { path: resolve(path), id: here.directoryId };
     const self = { ...here, pid: process.pid, start: processStartId(process.pid), isWorker: !isMainThread };
@@ -118,16 +138,11 @@ export class DirectoryLock {
           // The lock is now held. Deleting dead owners' files and writing this process's description are best effort:
           // neither is needed for safety, and a full disk or another user's files must not prevent a start.
           await Promise.allSettled(stale.map((name) => unlink(join(directory.path, name))));
-          await writeFile(lock.#claimPath, describeSelf()).catch(() => undefined);
+          await writeFile(lock.#claimPath, describeSelf() + (isShared ? SHARED_SUFFIX : '')).catch(() => undefined);
           return lock;
         }
         if (contender !== null && (contender.description !== null || attempt >= ATTEMPTS_MAX)) {
-          throw new DirectoryHeldError(
-            path,
-            contender.pid,
-            contender.description ?? 'it is starting, or left no description',
-            contender,
-          );
+          throw new DirectoryHeldError(path, contender.pid, contender.description, contender);
         }
         if (attempt >= ATTEMPTS_MAX)
           throw new Error(

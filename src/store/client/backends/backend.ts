@@ -39,10 +39,10 @@ export interface Backend {
   status(signal: AbortSignal | undefined): Promise<StoreStatus>;
   /** Reads the permissions of the user who logged in with a password. Resolves with null if no restriction is known. */
   permissions?(signal: AbortSignal): Promise<readonly Permission[] | null>;
-  /** Only a backend whose member runs in this process has it. */
+  /** Only the backends of `open()` have it. */
   backup?(path: string, options: BackupOptions): Promise<BackupReport>;
   /** Reads a backup for a stream. Present if `backup` is. */
-  backupParts?(): AsyncIterable<BackupPart>;
+  backupParts?(signal: AbortSignal): AsyncIterable<BackupPart>;
   close(): Promise<void>;
 }
 

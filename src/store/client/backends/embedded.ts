@@ -24,6 +24,13 @@ import type { Backend, BackupOptions, BackupReport, ClientRequest, StoreStatus }
 /** Imported on first use, so that `connect()` loads neither the server nor the storage engine. */
 let server: typeof import('../../server/index.ts') | undefined;
 
+export type MemberSettings = Pick<
+  ServerOptions,
+  'keepHistory' | 'memoryBytes' | 'hasDefaultMemory' | 'reads' | 'timing' | 'monitoredNamespaces'
+>;
+
+const SHARING_ADVICE = 'To open one directory several times, pass { shared: true } to every open()';
+
 /** The fatal error that stopped the member, or null while it runs. */
 interface Failure {
   error: Error | null;
@@ -50,7 +57,7 @@ export class EmbeddedBackend implements Backend {
   static async start(
     directory: string | null,
     name: string,
-    settings: Pick<ServerOptions, 'keepHistory' | 'memoryBytes' | 'reads' | 'timing' | 'monitoredNamespaces'> = {},
+    settings: MemberSettings = {},
     listeners: readonly ((parts: ServerParts) => Promise<Listener>)[] = [],
   ): Promise<EmbeddedBackend> {
     // Load LMDB before anything is written to the directory, because loading fails if a bundler has inlined this
@@ -78,7 +85,10 @@ export class EmbeddedBackend implements Backend {
       monitor.checkWarnings();
       return new EmbeddedBackend(member, failure, { close });
     } catch (error) {
-      throw openFailure(error);
+      const failure = openFailure(error);
+      throw failure instanceof InUseError
+        ? new InUseError(`${failure.message}. ${SHARING_ADVICE}`, { cause: error })
+        : failure;
     }
   }
 
@@ -107,22 +117,10 @@ export class EmbeddedBackend implements Backend {
     return { ...this.#member.status() }; // copying the status evaluates its getters now, so the result is a snapshot
   }
 
-  async backup(path: string, { keep, signal }: BackupOptions): Promise<BackupReport> {
+  async backup(path: string, options: BackupOptions): Promise<BackupReport> {
     server ??= await import('../../server/index.ts');
-    const { BackupError, prepareLocation, saveBackup, saveBackupAt, streamBackup } = server;
     if (this.#failure.error !== null) throw new StoppedError(this.#failure.error);
-    try {
-      const location = await prepareLocation(path, keep !== undefined);
-      if (location === null) {
-        const problem = `path must be a regular file or a directory: "${path}" is a device or a pipe`;
-        throw new InvalidArgumentError(`${problem}. Pass a writable stream instead`);
-      }
-      const save = (file: string) => saveBackup(streamBackup(this.#member), file, () => signal?.throwIfAborted());
-      const { file, revision, bytes, warnings } = await saveBackupAt(location, keep, save);
-      return { file, revision, bytes, warnings };
-    } catch (error) {
-      throw error instanceof BackupError ? new DirectoryError('directoryUnusable', error.message) : error;
-    }
+    return saveBackupFile(server.streamBackup(this.#member), path, options);
   }
 
   async *backupParts(): AsyncGenerator<BackupPart> {
@@ -134,6 +132,33 @@ export class EmbeddedBackend implements Backend {
   close(): Promise<void> {
     return this.#server.close();
   }
+}
+
+/** Saves and verifies a backup. It starts to read `chunks` only once the path has been checked. */
+export async function saveBackupFile(
+  chunks: AsyncIterable<Uint8Array>,
+  path: string,
+  { keep, signal }: BackupOptions,
+): Promise<BackupReport> {
+  server ??= await import('../../server/index.ts');
+  const { BackupError, prepareLocation, saveBackup, saveBackupAt } = server;
+  try {
+    const location = await prepareLocation(path, keep !== undefined);
+    if (location === null) {
+      const problem = `path must be a regular file or a directory: "${path}" is a device or a pipe`;
+      throw new InvalidArgumentError(`${problem}. Pass a writable stream instead`);
+    }
+    const save = (file: string) => saveBackup(chunks, file, () => signal?.throwIfAborted());
+    const { file, revision, bytes, warnings } = await saveBackupAt(location, keep, save);
+    return { file, revision, bytes, warnings };
+  } catch (error) {
+    throw error instanceof BackupError ? new DirectoryError('directoryUnusable', error.message) : error;
+  }
+}
+
+export async function* verifyBackup(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<BackupPart> {
+  server ??= await import('../../server/index.ts');
+  yield* server.verifyStream(chunks);
 }
 
 /**

@@ -43,6 +43,7 @@ export class GrpcEndpoint implements Endpoint {
   tlsFailure: string | null = null;
   readonly #credentials: Credentials | null;
   readonly #target: HostPort;
+  readonly #onLocalSocket: ((socket: Socket) => void) | undefined;
   readonly #proxy: HttpProxy | null;
   /**
    * The HTTP proxy problem to report if the current connection attempt fails. It is updated as the attempt progresses,
@@ -55,10 +56,15 @@ export class GrpcEndpoint implements Endpoint {
   #isConnected = false;
   #isClosed = false;
 
-  constructor(address: string, credentials: Credentials | null) {
+  /**
+   * @param address  `host:port`, or `unix:` and the path of a local socket
+   * @param onLocalSocket  must be given for a local socket, and receives each connection
+   */
+  constructor(address: string, credentials: Credentials | null, onLocalSocket?: (socket: Socket) => void) {
+    this.#onLocalSocket = onLocalSocket;
     this.#credentials = credentials;
     this.address = address;
-    const target = parseEndpoint(address);
+    const target = onLocalSocket === undefined ? parseEndpoint(address) : null;
     this.#target = target ?? { host: address, port: 0 };
     this.#proxy = target && proxyFor(target);
   }
@@ -74,7 +80,7 @@ export class GrpcEndpoint implements Endpoint {
       // Disable grpc-js's HTTP proxy support in favour of our own. grpc-js would send loopback connections through the
       // proxy too, and would not say why a proxy failed.
       'grpc.enable_http_proxy': 0,
-      'grpc.default_authority': this.address,
+      'grpc.default_authority': this.#onLocalSocket === undefined ? this.address : 'localhost',
       // Under `coterie etcd`, the user agent decides the format of a snapshot.
       'grpc.primary_user_agent': `coterie/${VERSION}`,
       'grpc.enable_retries': 0,
@@ -109,6 +115,7 @@ export class GrpcEndpoint implements Endpoint {
 
   async #handshake(socket: Socket): Promise<experimental.SecureConnectResult> {
     this.tlsFailure = null;
+    this.#onLocalSocket?.(socket);
     if (this.#proxy !== null) await this.#tunnel(socket, this.#proxy);
     if (this.#credentials === null) {
       const proxyBytes = socket.bytesRead - socket.readableLength;

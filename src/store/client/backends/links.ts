@@ -92,6 +92,8 @@ export interface LinksOptions {
   readonly addresses: readonly string[];
   /** Whether to also connect to the addresses that members advertise. */
   readonly discover: boolean;
+  /** Limit of the reconnect backoff. Default: one second. */
+  readonly redialMsMax?: number;
   readonly transport: NativeTransport;
 }
 
@@ -128,6 +130,7 @@ export class Links {
   readonly choice: MemberChoice;
   readonly #given: readonly string[];
   readonly #discovers: boolean;
+  readonly #redialMsMax: number;
   readonly #transport: NativeTransport;
   readonly #clock: Clock;
   readonly #login: Login | null;
@@ -138,12 +141,13 @@ export class Links {
   #clusterId = 0n;
 
   constructor(
-    { addresses, discover, transport }: LinksOptions,
+    { addresses, discover, redialMsMax = REDIAL_MS_MAX, transport }: LinksOptions,
     { clock, login }: Pick<RemoteBackend, 'clock' | 'login'>,
     listener: LinksListener,
   ) {
     this.#given = addresses;
     this.#discovers = discover;
+    this.#redialMsMax = redialMsMax;
     this.#transport = transport;
     this.#clock = clock;
     this.choice = new MemberChoice(clock, {
@@ -342,7 +346,7 @@ export class Links {
     if (link.state === 'refused') return this.#changed();
     const haveAllFailed = [...this.#links.values()].every(({ failures }) => failures > 0);
     if (this.protocol === 'unknown' ? isOther || haveAllFailed : isOther && haveAllFailed) this.protocol = 'grpc';
-    const waitMs = Math.min(isOther ? REDIAL_OTHER_MS : REDIAL_MS_MAX, REDIAL_MS_MIN * 2 ** link.failures);
+    const waitMs = Math.min(isOther ? REDIAL_OTHER_MS : this.#redialMsMax, REDIAL_MS_MIN * 2 ** link.failures);
     link.cancelTimer = this.#transport.afterInBackground(waitMs * (0.5 + this.#clock.random() / 2), () =>
       this.#dial(link),
     );

@@ -10,7 +10,8 @@ import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { startInstance } from '../embedded/instance.ts';
 import { EmbeddedBackend } from './embedded.ts';
-import { serializeError, type ThreadMessage, type ThreadOptions, type ThreadRequest } from './threaded.ts';
+import { serializeError } from './thread-errors.ts';
+import type { ThreadMessage, ThreadOptions, ThreadRequest } from './threaded.ts';
 
 interface ActiveWatch {
   readonly parts: AsyncIterator<WatchResponse>;

@@ -107,6 +107,16 @@ export class NativeBackend implements Backend {
     this.#sessions = [this.#startSession('opened')];
   }
 
+  /** Starts connecting, which the first call would otherwise do. */
+  connect(): void {
+    if (!this.#isClosed) this.#links.open();
+  }
+
+  /** Times out the calls in flight whose deadlines are at most this far away. */
+  failCallsDueWithin(dueWithinMs: number): void {
+    for (const session of this.#sessions) session?.give({ type: 'giveUp', dueWithinMs });
+  }
+
   call<Request extends StoreRequest>(
     request: Request,
     signal: AbortSignal | undefined,
@@ -170,7 +180,7 @@ export class NativeBackend implements Backend {
 
   watch(request: WatchCreate, signal: AbortSignal): AsyncIterable<WatchResponse> {
     // The watch itself uses gRPC, but the native connections discover the other members that it can fail over to.
-    if (!this.#isClosed) this.#links.open();
+    this.connect();
     return this.#grpc.watch(request, signal);
   }
 

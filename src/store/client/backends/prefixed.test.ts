@@ -9,7 +9,7 @@ import { compare, op } from '../kv/operations.ts';
 import type { Backend } from './backend.ts';
 import { EmbeddedBackend } from './embedded.ts';
 import { PrefixedBackend } from './prefixed.ts';
-import { deserializeError, serializeError } from './threaded.ts';
+import { deserializeError, serializeError } from './thread-errors.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const prefixed = (backend: Partial<Backend>) => new PrefixedBackend(backend as Backend, bytes('t/'));

@@ -489,6 +489,7 @@ function storeStatus(status: StatusResponse, list: MemberListResponse): StoreSta
     isFull: status.errors.some((error) => error.includes('NOSPACE')),
     etcdVersion: status.version,
     ...(status.coterieVersion !== '' && detailsOf(status)),
+    ...(status.embedded && { ...status.embedded, alarms: status.embedded.alarms.map(BigInt) }),
   };
 }
 

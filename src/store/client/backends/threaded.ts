@@ -1,31 +1,22 @@
 import { resolve as absolutePath } from 'node:path';
-import { isError } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
 import { requireInstallation } from '../../../runtimes/host/installation.ts';
 import { startThread, type Thread } from '../../../runtimes/host/thread.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { onAbort } from '../../api/calls/abort.ts';
-import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
 import { type StoreRefusal, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
-import type { Blocker } from '../../api/shard.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import type { InstanceOptions } from '../embedded/instance.ts';
 import { rejectForCaller } from '../kv/caller-stack.ts';
 import { type Clock, localClock } from '../kv/clock.ts';
-import {
-  AnswerGoneError,
-  DirectoryError,
-  InUseError,
-  InvalidArgumentError,
-  UnavailableError,
-  UnknownOutcomeError,
-} from '../kv/errors.ts';
+import { InUseError, UnknownOutcomeError } from '../kv/errors.ts';
 import { StoppedError, watchStopped } from '../kv/stopped.ts';
 import type { Backend, BackupOptions, BackupReport, ClientRequest, StoreStatus } from './backend.ts';
 import { openFailure } from './embedded.ts';
+import { deserializeError, type SerializedError } from './thread-errors.ts';
 
 /**
  * A command for the member's thread. Store requests and responses are sent encoded, because cloning an object would
@@ -50,38 +41,6 @@ export type ThreadMessage =
   | { readonly type: 'waiting'; readonly why: string }
   | { readonly type: 'warning'; readonly message: string; readonly code: string }
   | { readonly type: 'stopped'; readonly failure: SerializedError };
-
-/** An error in a form that survives `postMessage`, which drops an Error's class and custom fields. */
-export interface SerializedError {
-  readonly code: string;
-  readonly message: string;
-  readonly why: string;
-  readonly revision: number;
-  readonly blocker?: Blocker | undefined;
-}
-
-export function serializeError(error: unknown): SerializedError {
-  const fields: Partial<SerializedError> = isError(error) ? error : { message: String(error) };
-  const { code = 'failed', message = '', why = message, revision = 0, blocker } = fields;
-  return { code, message, why, revision, blocker };
-}
-
-export function deserializeError({ code, message, why, revision, blocker }: SerializedError): Error {
-  switch (code) {
-    case 'unavailable':
-      return blocker === undefined ? new UnavailableError(message, { why }) : new ShardUnavailableError(blocker);
-    case 'unknownOutcome':
-      return blocker === undefined ? new UnknownOutcomeError(why) : new ShardUnknownOutcomeError(blocker);
-    case 'answerGone':
-      return new AnswerGoneError(revision, why);
-    case 'directoryUnusable':
-      return new DirectoryError(code, message);
-    case 'invalidArgument':
-      return new InvalidArgumentError(message);
-    default:
-      return Object.assign(new Error(message), { code });
-  }
-}
 
 interface PendingRequest {
   readonly resolve: (value: unknown) => void;

@@ -37,15 +37,17 @@ export const localClock: Clock = {
     const timeout = new Timeout(ms, call, false);
     return () => timeout.cancel();
   },
-  afterUnfaked(ms, call) {
-    if (!isTimeFaked()) return localClock.after(ms, call);
-    const stop = repeat(ms, () => {
-      stop();
-      call();
-    });
-    return stop;
-  },
+  afterUnfaked: (ms, call) => (isTimeFaked() ? afterRealTime(ms, call) : localClock.after(ms, call)),
   isFaked: isTimeFaked,
   keepProcess,
   process: { host: hostname(), pid: process.pid },
 };
+
+/** Like `Clock.after`, but in real time even if a test installs fake timers before it fires. */
+export function afterRealTime(ms: number, call: () => void): () => void {
+  const stop = repeat(ms, () => {
+    stop();
+    call();
+  });
+  return stop;
+}

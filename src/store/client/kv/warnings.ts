@@ -18,6 +18,8 @@ export type WarningCode =
   | 'lookAlikeDirectory'
   | 'directoryInBuild'
   | 'directoryWatched'
+  | 'ownerUnavailable'
+  | 'consoleNotServed'
   | 'jobFailed'
   | 'workerFailed'
   | 'possibleGap'

@@ -14,6 +14,8 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly name: NodeId;
   /** The data directory, created if it is missing. Null keeps everything in memory. */
   readonly directory: string | null;
+  /** Whether the caller holds the directory's lock, and will release it. Default: false. */
+  readonly isLocked?: boolean | undefined;
   /**
    * Peer addresses of the initial members, including this one. Null for a store that starts with a single member. Once
    * the cluster exists, its replicated membership decides who is a member, and these are only extra addresses to try.
@@ -42,7 +44,7 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   /** Initial members found a cluster together only if they have the same token. Default: none. */
   readonly clusterToken?: string | undefined;
   /**
-   * For offline tools: the member contacts no peer, and keeps the data's format, so that the release that wrote the data
+   * For offline tools and shared directories: the member contacts no peer, and keeps the data's format, so that the release that wrote the data
    * can still open it. Default: false.
    */
   readonly isOffline?: boolean;

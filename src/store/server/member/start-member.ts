@@ -75,6 +75,7 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     cluster: label,
     leaves: options.forceNewCluster ?? false,
     directory,
+    isLocked: options.isLocked,
     definition: defineMemberNode(options, clusterExists),
     listen: mayBeCopy ? null : listen,
     tls: options.tls,

@@ -15,6 +15,7 @@ import {
 import type { CertificateExpiry, MemberStatus, Reachability } from '../../api/member-status.ts';
 import { isRefused } from '../../api/refusal.ts';
 import { status as grpcStatus } from '../../api/status-codes.ts';
+import { TRUSTED } from '../../machine/auth/principal.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';
 import type { Member } from '../api.ts';
 import { CHECKSUM_BYTES, streamBackup } from '../maintenance/backup-file.ts';
@@ -63,7 +64,9 @@ export function serveMaintenance(
   registry.unary(maintenanceService.status, async (_request, caller) => {
     caller.sendHeaders(versionHeader);
     await member.refresh();
-    return statusResponse(member.status(), member.diskSpace);
+    const status = member.status();
+    const embedded = caller.origin.principal === TRUSTED ? embeddedStatus(status) : null;
+    return { ...statusResponse(status, member.diskSpace), embedded };
   });
   registry.unary(maintenanceService.alarm, async (request, caller) => {
     const alarms = await handleAlarm(member, request, caller);
@@ -183,6 +186,10 @@ async function* snapshotParts(member: Member, chunks: AsyncIterable<Uint8Array>)
     blob = next;
   }
   if (blob !== undefined) yield { ...common, remainingBytes: 0, blob };
+}
+
+function embeddedStatus({ compactRevision = -1, removed = [], alarms = [] }: MemberStatus): StatusResponse['embedded'] {
+  return { compactRevision, removed, alarms: alarms.map(String) };
 }
 
 function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): StatusResponse {

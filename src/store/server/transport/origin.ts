@@ -1,11 +1,20 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { certifiedName } from '../../../runtimes/host/tls/tls.ts';
-import { toPrincipal, UNAUTHENTICATED } from '../../machine/auth/principal.ts';
+import { TRUSTED, toPrincipal, UNAUTHENTICATED } from '../../machine/auth/principal.ts';
 import type { Origin } from './call.ts';
+
+const trusted = new WeakSet<Duplex>();
+
+/** Exempts a connection from authentication, because its client can access the data files anyway. */
+export function trust(socket: Socket): Socket {
+  trusted.add(socket);
+  return socket;
+}
 
 /** Returns a client's address, and the user that its TLS certificate names, if it presented one. */
 export function socketOrigin(socket: Duplex): Origin {
+  if (trusted.has(socket)) return { address: '', principal: TRUSTED };
   if (!(socket instanceof Socket)) return { address: '', principal: UNAUTHENTICATED };
   const name = certifiedName(socket);
   // A listener on both IPv6 and IPv4 reports an IPv4 client as ::ffff:10.0.0.1.

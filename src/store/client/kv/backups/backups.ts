@@ -48,7 +48,8 @@ export class Backups {
     if (options.keep !== undefined)
       throw new InvalidArgumentError('"keep" needs a directory, but this backup goes to a stream: leave it out');
     if (this.#backend.backupParts === undefined) throw new InvalidArgumentError(NOT_EMBEDDED);
-    const written = writeBackup(this.#backend.backupParts(), sink, this.#backend.clock, this.#signalFor(options));
+    const signal = this.#signalFor(options);
+    const written = writeBackup(this.#backend.backupParts(signal), sink, this.#backend.clock, signal);
     this.#streaming.add(written);
     return written.finally(() => this.#streaming.delete(written));
   }

@@ -1,0 +1,104 @@
+/**
+ * The socket on which the holder of a data directory's lock serves the other processes of the same user.
+ *
+ * Connections are trusted, so the socket is created in a folder that only this user can enter. Each holder picks a new
+ * name, because closing a socket deletes its file, which must never be that of a successor.
+ *
+ * Windows has a named pipe instead. By default, only its creator and administrators can write to a pipe ("Named Pipe
+ * Security and Access Rights", Microsoft). An empty file publishes the random name once the pipe exists.
+ */
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { chmod, lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { connect, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { errorMessage } from '../../../kernel/realms.ts';
+import { DirectoryError } from './directory.ts';
+import { withAddress } from './lock-socket.ts';
+import { processState, UNKNOWN } from './lock-system.ts';
+
+const FOLDER = 'sockets';
+const NAME = /^(program|command)-(\d+)-[0-9a-f]{16}$/;
+
+export interface PrivateSocket {
+  readonly folder: string;
+  readonly name: string;
+  /** The listening process, in its own pid namespace. */
+  readonly pid: number;
+  /** Whether that process is a command of the CLI, which will soon end. */
+  readonly isCommand: boolean;
+}
+
+/**
+ * Listens in a directory whose lock this process holds. Returns a function that stops listening.
+ * @throws DirectoryError if the file system has no sockets, or does not keep them private
+ */
+export async function listenPrivately(
+  directory: string,
+  isCommand: boolean,
+  onConnection: (socket: Socket) => void,
+): Promise<() => Promise<void>> {
+  const folder = join(directory, FOLDER);
+  const name = `${isCommand ? 'command' : 'program'}-${process.pid}-${randomBytes(8).toString('hex')}`;
+  const file = join(folder, name);
+  const server = createServer(onConnection);
+  try {
+    await preparePrivateFolder(folder);
+    await withSocketPath({ folder, name }, (path) => once(server.listen({ path, exclusive: true }), 'listening'));
+    await (process.platform === 'win32' ? writeFile(file, '') : chmod(file, 0o600));
+  } catch (error) {
+    server.close();
+    const problem = `cannot share "${directory}", because it cannot hold a private socket: ${errorMessage(error)}`;
+    const remedy = 'Move it to a local file system, or use it without sharing';
+    throw new DirectoryError('directoryUnusable', `${problem}. ${remedy}`, error);
+  }
+  server.on('error', () => undefined); // a failed accept leaves the socket listening
+  return async () => {
+    await rm(file, { force: true }).catch(() => undefined); // else the next holder deletes it
+    server.close();
+  };
+}
+
+async function preparePrivateFolder(folder: string): Promise<void> {
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  if (process.platform !== 'win32') {
+    const found = await lstat(folder);
+    if (!found.isDirectory() || found.uid !== process.geteuid?.())
+      throw new Error(`"${folder}" is not a folder of this user`);
+    await chmod(folder, 0o700);
+    if ((await lstat(folder)).mode & 0o077) throw new Error('its file system ignores permissions');
+  }
+  for (const name of await readdir(folder)) if (NAME.test(name)) await rm(join(folder, name), { force: true });
+}
+
+/** Returns the directory's socket, which a process that was killed may have left, or null if there is none. */
+export async function findPrivateSocket(directory: string): Promise<PrivateSocket | null> {
+  const folder = join(directory, FOLDER);
+  for (const name of await readdir(folder).catch(() => [])) {
+    const [, kind, digits] = NAME.exec(name) ?? [];
+    if (digits === undefined) continue;
+    const pid = Number(digits);
+    // Any user can create a pipe under a name that has become free.
+    if (process.platform === 'win32' && processState(pid, UNKNOWN) === 'dead') continue;
+    return { folder, name, pid, isCommand: kind === 'command' };
+  }
+  return null;
+}
+
+/** Returns a connection that does not keep the process alive, or null if nobody accepts one. */
+export function dialPrivateSocket(at: PrivateSocket): Promise<Socket | null> {
+  return withSocketPath(at, async (path) => {
+    const socket = connect({ path }).unref();
+    socket.on('error', () => undefined); // the socket may fail before the caller gets it
+    await once(socket, 'connect');
+    return socket;
+  }).catch(() => null);
+}
+
+/** Calls `use` with a path to the socket, which is valid until `use` has finished. */
+export function withSocketPath<T>(
+  { folder, name }: Pick<PrivateSocket, 'folder' | 'name'>,
+  use: (path: string) => Promise<T>,
+): Promise<T> {
+  return withAddress({ path: folder, id: FOLDER }, name, use);
+}

@@ -1,0 +1,197 @@
+/** The options of `open()`, and their validation. */
+import { monitoredNamespacesProblem } from '../api/namespace-prefix.ts';
+import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
+import type { SecurityOptions } from '../api/security/options.ts';
+import type { ConnectOptions } from './connect.ts';
+import { type ConsoleSettings, type OpenConsoleOptions, toConsoleSettings } from './console/open-option.ts';
+import { toDomainSettings } from './embedded/domain-options.ts';
+import { toRetentionPolicy } from './embedded/keep-history.ts';
+import { toMemoryBytes } from './embedded/memory-option.ts';
+import { toTimingSettings } from './embedded/timing-options.ts';
+import { describe } from './kv/bytes.ts';
+import { InvalidArgumentError } from './kv/errors.ts';
+import type { CallOptions } from './kv/options/call-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from './kv/options/unknown-options.ts';
+import { warnOnce } from './kv/warnings.ts';
+
+export interface OpenOptions
+  extends CallOptions,
+    SecurityOptions,
+    Omit<ConnectOptions, 'timeoutMs' | 'discover' | 'tls'> {
+  /**
+   * Lets several processes on this machine open the directory at once, each with this option. One of them runs the store
+   * with its own options, and another takes over when it ends. Every call crosses a local socket, so reads cost more.
+   * It cannot be combined with `cluster` or `:memory:`. Default: false.
+   */
+  readonly shared?: boolean | undefined;
+  /**
+   * Name of this member. It must not be empty or contain `/`, and is fixed when the directory is created. Default: `a`,
+   * as for `coterie serve`. With `cluster` there is no default: the name selects this instance's entry.
+   */
+  readonly name?: string | undefined;
+  /**
+   * The `host:port` of each member by name, used for both peer and client traffic. Pass the same value on all
+   * instances. An instance whose `name` is not listed becomes a client and stores no data. Default: a single member
+   * with no port.
+   */
+  readonly cluster?: Readonly<Record<string, string>> | undefined;
+  /** Address to listen on, such as `0.0.0.0:2380` behind a proxy. Default: this member's address in `cluster`. */
+  readonly listen?: string | undefined;
+  /**
+   * This instance's failure domain, such as a region or zone. Domains nest, as in `'east/zone-1'`. A sharded store
+   * spreads replicas across domains. Default: `name`.
+   */
+  readonly domain?: string | undefined;
+  /**
+   * The domain whose members should lead the cluster. Any member can still win an election, and then transfers
+   * leadership to a healthy member in this domain. Pass the same value on all instances. Default: no preference.
+   */
+  readonly leaderDomain?: string | undefined;
+  /**
+   * Compacts history automatically, keeping a duration such as `'1h'` or `'7d'`, or this many revisions or seconds.
+   * Default: all history is kept until `compact()` is called.
+   */
+  readonly keepHistory?: string | { readonly revisions: number } | { readonly seconds: number } | undefined;
+  /**
+   * The memory from which the store sizes its caches and buffers: a size such as `'256MiB'`, or a number of bytes. At
+   * least 64 MiB. It does not limit the process's heap. Default: 2 GiB, or half of the container's limit if that is less.
+   */
+  readonly memory?: string | number | undefined;
+  /**
+   * How a cluster confirms linearizable reads. `'lease'` needs no message, and assumes that no machine's clock stops, as
+   * it can in a suspended VM. `'quorum'` asks a majority, and trusts no clock. Default: `'lease'`.
+   */
+  readonly reads?: 'lease' | 'quorum' | undefined;
+  /**
+   * How long a cluster keeps a leader that is silent or disconnected, at most 50,000. Default: from 250 ms, growing under
+   * load. If the leader's connections close, the election starts at once, but the new leader still waits for the old
+   * one's lease to end. With `heartbeatIntervalMs`, the default is at least 1,000.
+   */
+  readonly electionTimeoutMs?: number | undefined;
+  /** Interval between the leader's heartbeats, at most a fifth of `electionTimeoutMs`. Default: 50. */
+  readonly heartbeatIntervalMs?: number | undefined;
+  /** Pause between the comparisons of a cluster's replicas, or 0 to turn them off. Default: from 4,000, growing with the data. */
+  readonly hashCheckIntervalMs?: number | undefined;
+  /**
+   * Serves the web console on this port of 127.0.0.1, read-only. Pass an object for another address or to allow
+   * writes. Default: no port, but an instance of a `cluster` serves the console on its own port unless this is false.
+   */
+  readonly console?: number | OpenConsoleOptions | false | undefined;
+  /**
+   * The prefixes of up to 1,000 namespaces whose queues this member's `/metrics` and cluster page also cover. Default:
+   * only the queues outside namespaces.
+   */
+  readonly monitoredNamespaces?: readonly string[] | undefined;
+}
+
+const OPEN_OPTIONS: OptionNames<OpenOptions> = {
+  shared: true,
+  name: true,
+  cluster: true,
+  listen: true,
+  domain: true,
+  leaderDomain: true,
+  keepHistory: true,
+  memory: true,
+  reads: true,
+  electionTimeoutMs: true,
+  heartbeatIntervalMs: true,
+  hashCheckIntervalMs: true,
+  console: true,
+  monitoredNamespaces: true,
+  ca: true,
+  cert: true,
+  key: true,
+  crl: true,
+  clientCertAuth: true,
+  insecure: true,
+  allowedHosts: true,
+  user: true,
+  password: true,
+  signal: true,
+};
+
+/** The directory name that selects an in-memory store. */
+export const MEMORY = ':memory:';
+
+/** The arguments of `open()` after validation, with their defaults. */
+export interface OpenRequest {
+  readonly directory: string;
+  readonly name: string;
+  readonly isShared: boolean;
+  readonly listen: string | undefined;
+  readonly access: ConnectOptions & SecurityOptions;
+  readonly keepHistory: ReturnType<typeof toRetentionPolicy>;
+  readonly memoryBytes: number;
+  readonly hasDefaultMemory: boolean;
+  readonly consensus: ReturnType<typeof toTimingSettings> & ReturnType<typeof toDomainSettings>;
+  readonly console: ConsoleSettings;
+  readonly monitoredNamespaces: readonly string[];
+  readonly onConsole: (url: string) => void;
+  readonly signal: AbortSignal | undefined;
+}
+
+export function parseOpenOptions(directory: string, options: OpenOptions): OpenRequest {
+  warnOfIgnoredOptions(options);
+  const {
+    shared = false,
+    name = 'a',
+    cluster,
+    listen,
+    domain,
+    leaderDomain,
+    signal,
+    keepHistory,
+    memory,
+    reads,
+    electionTimeoutMs,
+    heartbeatIntervalMs,
+    hashCheckIntervalMs,
+    console: consoleOption,
+    monitoredNamespaces = [],
+    ...access
+  } = options;
+  if (typeof directory !== 'string' || directory === '') {
+    throw new InvalidArgumentError(`directory must be a path or ":memory:": got ${describe(directory)}`);
+  }
+  refuseOption('shared', sharedProblem(shared, directory, cluster !== undefined));
+  refuseOption('allowedHosts', allowedHostsProblem(access.allowedHosts ?? []));
+  refuseOption('monitoredNamespaces', monitoredNamespacesProblem(monitoredNamespaces));
+  return {
+    directory,
+    name,
+    isShared: shared,
+    listen,
+    access,
+    keepHistory: toRetentionPolicy(keepHistory),
+    console: toConsoleSettings(consoleOption, cluster !== undefined),
+    memoryBytes: toMemoryBytes(memory),
+    hasDefaultMemory: memory === undefined,
+    consensus: {
+      ...toTimingSettings(reads, electionTimeoutMs, heartbeatIntervalMs, hashCheckIntervalMs),
+      ...toDomainSettings(name, { domain, leaderDomain }),
+    },
+    monitoredNamespaces,
+    onConsole: (typeof consoleOption === 'object' && consoleOption.onListening) || (() => {}),
+    signal,
+  };
+}
+
+function refuseOption(name: keyof OpenOptions, problem: string | null): void {
+  if (problem !== null) throw new InvalidArgumentError(`${name} ${problem}`);
+}
+
+function sharedProblem(shared: unknown, directory: string, hasCluster: boolean): string | null {
+  if (typeof shared !== 'boolean') return `must be true or false: got ${describe(shared)}`;
+  if (!shared) return null;
+  if (hasCluster) return 'cannot be combined with "cluster": let the other processes connect() to its addresses';
+  return directory === MEMORY ? 'needs a directory: a store in ":memory:" belongs to one process' : null;
+}
+
+function warnOfIgnoredOptions(options: OpenOptions): void {
+  const { cluster, name = '', listen } = options;
+  const isClient = cluster !== undefined && !Object.hasOwn(cluster, name);
+  warnOfUnknownOptions('open', options, isClient ? { ...OPEN_OPTIONS, timeoutMs: true, discover: true } : OPEN_OPTIONS);
+  if (cluster !== undefined || listen === undefined) return;
+  warnOnce('unknownOption', 'listen', 'open() ignores "listen" without "cluster": a single-member store opens no port');
+}

@@ -1,0 +1,46 @@
+/** What a process must know about a shared directory before it connects, and before it takes the lock. */
+import { existsSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { IDENTITY_FILE, type Identity, ownerOf } from '../../../runtimes/host/directory/directory.ts';
+import { isError, isMissing } from '../../../runtimes/host/disk.ts';
+import { needsMigration } from '../../migrations/index.ts';
+import { DirectoryError } from '../kv/errors.ts';
+
+const ROOT_UID = 0;
+
+/**
+ * Returns the uid that owns the store's files if this process runs as root instead. Root may connect, but must not take
+ * the lock, because the files that it would write could keep their owner from opening the store.
+ * @throws DirectoryError if this process runs as any other user
+ */
+export async function findOtherUser(directory: string): Promise<number | null> {
+  const ownUid = process.geteuid?.();
+  const file = await stat(join(directory, IDENTITY_FILE)).catch((cause: Error) => {
+    if (isMissing(cause) || isError(cause, 'ENOTDIR')) return null;
+    const message = `cannot use "${directory}": ${cause.message}. Run as the user who owns the store's files`;
+    throw new DirectoryError('directoryUnusable', message, { cause });
+  });
+  if (ownUid === undefined || file === null || file.uid === ownUid) return null;
+  if (ownUid === ROOT_UID) return file.uid;
+  const problem = `the store in "${directory}" belongs to uid ${file.uid}, but this process runs as uid ${ownUid}`;
+  throw new DirectoryError('directoryUnusable', `${problem}: run as the user who owns the store's files`);
+}
+
+/** Returns the identity of a store that this version can open without creating or migrating it. */
+export async function requireStore(directory: string): Promise<Identity> {
+  if (await needsMigration(directory)) {
+    const remedy = "open it once in your program, or run 'coterie migrate' on it";
+    throw new DirectoryError('directoryFormat', `"${directory}" has the format of release 0.1: ${remedy}`);
+  }
+  const identity = await ownerOf(directory);
+  if (identity !== null) return identity;
+  throw new DirectoryError('directoryUnusable', `no store found in "${directory}": expected a data directory`);
+}
+
+/** Only a running member knows its current peers, so a command takes any former peer as the sign of a cluster. */
+export function refuseClusterMember(directory: string): void {
+  if (!existsSync(join(directory, 'peers.json'))) return;
+  const problem = `"${directory}" holds a member of a cluster, which a command does not start`;
+  throw new DirectoryError('directoryForeign', `${problem}: start the cluster, and give its addresses in --endpoints`);
+}

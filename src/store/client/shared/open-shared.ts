@@ -1,0 +1,109 @@
+/**
+ * Opens a data directory that several processes share.
+ *
+ *   1. The process that holds the directory's lock is its owner, and runs the member in a thread (owner.ts).
+ *   2. Every opener, the owner too, is a native client of a private socket in the directory (shared-backend.ts).
+ *   3. An opener that cannot connect tries to take the lock (ownership.ts).
+ *
+ * To the clients, a new owner is a restarted server. So sessions, watches and leases recover as they always do, and
+ * the operating system still allows one writer.
+ */
+import { realpath } from 'node:fs/promises';
+import { ensureWritable, ownerOf } from '../../../runtimes/host/directory/directory.ts';
+import {
+  dialPrivateSocket,
+  findPrivateSocket,
+  type PrivateSocket,
+} from '../../../runtimes/host/directory/private-socket.ts';
+import { requireInstallation } from '../../../runtimes/host/installation.ts';
+import { openFailure } from '../backends/embedded.ts';
+import { toMemoryBytes } from '../embedded/memory-option.ts';
+import { rejectForCaller } from '../kv/caller-stack.ts';
+import { localClock } from '../kv/clock.ts';
+import { findOtherUser, requireStore } from './directory-checks.ts';
+import type { Occasion } from './owner.ts';
+import { pause, REDIAL_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
+import { Ownership, type OwnershipOptions } from './ownership.ts';
+import { SharedBackend } from './shared-backend.ts';
+
+/** An obstacle is reported only if it lasts this long, because the lock may be passing from one owner to the next. */
+const OBSTACLE_MS_MIN = 1_000;
+/** A command waits this long for another to end before it becomes its client, because it could not take over. */
+const COMMAND_TURN_MS = 3_000;
+
+/** For `open(directory, { shared: true })`. */
+export function openShared(options: OwnershipOptions, signal: AbortSignal | undefined): Promise<SharedBackend> {
+  return attach(options, 'open', signal);
+}
+
+/**
+ * For a command of the CLI, which never creates a store, raises its format, starts a member of a cluster or takes over.
+ * With `needsOwner`, it does not take the lock at all.
+ */
+export function openForCommand(
+  directory: string,
+  { needsOwner, signal }: { readonly needsOwner: boolean; readonly signal?: AbortSignal | undefined },
+): Promise<SharedBackend> {
+  const settings = { memoryBytes: toMemoryBytes(undefined), hasDefaultMemory: true };
+  const withoutConsole = { console: { mode: undefined, at: null }, access: {}, onConsole: () => {} };
+  return attach({ directory, name: '', settings, ...withoutConsole }, needsOwner ? null : 'command', signal);
+}
+
+async function attach(
+  options: OwnershipOptions,
+  occasion: 'open' | 'command' | null,
+  signal: AbortSignal | undefined,
+): Promise<SharedBackend> {
+  requireInstallation();
+  const isProgram = occasion === 'open';
+  const releaseProcess = localClock.keepProcess();
+  let opened: Ownership | SharedBackend | null = null;
+  try {
+    await findOtherUser(options.directory);
+    await (isProgram ? ensureWritable(options.directory) : requireStore(options.directory));
+    // A takeover may come after the working directory or a symbolic link has changed.
+    const directory = await realpath(options.directory);
+    opened = new Ownership({ ...options, directory });
+    await waitForOwner(directory, opened, occasion, signal);
+    opened = new SharedBackend(directory, opened, isProgram);
+    await opened.connect(signal);
+    return opened;
+  } catch (error) {
+    await opened?.close();
+    return await rejectForCaller(openFailure(error), signal);
+  } finally {
+    releaseProcess();
+  }
+}
+
+/** Resolves once a process listens in the directory, which may be this one. */
+async function waitForOwner(
+  directory: string,
+  ownership: Ownership,
+  firstOccasion: Occasion | null,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const deadlineMs = localClock.now() + TAKEOVER_MS_MAX;
+  let occasion = firstOccasion;
+  for (let obstacleMs = 0; ; await pause()) {
+    signal?.throwIfAborted();
+    const at = await findPrivateSocket(directory);
+    if (at !== null && (await canJoin(at, firstOccasion !== 'open'))) return;
+    const outage = await ownership.claim(occasion);
+    if (outage === null) return;
+    obstacleMs = outage.isTakeover ? 0 : obstacleMs + REDIAL_MS;
+    if (obstacleMs >= OBSTACLE_MS_MIN || localClock.now() > deadlineMs) throw outage.error;
+    // The clients of the owner that is leaving may be of an older version.
+    if (occasion === 'open' && outage.isTakeover && (await ownerOf(directory).catch(() => null))) occasion = 'takeover';
+  }
+}
+
+async function canJoin(at: PrivateSocket, isCommand: boolean): Promise<boolean> {
+  const turnMs = isCommand && at.isCommand ? COMMAND_TURN_MS : 0;
+  for (let waitedMs = 0; ; waitedMs += REDIAL_MS) {
+    const socket = await dialPrivateSocket(at);
+    socket?.destroy();
+    if (socket === null || waitedMs >= turnMs) return socket !== null;
+    await pause();
+  }
+}

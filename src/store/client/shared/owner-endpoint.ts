@@ -1,0 +1,114 @@
+import { errorMessage } from '../../../kernel/realms.ts';
+import { notExecuted } from '../../api/calls/errors.ts';
+import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import type { Call, CallOutcome, Endpoint } from '../backends/endpoint.ts';
+import type { GrpcEndpoint } from '../backends/grpc-endpoint.ts';
+import { localClock } from '../kv/clock.ts';
+import { UnavailableError } from '../kv/errors.ts';
+import type { OwnerConnection } from './owner-connection.ts';
+import { type OwnerLink, pause, TAKEOVER_MS_MAX } from './owner-link.ts';
+
+const CLOSE_WAITS_MAX = 10;
+
+/** The connection to the owner closed during a backup. A snapshot cannot be resumed, but a new one can be taken. */
+export class SnapshotInterruptedError extends UnavailableError {}
+
+interface Connected {
+  readonly connection: OwnerConnection;
+  readonly grpc: GrpcEndpoint;
+}
+
+/**
+ * The gRPC endpoint of a shared directory's owner, for watches, the status, large responses and backups. None of these
+ * writes, so a call that loses its connection is sent again to the next owner.
+ */
+export class OwnerEndpoint implements Endpoint {
+  readonly address: string;
+  readonly #link: OwnerLink;
+  #connecting: Promise<Connected | null> | null = null;
+
+  constructor(address: string, link: OwnerLink) {
+    this.address = address;
+    this.#link = link;
+  }
+
+  isBackingOff(): boolean {
+    return false;
+  }
+
+  isConnecting(): boolean {
+    return !this.#link.isStalled;
+  }
+
+  async backedOff(): Promise<void> {}
+
+  async connected(waitMs: number): Promise<boolean> {
+    return (await this.#connect(localClock.now() + waitMs)) !== null;
+  }
+
+  async send<Reply>(call: Call<Reply>, waitMs: number, signal: AbortSignal | undefined): Promise<CallOutcome<Reply>> {
+    const deadlineMs = localClock.now() + waitMs;
+    for (;;) {
+      const to = await this.#connect(deadlineMs, signal);
+      if (to === null) return { type: 'notExecuted', why: this.#link.problem };
+      const outcome = await to.grpc.send(call, Math.max(1, deadlineMs - localClock.now()), signal);
+      const isAnswered = outcome.type !== 'unknown' && outcome.type !== 'notExecuted';
+      if (isAnswered || !(await hasClosed(to.connection))) return outcome;
+    }
+  }
+
+  async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
+    const { grpc } = await this.#require(signal);
+    yield* grpc.watch(request, signal, '');
+  }
+
+  async *snapshot(signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    for (let hasBegun = false; !hasBegun; ) {
+      const { grpc, connection } = await this.#require(signal);
+      try {
+        for await (const chunk of grpc.snapshot(signal, '')) {
+          hasBegun = true;
+          yield chunk;
+        }
+        return;
+      } catch (cause) {
+        signal.throwIfAborted();
+        if (!(await hasClosed(connection))) throw notExecuted(`the backup failed: ${errorMessage(cause)}`);
+      }
+    }
+    throw new SnapshotInterruptedError(`the owner of "${this.address}" stopped during the backup: take it again`);
+  }
+
+  close(): void {} // each gRPC connection closes with its native connection
+
+  async #require(signal: AbortSignal): Promise<Connected> {
+    const to = await this.#connect(localClock.now() + TAKEOVER_MS_MAX, signal);
+    if (to === null) throw notExecuted(this.#link.problem);
+    return to;
+  }
+
+  async #connect(deadlineMs: number, signal?: AbortSignal): Promise<Connected | null> {
+    for (;;) {
+      this.#connecting ??= this.#connectOnce().finally(() => {
+        this.#connecting = null;
+      });
+      const to = await this.#connecting;
+      signal?.throwIfAborted();
+      if (to !== null && !to.connection.isClosed) return to;
+      await pause();
+      if (this.#link.isStalled || localClock.now() >= deadlineMs) return null;
+    }
+  }
+
+  async #connectOnce(): Promise<Connected | null> {
+    const { connection } = this.#link;
+    const grpc = await connection?.connectGrpc();
+    return connection && grpc ? { connection, grpc } : null;
+  }
+}
+
+/** A gRPC call can learn that the owner has gone just before the native connection does. */
+async function hasClosed(connection: OwnerConnection): Promise<boolean> {
+  for (let waits = 0; waits < CLOSE_WAITS_MAX && !connection.isClosed; waits += 1) await pause();
+  return connection.isClosed;
+}

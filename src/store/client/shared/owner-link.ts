@@ -1,0 +1,107 @@
+/** Connects a native client to whichever process owns a shared directory, and knows why it cannot. */
+import { dialPrivateSocket, findPrivateSocket } from '../../../runtimes/host/directory/private-socket.ts';
+import { repeat } from '../../../runtimes/host/time.ts';
+import type { ChannelListener } from '../backends/links.ts';
+import { CALL_TIMEOUT_MS } from '../backends/native.ts';
+import { afterRealTime } from '../kv/clock.ts';
+import { UnavailableError } from '../kv/errors.ts';
+import { OwnerConnection } from './owner-connection.ts';
+import type { Ownership } from './ownership.ts';
+
+export const REDIAL_MS = 50;
+/** How long a call waits for a takeover in progress. */
+export const TAKEOVER_MS_MAX = 60_000;
+const CHECK_INTERVAL_MS = 1_000;
+
+interface LinkOptions {
+  readonly directory: string;
+  readonly ownership: Ownership;
+  readonly takesOver: boolean;
+  /** Called every second while `isStalled`. */
+  readonly onStalled: () => void;
+}
+
+export class OwnerLink {
+  /** The connection on which the owner has responded, or null. */
+  connection: OwnerConnection | null = null;
+  /** Why `connection` is null. */
+  problem: string;
+  readonly #options: LinkOptions;
+  readonly #stopChecks: () => void;
+  /** Time without a connection or a takeover. It is counted in checks, so that a pause of this process does not count. */
+  #stalledMs = 0;
+  #isRecovering = false;
+  #isClosed = false;
+
+  constructor(options: LinkOptions) {
+    this.#options = options;
+    this.problem = `the owner of "${options.directory}" has not responded`;
+    this.#stopChecks = repeat(CHECK_INTERVAL_MS, () => this.#check());
+  }
+
+  /** Whether calls should stop waiting: the store is closed, or has had neither an owner nor a takeover for long. */
+  get isStalled(): boolean {
+    return this.#isClosed || this.#stalledMs >= CALL_TIMEOUT_MS;
+  }
+
+  dial(listener: ChannelListener): OwnerConnection {
+    const connection = new OwnerConnection({
+      ...listener,
+      onMessages: (messages) => {
+        this.connection = connection;
+        this.#stalledMs = 0;
+        listener.onMessages(messages);
+      },
+      onClosed: () => {
+        this.connection = null;
+        listener.onClosed(false);
+      },
+    });
+    void this.#connect(connection);
+    return connection;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#stopChecks();
+  }
+
+  async #connect(connection: OwnerConnection): Promise<void> {
+    const { directory } = this.#options;
+    const at = await findPrivateSocket(directory);
+    const socket = at && (await dialPrivateSocket(at));
+    if (at === null || socket === null) {
+      connection.close();
+      return this.#recover();
+    }
+    this.problem = `process ${at.pid} owns "${directory}", but does not respond: if it is stopped, resume or kill it`;
+    connection.onDialled(at, socket);
+  }
+
+  async #recover(): Promise<void> {
+    if (this.#isRecovering || this.#isClosed) return;
+    const { directory, ownership, takesOver } = this.#options;
+    this.#isRecovering = true;
+    const outage = await ownership.recover(takesOver);
+    this.#isRecovering = false;
+    if (this.connection !== null) return;
+    if (outage === null || outage.isTakeover) this.#stalledMs = 0;
+    if (outage === null) this.problem = `this process (${process.pid}) has only just taken over "${directory}"`;
+    else this.problem = outage.error instanceof UnavailableError ? outage.error.why : outage.error.message;
+  }
+
+  #check(): void {
+    const { directory, ownership, onStalled } = this.#options;
+    if (this.#isRecovering && ownership.isOwner) {
+      this.problem = `this process (${process.pid}) is still taking over "${directory}"`;
+      return;
+    }
+    this.#stalledMs += CHECK_INTERVAL_MS; // an owner sends a view every second, which resets this
+    if (this.isStalled && this.connection === null) onStalled();
+  }
+}
+
+/** Waits in real time, without keeping the process alive. */
+export function pause(delayMs: number = REDIAL_MS): Promise<void> {
+  return new Promise((resolve) => afterRealTime(delayMs, resolve));
+}

@@ -1,0 +1,64 @@
+/** The thread in which the owner of a shared directory runs the member, so that its own work stalls no other opener. */
+import { once } from 'node:events';
+import { workerData } from 'node:worker_threads';
+import { errorMessage } from '../../../kernel/realms.ts';
+import type { ThreadData } from '../../../runtimes/host/thread.ts';
+import type { Listener, ServerParts } from '../../server/index.ts';
+import { startSharedServer } from '../../server/shared-server.ts';
+import { serializeError } from '../backends/thread-errors.ts';
+import { isWarningEvent } from '../kv/warnings.ts';
+import type { OwnerMessage, OwnerOptions } from './owner.ts';
+
+const { port, data: options }: ThreadData<OwnerOptions> = workerData;
+const post = (message: OwnerMessage): void => port.postMessage(message);
+const NO_LISTENER: Listener = { close: async () => {} };
+let consoleUrl: string | null = null;
+
+await run().catch((error) => post({ type: 'failed', failure: serializeError(error) }));
+process.exit(); // ends only this thread
+
+async function run(): Promise<void> {
+  const { directory, name, occasion, settings } = options;
+  const closeRequested = once(port, 'message');
+  const failed = Promise.withResolvers<Error>();
+  const { member, monitor, close } = await startSharedServer({
+    ...settings,
+    directory,
+    name,
+    raisesFormat: occasion === 'open',
+    isCommand: occasion === 'command',
+    listeners: [serveConsole],
+    onFailed: failed.resolve,
+    onLog: (message, fields) => {
+      if (isWarningEvent(fields?.event)) post({ type: 'warning', code: fields.event, message });
+    },
+  });
+  try {
+    if (occasion === 'open') {
+      await member.applyRetention(); // the process may exit before the first periodic check
+      monitor.checkWarnings();
+    }
+    post({ type: 'started', consoleUrl });
+    const failure = await Promise.race([failed.promise, closeRequested.then(() => null)]);
+    if (failure !== null) throw failure;
+  } finally {
+    await close();
+  }
+}
+
+async function serveConsole(parts: ServerParts): Promise<Listener> {
+  const { at, mode } = options.console;
+  if (at === null) return NO_LISTENER;
+  const { consoleListener } = await import('../console/listener.ts');
+  try {
+    const listen = await consoleListener(at, mode, options.access, (url) => {
+      consoleUrl = url;
+    });
+    return await listen(parts);
+  } catch (error) {
+    if (options.occasion === 'open') throw error;
+    const message = `this process has taken over "${options.directory}", but serves no console: ${errorMessage(error)}`;
+    post({ type: 'warning', code: 'consoleNotServed', message });
+    return NO_LISTENER;
+  }
+}

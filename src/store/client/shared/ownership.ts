@@ -1,0 +1,149 @@
+/** Makes this process the owner of a shared directory that has none, if it may be. */
+import { asError } from '../../../kernel/realms.ts';
+import { lockDirectory } from '../../../runtimes/host/directory/directory.ts';
+import { DirectoryHeldError, findHolder } from '../../../runtimes/host/directory/lock.ts';
+import { notExecuted } from '../../api/calls/errors.ts';
+import { needsMigration, ownerAfterMigration } from '../../migrations/index.ts';
+import { localClock } from '../kv/clock.ts';
+import { DirectoryError, InUseError } from '../kv/errors.ts';
+import { findOtherUser, refuseClusterMember, requireStore } from './directory-checks.ts';
+import { type Occasion, Owner, type OwnerOptions } from './owner.ts';
+
+/** After its member has failed, a process leaves the lock to the others for this long. Each further failure doubles it. */
+const BACKOFF_MS_MIN = 1_000;
+const BACKOFF_MS_MAX = 30_000;
+
+export interface OwnershipOptions extends Omit<OwnerOptions, 'occasion'> {
+  readonly onConsole: (url: string) => void;
+}
+
+/** Why a directory's socket accepts no connection. */
+export interface Outage {
+  /** Whether an owner is starting or closing, so that waiting helps. */
+  readonly isTakeover: boolean;
+  readonly error: Error;
+}
+
+export class Ownership {
+  readonly #options: OwnershipOptions;
+  #owner: Owner | null = null;
+  /** The last failure of this process as the owner. */
+  #failure: { readonly error: Error; readonly atMs: number; readonly backoffMs: number } | null = null;
+  /** The latest call of `claim`. Callers make one at a time. */
+  #claiming: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(options: OwnershipOptions) {
+    this.#options = options;
+  }
+
+  get isOwner(): boolean {
+    return this.#owner !== null;
+  }
+
+  /**
+   * Takes the lock and starts the member. Resolves with null once that serves, or else with what stands in the way.
+   * @param occasion  null to look without taking the lock
+   * @throws any error that keeps this process from opening the directory
+   */
+  claim(occasion: Occasion | null): Promise<Outage | null> {
+    const claiming = this.#claim(occasion).catch((error) => {
+      if (!(error instanceof DirectoryHeldError)) throw error;
+      return describeHolder(this.#options.directory, error);
+    });
+    this.#claiming = claiming.catch(() => {});
+    return claiming;
+  }
+
+  /** Like `claim`, for a client that has lost its connection. If it cannot open the directory, it remains a client. */
+  async recover(takesOver: boolean): Promise<Outage | null> {
+    const failure = this.#failure;
+    const isBackingOff = failure !== null && localClock.now() < failure.atMs + failure.backoffMs;
+    try {
+      const outage = await this.claim(takesOver && !isBackingOff ? 'takeover' : null);
+      const isHeld = outage === null || outage.isTakeover || outage.error instanceof InUseError;
+      return isBackingOff && !isHeld ? this.#cannotTakeOver(failure.error) : outage;
+    } catch (error) {
+      if (!isBackingOff) this.#onFailure(asError(error));
+      return this.#cannotTakeOver(asError(error));
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#claiming;
+    await this.#owner?.close();
+  }
+
+  async #claim(occasion: Occasion | null): Promise<Outage | null> {
+    const { directory } = this.#options;
+    const holder = await findHolder(directory);
+    if (holder !== null) throw holder;
+    const noOwner = `no process has "${directory}" open with { shared: true }`;
+    if (occasion === null || this.#isClosed)
+      return { isTakeover: false, error: notExecuted(`${noOwner}, and this command needs one: start your service`) };
+    const uid = await findOtherUser(directory);
+    if (uid !== null) {
+      const message = `${noOwner}, and only the user who owns its files may open it: start your service, or run as uid ${uid}`;
+      return { isTakeover: false, error: new DirectoryError('directoryUnusable', message) };
+    }
+    await this.#start(occasion, await this.#prepare(occasion));
+    return null;
+  }
+
+  /** Returns the member's name. */
+  async #prepare(occasion: Occasion): Promise<string> {
+    const { directory, name } = this.#options;
+    if (occasion === 'open') {
+      await ownerAfterMigration(directory);
+      return name;
+    }
+    const { node } = await requireStore(directory);
+    if (occasion === 'command') refuseClusterMember(directory);
+    return node;
+  }
+
+  async #start(occasion: Occasion, name: string): Promise<void> {
+    const { onConsole, ...options } = this.#options;
+    const lock = await lockDirectory(options.directory, true);
+    let consoleUrl: string | null;
+    try {
+      this.#owner = new Owner(lock, { ...options, name, occasion });
+      consoleUrl = await this.#owner.started;
+    } catch (error) {
+      this.#owner = null;
+      await lock.release();
+      throw error;
+    }
+    this.#failure = null;
+    const owner = this.#owner;
+    void owner.ended.then((cause) => {
+      if (this.#owner === owner) this.#owner = null;
+      this.#onFailure(cause);
+    });
+    if (consoleUrl !== null) onConsole(consoleUrl);
+  }
+
+  #onFailure(error: Error): void {
+    const backoffMs = this.#failure === null ? BACKOFF_MS_MIN : Math.min(2 * this.#failure.backoffMs, BACKOFF_MS_MAX);
+    this.#failure = { error, atMs: localClock.now(), backoffMs };
+  }
+
+  #cannotTakeOver({ message }: Error): Outage {
+    const problem = `no process has taken over "${this.#options.directory}", and this one cannot`;
+    return { isTakeover: false, error: notExecuted(`${problem}: ${message}`) };
+  }
+}
+
+async function describeHolder(directory: string, held: DirectoryHeldError): Promise<Outage> {
+  if (held.mode === 'unverified') return { isTakeover: false, error: new InUseError(held.message, { cause: held }) };
+  if (held.mode === 'exclusive') {
+    const remedy =
+      'It does not share the directory: stop it, or add { shared: true } to its open(). ' +
+      'If it is a server or part of a cluster, connect to its address instead';
+    const error = new InUseError(`${held.problem}. ${remedy}`, { cause: held });
+    return { isTakeover: await needsMigration(directory), error }; // another opener may be migrating the directory
+  }
+  const why = `process ${held.pid} has locked "${directory}", but does not serve it: if it is stopped, resume or kill it`;
+  return { isTakeover: true, error: notExecuted(why) };
+}

@@ -1,0 +1,123 @@
+import type { BackupPart } from '../../api/backup-target.ts';
+import { notExecuted } from '../../api/calls/errors.ts';
+import type { StoreRefusal } from '../../api/command_pb.ts';
+import type { ResponseTo } from '../../api/response.ts';
+import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import type { Backend, BackupOptions, BackupReport, ClientRequest, StoreStatus } from '../backends/backend.ts';
+import { saveBackupFile, verifyBackup } from '../backends/embedded.ts';
+import { CALL_TIMEOUT_MS, NativeBackend } from '../backends/native.ts';
+import { RemoteBackend } from '../backends/remote.ts';
+import { socketTransport } from '../connect.ts';
+import { afterRealTime, type Clock, localClock } from '../kv/clock.ts';
+import { UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
+import { warnOnce } from '../kv/warnings.ts';
+import { OwnerEndpoint, SnapshotInterruptedError } from './owner-endpoint.ts';
+import { OwnerLink, pause, REDIAL_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
+import type { Ownership } from './ownership.ts';
+
+const CONNECT_POLL_MS = 5;
+const BACKUP_ATTEMPTS_MAX = 5;
+
+/**
+ * A native client of a shared directory's owner. Each call gets the time that a takeover may need, and is failed after
+ * the usual timeout if none is in progress.
+ */
+export class SharedBackend implements Backend {
+  readonly clock: Clock = localClock;
+  readonly #ownership: Ownership;
+  readonly #link: OwnerLink;
+  readonly #endpoint: OwnerEndpoint;
+  readonly #native: NativeBackend;
+
+  constructor(directory: string, ownership: Ownership, takesOver: boolean) {
+    const onStalled = (): void => {
+      this.#native.failCallsDueWithin(TAKEOVER_MS_MAX - CALL_TIMEOUT_MS);
+      // A process that only watches would see no error.
+      if (takesOver) warnOnce('ownerUnavailable', link.problem, link.problem);
+    };
+    const link = new OwnerLink({ directory, ownership, takesOver, onStalled });
+    this.#ownership = ownership;
+    this.#link = link;
+    this.#endpoint = new OwnerEndpoint(directory, link);
+    this.#native = new NativeBackend(
+      {
+        addresses: [directory],
+        discover: false,
+        redialMsMax: REDIAL_MS,
+        transport: { ...socketTransport(null), afterInBackground: afterRealTime, dial: (_, to) => link.dial(to) },
+      },
+      new RemoteBackend([directory], () => this.#endpoint, TAKEOVER_MS_MAX, localClock),
+      TAKEOVER_MS_MAX,
+    );
+  }
+
+  /** Whether the member runs in this process. */
+  get isOwner(): boolean {
+    return this.#ownership.isOwner;
+  }
+
+  /** Resolves once an owner has responded, and so has reported the store's format. */
+  async connect(signal: AbortSignal | undefined): Promise<void> {
+    this.#native.connect();
+    const deadlineMs = localClock.now() + TAKEOVER_MS_MAX;
+    while (this.#link.connection === null) {
+      if (this.#link.isStalled || localClock.now() > deadlineMs) throw notExecuted(this.#link.problem);
+      await pause(CONNECT_POLL_MS);
+      signal?.throwIfAborted();
+    }
+  }
+
+  /** Never falls back to gRPC, which does not deduplicate the retries of a write. */
+  call<Request extends ClientRequest>(
+    request: Request,
+    signal: AbortSignal | undefined,
+  ): Promise<ResponseTo<Request> | StoreRefusal> {
+    return this.#native.callNatively(request, signal, localClock.now() + TAKEOVER_MS_MAX).catch(this.#explain);
+  }
+
+  watch(request: WatchCreate, signal: AbortSignal): AsyncIterable<WatchResponse> {
+    return this.#native.watch(request, signal);
+  }
+
+  status(signal: AbortSignal | undefined): Promise<StoreStatus> {
+    return this.#native.status(signal).catch(this.#explain);
+  }
+
+  backup(path: string, options: BackupOptions): Promise<BackupReport> {
+    const { signal = new AbortController().signal } = options;
+    return this.download(signal, (chunks) => saveBackupFile(chunks, path, options));
+  }
+
+  backupParts(signal: AbortSignal): AsyncIterable<BackupPart> {
+    return verifyBackup(this.#endpoint.snapshot(signal));
+  }
+
+  /** Passes a backup to `receive`, and a new one if the owner changes meanwhile. */
+  async download<T>(signal: AbortSignal, receive: (chunks: AsyncIterable<Uint8Array>) => Promise<T>): Promise<T> {
+    for (let attempt = 1; ; attempt += 1) {
+      const releaseProcess = localClock.keepProcess();
+      try {
+        return await receive(this.#endpoint.snapshot(signal));
+      } catch (error) {
+        if (!(error instanceof SnapshotInterruptedError) || attempt === BACKUP_ATTEMPTS_MAX) throw error;
+      } finally {
+        releaseProcess();
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    const releaseProcess = localClock.keepProcess();
+    this.#link.close();
+    await this.#native.close();
+    await this.#ownership.close().finally(releaseProcess);
+  }
+
+  /** Replaces the client's words about members and leaders with what is known about the owner. */
+  readonly #explain = (error: unknown): never => {
+    const { connection, problem } = this.#link;
+    if (connection !== null) throw error;
+    if (error instanceof UnknownOutcomeError) throw new UnknownOutcomeError(problem);
+    throw error instanceof UnavailableError ? notExecuted(problem) : error;
+  };
+}

@@ -1,0 +1,46 @@
+/** Runs the member of a shared directory, and serves it on the directory's private socket. */
+import { DirectoryError } from '../../runtimes/host/directory/directory.ts';
+import { listenPrivately } from '../../runtimes/host/directory/private-socket.ts';
+import { createMemberServer } from './etcd.ts';
+import { upgradeClusterWhenReady } from './member/upgrade.ts';
+import { type Listener, type Server, type ServerOptions, type ServerParts, startServer } from './start.ts';
+import { trust } from './transport/origin.ts';
+
+export interface SharedServerOptions extends Omit<ServerOptions, 'cluster'> {
+  /** The caller holds its lock. */
+  readonly directory: string;
+  readonly raisesFormat: boolean;
+  readonly isCommand: boolean;
+}
+
+/** The socket appears last and disappears first, so its absence tells the clients that the owner is changing. */
+export function startSharedServer(options: SharedServerOptions): Promise<Server> {
+  return startServer({
+    ...options,
+    cluster: null,
+    isOffline: true,
+    isLocked: true,
+    listeners: [...(options.listeners ?? []), (parts) => serveSocket(parts, options)],
+  });
+}
+
+async function serveSocket(
+  { member, monitor }: ServerParts,
+  { directory, raisesFormat, isCommand }: SharedServerOptions,
+): Promise<Listener> {
+  const { members } = member.status();
+  if (members.length !== 1 || members[0]?.name !== member.name) {
+    const problem = `cannot share "${directory}", because it holds one member of a cluster`;
+    throw new DirectoryError('directoryForeign', `${problem}: start the cluster, and connect to its addresses`);
+  }
+  await member.catchUp();
+  const server = createMemberServer(member, undefined, undefined, monitor, { servesGateway: false });
+  const stopListening = await listenPrivately(directory, isCommand, (socket) => server.accept(trust(socket)));
+  if (raisesFormat) member.subscribe({ onClose: upgradeClusterWhenReady(member) });
+  return {
+    close: async () => {
+      await stopListening();
+      await server.close();
+    },
+  };
+}
