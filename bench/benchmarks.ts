@@ -22,6 +22,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
       nodeFlags: ['--expose-gc'],
     },
     startup: { question: 'What do a command, an import and an idle store cost?', peer: 'etcd' },
+    shared: { question: 'What does a shared directory cost, and how long does a takeover take?' },
     recording: {
       question: 'What does flight recording cost?',
       command: [

@@ -36,6 +36,10 @@ export class Program {
     for (const program of Program.#all) await program.kill();
   }
 
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
   /** Holds what it has written to stderr so far. */
   get complaints(): string {
     return this.#complaints;

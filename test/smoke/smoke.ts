@@ -109,6 +109,25 @@ test('a directory has one owner, whose write survives a kill', async () => {
   assert.equal(found.valueText, 'hello');
 });
 
+test('a shared directory outlasts its owner', async () => {
+  const program = `import { open } from 'coterie';
+    const store = await open('shared', { shared: true });
+    console.log('count', await store.increment('count'));
+    setInterval(() => {}, 1000);`;
+  const owner = node(save('shared.mjs', program));
+  await owner.waitFor(/count/);
+  const store = await open(join(cwd, 'shared'), { shared: true });
+  try {
+    const changes = store.watch('count', { revision: 1 })[Symbol.asyncIterator]();
+    await changes.next();
+    await owner.kill('SIGKILL');
+    assert.equal(await store.increment('count'), 2);
+    assert.equal((await changes.next()).value.kv.valueText, '2');
+  } finally {
+    await store.close();
+  }
+});
+
 test('a backup into a new directory can be restored', async () => {
   const value = 'x'.repeat(3000);
   const source = await open(join(cwd, 'source'));

@@ -2,6 +2,7 @@
 import { DirectoryError } from '../../runtimes/host/directory/directory.ts';
 import { listenPrivately } from '../../runtimes/host/directory/private-socket.ts';
 import { createMemberServer } from './etcd.ts';
+import { acceptsNativeClients } from './keyspace/cluster-format.ts';
 import { upgradeClusterWhenReady } from './member/upgrade.ts';
 import { type Listener, type Server, type ServerOptions, type ServerParts, startServer } from './start.ts';
 import { trust } from './transport/origin.ts';
@@ -28,19 +29,28 @@ async function serveSocket(
   { member, monitor }: ServerParts,
   { directory, raisesFormat, isCommand }: SharedServerOptions,
 ): Promise<Listener> {
-  const { members } = member.status();
-  if (members.length !== 1 || members[0]?.name !== member.name) {
-    const problem = `cannot share "${directory}", because it holds one member of a cluster`;
-    throw new DirectoryError('directoryForeign', `${problem}: start the cluster, and connect to its addresses`);
-  }
+  requireSingleMember(member, directory);
   await member.catchUp();
+  // No process can be the client of a store without the native protocol, so an upgrade locks none out.
+  const needsUpgrade = !acceptsNativeClients(member.core.learner.membership);
+  if (needsUpgrade && isCommand) {
+    const problem = `the format of "${directory}" is too old to be shared, and a command does not raise it`;
+    throw new DirectoryError('directoryFormat', `${problem}: open the directory once in your program`);
+  }
   const server = createMemberServer(member, undefined, undefined, monitor, { servesGateway: false });
   const stopListening = await listenPrivately(directory, isCommand, (socket) => server.accept(trust(socket)));
-  if (raisesFormat) member.subscribe({ onClose: upgradeClusterWhenReady(member) });
+  if (raisesFormat || needsUpgrade) member.subscribe({ onClose: upgradeClusterWhenReady(member) });
   return {
     close: async () => {
       await stopListening();
       await server.close();
     },
   };
+}
+
+function requireSingleMember(member: ServerParts['member'], directory: string): void {
+  const { members } = member.status();
+  if (members.length === 1 && members[0]?.name === member.name) return;
+  const problem = `cannot share "${directory}", because it holds one member of a cluster`;
+  throw new DirectoryError('directoryForeign', `${problem}: start the cluster, and connect to its addresses`);
 }

@@ -15,7 +15,10 @@ export interface OpenConsoleOptions {
   readonly host?: string | undefined;
   /** Allows changing jobs, queues and crons, editing keys and revoking leases. Default: false. */
   readonly allowWrites?: boolean | undefined;
-  /** Called with the console's URL before `open()` resolves, if `port` is set. */
+  /**
+   * Called with the console's URL before `open()` resolves, if `port` is set. With `shared`, it is called whenever
+   * this process becomes the owner.
+   */
   readonly onListening?: ((url: string) => void) | undefined;
 }
 
