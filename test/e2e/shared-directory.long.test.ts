@@ -188,6 +188,20 @@ test('a process that cannot take over says why, and remains a client', async (t)
   );
 });
 
+test('an owner whose member keeps failing says why, and backs off further each time', async (t) => {
+  if (process.platform !== 'linux') return t.skip('needs prlimit');
+  const owner = await opener(
+    await temporaryDirectory(t),
+    `process.on('warning', ({ code, message }) => console.log(code, message));
+     const { execFileSync } = await import('node:child_process');
+     execFileSync('prlimit', ['--pid', String(process.pid), '--fsize=1200000']);
+     await store.put('key', Buffer.alloc(1_300_000));`,
+  );
+  await owner.line(/^ownerFailed .* for 1 s.*EFBIG/);
+  await owner.line(/^ownerFailed .* for 2 s.*EFBIG/);
+  await owner.kill();
+});
+
 test('another user is refused, and writes nothing', { skip: process.getuid() !== 0 && 'needs root' }, async (t) => {
   const directory = await temporaryDirectory(t);
   chmodSync(directory, 0o777);

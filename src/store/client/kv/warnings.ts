@@ -19,6 +19,7 @@ export type WarningCode =
   | 'directoryInBuild'
   | 'directoryWatched'
   | 'ownerUnavailable'
+  | 'ownerFailed'
   | 'consoleNotServed'
   | 'jobFailed'
   | 'workerFailed'

@@ -6,12 +6,15 @@ import { notExecuted } from '../../api/calls/errors.ts';
 import { needsMigration, ownerAfterMigration } from '../../migrations/index.ts';
 import { localClock } from '../kv/clock.ts';
 import { DirectoryError, InUseError } from '../kv/errors.ts';
+import { warn } from '../kv/warnings.ts';
 import { findOtherUser, refuseClusterMember, requireStore } from './directory-checks.ts';
 import { type Occasion, Owner, type OwnerOptions } from './owner.ts';
 
 /** After its member has failed, a process leaves the lock to the others for this long. Each further failure doubles it. */
 const BACKOFF_MS_MIN = 1_000;
 const BACKOFF_MS_MAX = 30_000;
+/** The backoff starts over after this long without a failure. A start proves nothing, because a write may fail again. */
+const BACKOFF_RESET_MS = 120_000;
 
 export interface OwnershipOptions extends Omit<OwnerOptions, 'occasion'> {
   readonly onConsole: (url: string) => void;
@@ -64,7 +67,7 @@ export class Ownership {
       const isHeld = outage === null || outage.isTakeover || outage.error instanceof InUseError;
       return isBackingOff && !isHeld ? this.#cannotTakeOver(failure.error) : outage;
     } catch (error) {
-      if (!isBackingOff) this.#onFailure(asError(error));
+      if (!isBackingOff) this.#backOff(asError(error));
       return this.#cannotTakeOver(asError(error));
     }
   }
@@ -115,18 +118,25 @@ export class Ownership {
       await lock.release();
       throw error;
     }
-    this.#failure = null;
     const owner = this.#owner;
     void owner.ended.then((cause) => {
       if (this.#owner === owner) this.#owner = null;
-      this.#onFailure(cause);
+      if (this.#isClosed) return;
+      const backoffMs = this.#backOff(cause);
+      const retry = `this process will not open it for ${backoffMs / 1000} s`;
+      warn('ownerFailed', `the store in "${options.directory}" has stopped, and ${retry}: ${cause.message}`);
     });
     if (consoleUrl !== null) onConsole(consoleUrl);
   }
 
-  #onFailure(error: Error): void {
-    const backoffMs = this.#failure === null ? BACKOFF_MS_MIN : Math.min(2 * this.#failure.backoffMs, BACKOFF_MS_MAX);
-    this.#failure = { error, atMs: localClock.now(), backoffMs };
+  /** Records a failure, and returns the backoff in milliseconds. */
+  #backOff(error: Error): number {
+    const previous = this.#failure;
+    const atMs = localClock.now();
+    const isRepeated = previous !== null && atMs - previous.atMs < BACKOFF_RESET_MS;
+    const backoffMs = isRepeated ? Math.min(2 * previous.backoffMs, BACKOFF_MS_MAX) : BACKOFF_MS_MIN;
+    this.#failure = { error, atMs, backoffMs };
+    return backoffMs;
   }
 
   #cannotTakeOver({ message }: Error): Outage {
