@@ -116,6 +116,17 @@ test('a busy owner serves the others, and a stopped one keeps the lock and is na
   assert.equal((await findPrivateSocket(directory)).pid, owner.pid);
 });
 
+test('after a stopped owner is killed, every kind of call waits for the takeover', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const owner = await opener(directory);
+  await using store = await open(directory, SHARED);
+  process.kill(owner.pid, 'SIGSTOP');
+  await assert.rejects(store.status(), { code: 'unavailable' });
+  await owner.kill();
+  const [status, backup] = await Promise.all([store.status(), store.backup(join(directory, 'backup'))]);
+  assert.equal(backup.revision, status.revision);
+});
+
 test('calls wait for a takeover that outlasts their usual timeout, unless their signal aborts', async (t) => {
   const directory = await temporaryDirectory(t);
   await using owner = await open(directory, SHARED);

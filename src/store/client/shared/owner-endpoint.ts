@@ -36,14 +36,11 @@ export class OwnerEndpoint implements Endpoint {
     return false;
   }
 
-  isConnecting(): boolean {
-    return !this.#link.isStalled;
-  }
-
   async backedOff(): Promise<void> {}
 
-  async connected(waitMs: number): Promise<boolean> {
-    return (await this.#connect(localClock.now() + waitMs)) !== null;
+  /** There is no other endpoint to fail over to, so each call waits for its connection by itself. */
+  async connected(): Promise<boolean> {
+    return true;
   }
 
   async send<Reply>(call: Call<Reply>, waitMs: number, signal: AbortSignal | undefined): Promise<CallOutcome<Reply>> {
@@ -87,7 +84,7 @@ export class OwnerEndpoint implements Endpoint {
     return to;
   }
 
-  async #connect(deadlineMs: number, signal?: AbortSignal): Promise<Connected | null> {
+  async #connect(deadlineMs: number, signal: AbortSignal | undefined): Promise<Connected | null> {
     for (;;) {
       this.#connecting ??= this.#connectOnce().finally(() => {
         this.#connecting = null;
@@ -96,7 +93,7 @@ export class OwnerEndpoint implements Endpoint {
       signal?.throwIfAborted();
       if (to !== null && !to.connection.isClosed) return to;
       await pause();
-      if (this.#link.isStalled || localClock.now() >= deadlineMs) return null;
+      if (this.#link.isOverdue(deadlineMs)) return null;
     }
   }
 

@@ -3,7 +3,7 @@ import { dialPrivateSocket, findPrivateSocket } from '../../../runtimes/host/dir
 import { repeat } from '../../../runtimes/host/time.ts';
 import type { ChannelListener } from '../backends/links.ts';
 import { CALL_TIMEOUT_MS } from '../backends/native.ts';
-import { afterRealTime } from '../kv/clock.ts';
+import { afterRealTime, localClock } from '../kv/clock.ts';
 import { UnavailableError } from '../kv/errors.ts';
 import { OwnerConnection } from './owner-connection.ts';
 import type { Ownership } from './ownership.ts';
@@ -11,13 +11,15 @@ import type { Ownership } from './ownership.ts';
 export const REDIAL_MS = 50;
 /** How long a call waits for a takeover in progress. */
 export const TAKEOVER_MS_MAX = 60_000;
+/** The part of that time which a call does not get unless a takeover is in progress. */
+export const TAKEOVER_EXTRA_MS: number = TAKEOVER_MS_MAX - CALL_TIMEOUT_MS;
 const CHECK_INTERVAL_MS = 1_000;
 
 interface LinkOptions {
   readonly directory: string;
   readonly ownership: Ownership;
   readonly takesOver: boolean;
-  /** Called every second while `isStalled`. */
+  /** Called every second once there has been neither an owner nor a takeover for the usual timeout. */
   readonly onStalled: () => void;
 }
 
@@ -39,9 +41,13 @@ export class OwnerLink {
     this.#stopChecks = repeat(CHECK_INTERVAL_MS, () => this.#check());
   }
 
-  /** Whether calls should stop waiting: the store is closed, or has had neither an owner nor a takeover for long. */
-  get isStalled(): boolean {
-    return this.#isClosed || this.#stalledMs >= CALL_TIMEOUT_MS;
+  /** Returns whether a call should stop waiting. Its deadline includes `TAKEOVER_EXTRA_MS`. */
+  isOverdue(deadlineMs: number): boolean {
+    return this.#isClosed || localClock.now() >= deadlineMs - (this.#isStalled ? TAKEOVER_EXTRA_MS : 0);
+  }
+
+  get #isStalled(): boolean {
+    return this.#stalledMs >= CALL_TIMEOUT_MS;
   }
 
   dial(listener: ChannelListener): OwnerConnection {
@@ -94,10 +100,11 @@ export class OwnerLink {
     const { directory, ownership, onStalled } = this.#options;
     if (this.#isRecovering && ownership.isOwner) {
       this.problem = `this process (${process.pid}) is still taking over "${directory}"`;
+      this.#stalledMs = 0;
       return;
     }
     this.#stalledMs += CHECK_INTERVAL_MS; // an owner sends a view every second, which resets this
-    if (this.isStalled && this.connection === null) onStalled();
+    if (this.#isStalled && this.connection === null) onStalled();
   }
 }
 

@@ -5,14 +5,14 @@ import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend, BackupOptions, BackupReport, ClientRequest, StoreStatus } from '../backends/backend.ts';
 import { saveBackupFile, verifyBackup } from '../backends/embedded.ts';
-import { CALL_TIMEOUT_MS, NativeBackend } from '../backends/native.ts';
+import { NativeBackend } from '../backends/native.ts';
 import { RemoteBackend } from '../backends/remote.ts';
 import { socketTransport } from '../connect.ts';
 import { afterRealTime, type Clock, localClock } from '../kv/clock.ts';
 import { UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
 import { warnOnce } from '../kv/warnings.ts';
 import { OwnerEndpoint, SnapshotInterruptedError } from './owner-endpoint.ts';
-import { OwnerLink, pause, REDIAL_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
+import { OwnerLink, pause, REDIAL_MS, TAKEOVER_EXTRA_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
 import type { Ownership } from './ownership.ts';
 
 const CONNECT_POLL_MS = 5;
@@ -31,7 +31,7 @@ export class SharedBackend implements Backend {
 
   constructor(directory: string, ownership: Ownership, takesOver: boolean) {
     const onStalled = (): void => {
-      this.#native.failCallsDueWithin(TAKEOVER_MS_MAX - CALL_TIMEOUT_MS);
+      this.#native.failCallsDueWithin(TAKEOVER_EXTRA_MS);
       // A process that only watches would see no error.
       if (takesOver) warnOnce('ownerUnavailable', link.problem, link.problem);
     };
@@ -61,7 +61,7 @@ export class SharedBackend implements Backend {
     this.#native.connect();
     const deadlineMs = localClock.now() + TAKEOVER_MS_MAX;
     while (this.#link.connection === null) {
-      if (this.#link.isStalled || localClock.now() > deadlineMs) throw notExecuted(this.#link.problem);
+      if (this.#link.isOverdue(deadlineMs)) throw notExecuted(this.#link.problem);
       await pause(CONNECT_POLL_MS);
       signal?.throwIfAborted();
     }
