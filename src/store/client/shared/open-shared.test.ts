@@ -9,8 +9,10 @@ import { temporaryDirectory } from '../../../runtimes/host/test-host.fixture.ts'
 import { AuthRequest } from '../../api/command_pb.ts';
 import { BackedStore } from '../backed-store.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
+import { localClock } from '../kv/clock.ts';
 import { open } from '../open.ts';
 import { openForCommand } from './open-shared.ts';
+import { OwnerLink } from './owner-link.ts';
 
 const SHARED = { shared: true };
 const POSIX = { skip: process.platform === 'win32' && 'needs file modes and links' };
@@ -154,6 +156,17 @@ test('without a private folder the option is refused, and the lock is released',
   symlinkSync(await temporaryDirectory(t), join(directory, 'sockets'));
   await assert.rejects(open(directory, SHARED), { code: 'directoryUnusable', message: /private socket/ });
   await (await open(directory)).close();
+});
+
+test('an owner that has responded is not reported as stopped when its connection ends', async (t) => {
+  const directory = await temporaryDirectory(t);
+  await using _owner = await open(directory, SHARED);
+  const link = new OwnerLink({ directory, onStalled: () => {} });
+  t.after(() => link.close());
+  t.after(localClock.keepProcess());
+  await new Promise((onMessages) => link.dial({ onMessages, onClosed: () => {} }));
+  link.connection.close();
+  assert.match(link.problem, /connection .* was lost/);
 });
 
 test('a store opens and changes its owner under fake timers', async (t) => {

@@ -73,7 +73,9 @@ export class OwnerEndpoint implements Endpoint {
         if (!(await hasClosed(connection))) throw notExecuted(`the backup failed: ${errorMessage(cause)}`);
       }
     }
-    throw new SnapshotInterruptedError(`the owner of "${this.address}" stopped during the backup: take it again`);
+    throw new SnapshotInterruptedError(
+      `the backup lost its connection to the owner of "${this.address}": take it again`,
+    );
   }
 
   close(): void {} // each gRPC connection closes with its native connection

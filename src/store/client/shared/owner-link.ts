@@ -59,6 +59,9 @@ export class OwnerLink {
         listener.onMessages(messages);
       },
       onClosed: () => {
+        // The owner may be healthy: it also disconnects a process whose event loop is blocked for long.
+        if (this.connection !== null)
+          this.problem = `the connection to the owner of "${this.#options.directory}" was lost`;
         this.connection = null;
         listener.onClosed(false);
       },
