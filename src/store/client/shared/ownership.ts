@@ -126,7 +126,8 @@ export class Ownership {
       const retry = `this process will not open it for ${backoffMs / 1000} s`;
       warn('ownerFailed', `the store in "${options.directory}" has stopped, and ${retry}: ${cause.message}`);
     });
-    if (consoleUrl !== null) onConsole(consoleUrl);
+    // The application's exception must surface, and is no failure of the takeover.
+    if (consoleUrl !== null) queueMicrotask(() => onConsole(consoleUrl));
   }
 
   /** Records a failure, and returns the backoff in milliseconds. */
