@@ -124,6 +124,39 @@ test('an operator looks up an entry, corrects it after a refusal, and deletes it
   assert.deepEqual(await rowsOf(store.namespace('t1/'), 'users/'), ['eve']);
 });
 
+test("a collection's table shows each entry on one line, and stays scrolled through an update", { skip }, async (t) => {
+  await using store = await open(':memory:');
+  const order = {
+    email: 'ada.lovelace@analytical-engines.example.com',
+    status: 'paid',
+    total: 1299,
+    createdAt: '2024-01-31T12:00:00.000Z',
+    items: [{ sku: 'tea-earl-grey', quantity: 2 }],
+    address: { street: "12 St James's Square", city: 'London' },
+    note: 'Leave it with the porter.\nRing twice, and then wait for a minute or two.',
+  };
+  await store.put('orders/1', '{"total":1}');
+  await store.put('orders/65a1b2c3d4e5f60718293a4b', JSON.stringify(order));
+  const page = await newPage(t);
+  await page.setViewportSize({ width: 1280, height: 600 });
+  await page.goto(`${await listen(t, createConsole(store, { path: '/a' }))}a/collection?prefix=orders/`);
+  const entries = page.locator('.entries');
+  const assertEqualHeights = async (): Promise<void> => {
+    const heights = await entries.locator('tbody tr').evaluateAll((rows) => rows.map((row) => row.clientHeight));
+    assert.ok(Math.max(...heights) - Math.min(...heights) <= 2, `the rows have the heights ${heights}`);
+  };
+  await assertEqualHeights();
+  assert.ok(await entries.evaluate((table) => table.scrollWidth <= table.clientWidth));
+
+  await page.setViewportSize({ width: 720, height: 600 });
+  await entries.evaluate((table) => table.scrollTo(50, 0));
+  await store.put(`orders/${'a long key '.repeat(30)}`, 'not JSON '.repeat(30));
+  await page.getByRole('heading', { name: '3 entries' }).waitFor();
+  await assertEqualHeights();
+  assert.equal(await entries.evaluate((table) => table.scrollLeft), 50);
+  assert.ok(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'));
+});
+
 test('an operator finds the errors of a queue, retries one group and discards the rest', { skip }, async (t) => {
   let base = '';
   await using store = await open(':memory:', {

@@ -11,7 +11,7 @@ import { escapeBytes, inline } from './text.ts';
 const COLUMNS_MAX = 7;
 const HEADING_BYTES_MAX = 40;
 const CELL_BYTES = 60;
-/** A cell of up to this many characters, such as a timestamp, stays on one line. */
+/** A cell of up to this many characters, such as a timestamp, is never cut to fit the page. */
 const SHORT_LENGTH_MAX = 24;
 const PREVIEW_BYTES = 100;
 const JSON_BYTES_MAX = 256 << 10;
@@ -42,7 +42,7 @@ export function entryTable(
     return [
       link(url('key', keyParameters('key', key)), name),
       ...columns.map((column) => fields?.has(column) === true && cell(fields.get(column))),
-      ...(hasOtherValues ? [fields === null && inline(value, PREVIEW_BYTES)] : []),
+      ...(hasOtherValues ? [fields === null && clipped(inline(value, PREVIEW_BYTES))] : []),
     ];
   });
   const headings = columns.map((name) => escapeBytes(Buffer.from(name).subarray(0, HEADING_BYTES_MAX)));
@@ -68,12 +68,17 @@ function keepDigits(_key: string, value: unknown, { source }: { source: string }
   return typeof value === 'number' ? LOSSLESS_JSON.rawJSON(source) : value;
 }
 
+/** Ends in an ellipsis where its column is too narrow. */
+function clipped(content: Content): Html {
+  return html`<span class="clipped"><span>${content}</span></span>`;
+}
+
 /** A string is quoted only if it could be taken for another value, which is also how a lookup needs it. */
 function cell(value: unknown): Content {
   const isPlainString = typeof value === 'string' && !/^(\s|$|["[{]|(true|false|null|-?\d[\d.e+-]*)$)/i.test(value);
   try {
     const text = isPlainString ? value : JSON.stringify(value);
-    return text.length > SHORT_LENGTH_MAX ? inline(text, CELL_BYTES) : html`<span class="short">${inline(text)}</span>`;
+    return text.length > SHORT_LENGTH_MAX ? clipped(inline(text, CELL_BYTES)) : inline(text);
   } catch {
     return html`<span class="quiet">nested too deeply</span>`;
   }

@@ -92,10 +92,15 @@ summary { color: var(--quiet); font-size: 13px; }
 progress { width: 120px; vertical-align: -2px; accent-color: var(--blue); }
 .lookup label { display: flex; flex: 1 1 200px; gap: 8px; align-items: baseline; min-width: 0; }
 .lookup label input { flex-basis: 0; }
+body:has(.entries .clipped) { max-width: 1400px; }
 .entries { overflow-x: auto; }
-.entries td:has(.data) { min-width: 70px; }
-.entries .short .data { white-space: pre; }
-.entries td:first-child { min-width: 110px; }
+@media (width > 700px) {
+  .entries td:has(.data) { min-width: 0; white-space: nowrap; }
+  .entries .data { white-space: pre; }
+  .entries td:first-child { max-width: 340px; text-overflow: ellipsis; }
+  .clipped { display: grid; grid-template-columns: minmax(90px, max-content); }
+  .clipped > span { overflow: clip; text-overflow: ellipsis; }
+}
 ${QUEUE_STYLE}
 #lost:not([hidden]) ~ main { opacity: .45; }
 @media (max-width: 700px) {
@@ -146,9 +151,9 @@ for (let tookMs = 0; ; ) {
   shown = next.innerHTML;
   const opened = new Map([...main.querySelectorAll('details')].map((each) => [each.dataset.id, each.open]));
   for (const each of next.querySelectorAll('details')) each.open = opened.get(each.dataset.id) ?? each.open;
-  const scrolled = [...main.querySelectorAll('pre')].map((each) => each.scrollTop);
+  const scrolled = [...main.querySelectorAll('pre, .entries')].map((each) => ({ top: each.scrollTop, left: each.scrollLeft }));
   main.replaceChildren(...next.childNodes);
-  main.querySelectorAll('pre').forEach((each, at) => { each.scrollTop = scrolled[at] ?? 0; });
+  main.querySelectorAll('pre, .entries').forEach((each, at) => each.scrollTo(scrolled[at]));
 }`;
 
 /** Only the response to a POST has this script, so a link cannot start an action. */
