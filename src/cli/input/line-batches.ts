@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { TextDecoder } from 'node:util';
 import { errorMessage } from '../../kernel/realms.ts';
-import { splitLines, withoutByteOrderMark } from '../../kernel/text/text-file.ts';
+import { withoutByteOrderMark } from '../../kernel/text/text-file.ts';
 import { MIXED_UTF16, readableEncoding } from '../../runtimes/host/decode-text.ts';
 import { PACKING_BYTES } from '../../runtimes/host/packed-file.ts';
 import { UsageError } from '../command.ts';
@@ -33,18 +33,14 @@ export async function* lineBatches(
   /** The start of the line that is not complete yet, with one character for each byte. */
   let unfinished = '';
   let lineCount = 0;
-  let endedInReturn = false;
   const toLines = (complete: readonly string[]): Line[] =>
     complete.flatMap((bytes) => {
       lineCount += 1;
       const text = decodeLine(bytes);
       return text?.trim() === '' ? [] : [{ number: lineCount, text }];
     });
-  for await (const chunk of asUtf8(chunks, name)) {
-    if (chunk.length === 0) continue;
-    const bytes = chunk.toString('latin1', endedInReturn && chunk[0] === LINE_FEED ? 1 : 0);
-    endedInReturn = bytes.endsWith('\r');
-    const parts = splitLines(bytes);
+  for await (const bytes of textChunks(chunks, name)) {
+    const parts = bytes.split('\n');
     const [first = ''] = parts;
     if (unfinished.length + first.length > LINE_BYTES_MAX)
       throw new UsageError(`line ${lineCount + 1} of ${name} is longer than ${LINE_BYTES_MAX} bytes: ${advice}`);
@@ -55,7 +51,19 @@ export async function* lineBatches(
   yield toLines([unfinished]);
 }
 
-function decodeLine(latin1: string): string | null {
+/** Yields the file as UTF-8, with one character for each byte, and with LF for every line end. */
+export async function* textChunks(chunks: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<string> {
+  let endedInReturn = false;
+  for await (const chunk of asUtf8(chunks, name)) {
+    if (chunk.length === 0) continue;
+    const bytes = chunk.toString('latin1', endedInReturn && chunk[0] === LINE_FEED ? 1 : 0);
+    endedInReturn = bytes.endsWith('\r');
+    yield bytes.replace(/\r\n?/g, '\n');
+  }
+}
+
+/** Decodes a part of what `textChunks` yields. Returns null if it is not UTF-8. */
+export function decodeLine(latin1: string): string | null {
   const bytes = Buffer.from(latin1, 'latin1');
   // Files that were joined with `cat` have a byte order mark in the middle.
   return isUtf8(bytes) ? withoutByteOrderMark(bytes.toString()) : null;

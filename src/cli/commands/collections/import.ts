@@ -17,16 +17,15 @@ import {
   parseTransferredPrefix,
 } from '../../flags/collection-access.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
-import { type Line, lineBatches } from '../../input/line-batches.ts';
 import { counted } from '../../output/columns.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
 import type { Terminal } from '../../terminal.ts';
+import { type ImportFormat, parseImportFormat } from './import-formats.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 /** A file that starts with this many malformed lines has another format. */
 const MALFORMED_START_MAX = 10;
-const FROM_ARRAY = `convert a JSON array with jq -c '.[]'`;
 
 interface Input {
   /** Names the input in messages. */
@@ -38,10 +37,11 @@ interface Input {
 
 export const importCommand: Command = {
   name: 'collection import',
-  summary: 'Write entries from JSON Lines to a collection, and maintain its indexes',
+  summary: 'Write entries or plain documents to a collection, and maintain its indexes',
   arguments: ['PREFIX'],
   optional: 'FILE',
   flags: {
+    'key-field': { value: 'FIELD', help: 'Read plain documents, whose key is in this field, such as _id' },
     overwrite: { help: 'Replace entries that exist with another value, and their TTLs' },
     'assume-unindexed': { help: 'Import even if the user may not read whether the collection has indexes' },
     ...DATA_FLAGS,
@@ -50,6 +50,10 @@ export const importCommand: Command = {
 Each line is an entry such as {"key":"u1","value":{"name":"Ada"}}, as 'collection export' writes it. The key is
 given without PREFIX. "expiresAt" gives the entry a TTL, and an entry that has expired is skipped. Without FILE,
 or with -, reads standard input.
+
+With --key-field, the input is plain documents, as mongoexport writes them: one on each line, indented, or in an
+array. Each document becomes a value. MongoDB's Extended JSON becomes plain JSON: $oid, $date and $numberDecimal
+become strings, and $numberLong a number with all its digits.
 
 The command does not know the collection's schema. It checks only that each value is JSON and fits the indexes
 that the store has.
@@ -84,6 +88,7 @@ function standardInput(terminal: Terminal): Input {
 }
 
 async function importFrom(given: Arguments, terminal: Terminal, prefix: string, input: Input): Promise<number> {
+  const format = parseImportFormat(given, terminal);
   const signal = interruptionSignal(given, terminal, 'the import is incomplete');
   const counts = await withNamespace(given, terminal, async (store) => {
     const hint = await missingSlashHint(store, prefix);
@@ -95,14 +100,15 @@ async function importFrom(given: Arguments, terminal: Terminal, prefix: string, 
       signal,
       overwrite: given.has('overwrite'),
       assumeUnindexed: given.has('assume-unindexed'),
+      parse: format.parse,
       onProblem(problem) {
         printProblem(given, terminal, input, problem);
         problemCount += 1;
         if (problemCount === MALFORMED_START_MAX && !running.hasSeenEntry)
-          throw new UsageError(`${input.name} must be JSON Lines, but its first lines are no entries`);
+          throw new UsageError(`${input.name} ${format.mismatch}`);
       },
       onProgress: (soFar) =>
-        progress.update(() => `importing: ${describeBytes(readBytes, input.totalBytes)}, ${summary(soFar)}`),
+        progress.update(() => `importing: ${describeBytes(readBytes, input.totalBytes)}, ${summary(soFar, format)}`),
     }).catch((error) => {
       throw explainHiddenIndexes(error, given, prefix);
     });
@@ -110,10 +116,10 @@ async function importFrom(given: Arguments, terminal: Terminal, prefix: string, 
       readBytes += bytes;
     });
     try {
-      for await (const lines of jsonLines(chunks, input.name)) await running.add(lines);
+      for await (const lines of format.split(chunks, input.name)) await running.add(lines);
     } catch (error) {
       if (running.hasSeenEntry && running.lastLine > 0) {
-        const done = `the import stopped after line ${running.lastLine} (${summary(running.counts)})`;
+        const done = `the import stopped after line ${running.lastLine} (${summary(running.counts, format)})`;
         printWarning(given, terminal, `${done}. It is safe to run it again`);
       }
       throw error;
@@ -122,7 +128,7 @@ async function importFrom(given: Arguments, terminal: Terminal, prefix: string, 
     if (running.lastLine === 0) printWarning(given, terminal, `${input.name} is empty`);
     return running.counts;
   });
-  await printResult(given, terminal, counts, `${summary(counts)}\n`);
+  await printResult(given, terminal, counts, `${summary(counts, format)}\n`);
   return counts.refused === 0 ? EXIT.ok : EXIT.failed;
 }
 
@@ -154,33 +160,21 @@ async function* readChunks(
   }
 }
 
-/** Refuses a file that is one JSON document, some of whose lines may look like entries. */
-async function* jsonLines(chunks: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<Line[]> {
-  let first: Line | undefined;
-  for await (const lines of lineBatches(chunks, name, `put each entry on its own line, and ${FROM_ARRAY}`)) {
-    first ??= lines[0];
-    const text = first?.text?.trim() ?? '';
-    const problem = `${name} must be JSON Lines, with one entry on each line, but line ${first?.number} starts`;
-    if (text.startsWith('[')) throw new UsageError(`${problem} an array: ${FROM_ARRAY}`);
-    if (text === '{') throw new UsageError(`${problem} an object of several lines: convert the file with jq -c .`);
-    yield lines;
-  }
-}
-
 function printProblem(given: Arguments, terminal: Terminal, { name }: Input, problem: ImportProblem): void {
   const advice = problem.code === 'exists' ? ': to replace it, pass --overwrite' : '';
-  const message = `line ${problem.line} of ${name}: ${problem.message}${advice}`;
+  const element = problem.element === undefined ? '' : `, document ${problem.element}`;
+  const message = `line ${problem.line} of ${name}${element}: ${problem.message}${advice}`;
   terminal.progress(null);
   terminal.warn(given.has('json') ? JSON.stringify({ ...problem, message }) : `coterie: ${message}`);
 }
 
-function summary({ imported, overwritten, unchanged, expired, refused }: ImportCounts): string {
+function summary({ imported, overwritten, unchanged, expired, refused }: ImportCounts, { unit }: ImportFormat): string {
   return [
     `imported ${counted(imported, 'entry', 'entries')}`,
     ...(overwritten > 0 ? [`${overwritten} of them over an existing one`] : []),
     ...(unchanged > 0 ? [`${unchanged} unchanged`] : []),
     ...(expired > 0 ? [`${expired} expired`] : []),
-    ...(refused > 0 ? [`${counted(refused, 'line')} refused`] : []),
+    ...(refused > 0 ? [`${counted(refused, unit)} refused`] : []),
   ].join(', ');
 }
 

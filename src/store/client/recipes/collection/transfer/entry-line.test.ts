@@ -35,7 +35,7 @@ test('a line that is not an entry is refused with the reason', () => {
     ['{"id":1,"name":"Ada"}', /must have "key" and "value".*got "id", "name"/],
     ['{"key":"a","value":1,"ttl":5}', /unknown field "ttl"/],
     ['{"key":"a","value":1,"value":2}', /"value" twice/],
-    ['{"key":null,"value":1}', /"key" must be a string: got null/],
+    ['{"key":null,"value":1}', /"key" must be a string or an integer: got null/],
     ['{"key":"\\ud800","value":1}', /well-formed Unicode/],
     ['{"key":"a","keyBase64":"YQ==","value":1}', /got both/],
     ['{"keyBase64":"a b","value":1}', /must be base64/],

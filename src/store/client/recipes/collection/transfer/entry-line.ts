@@ -8,6 +8,7 @@ import { isUtf8 } from 'node:buffer';
 import { errorMessage } from '../../../../../kernel/realms.ts';
 import { type Bytes, describe, toText } from '../../../kv/bytes.ts';
 import { isFields } from '../merge-update.ts';
+import { endOfString, endOfValue, withoutWhiteSpace } from './json-text.ts';
 
 export interface EntryLine {
   /** Without the collection's prefix. */
@@ -28,6 +29,10 @@ export class EntryLineError extends Error {
   override readonly name = 'EntryLineError';
 }
 
+/** A line is an object with other fields than an entry has, so it may be a plain document. */
+export class EntryFieldsError extends EntryLineError {}
+
+const LISTED_FIELDS_MAX = 5;
 const EXAMPLE = '{"key":"u1","value":{"name":"Ada"}}';
 /** `revision` is ignored. It is there in a file that a program has written from `collection.list()`. */
 const FIELDS: readonly string[] = ['key', 'keyBase64', 'value', 'expiresAt', 'revision'];
@@ -69,39 +74,47 @@ export function parseEntryLine(line: string): ParsedEntryLine {
   const sources = fieldSources(line);
   const text = sources.get('value');
   if (text === undefined || !(sources.has('key') || sources.has('keyBase64'))) {
-    const got = [...sources.keys()].slice(0, 5).map((name) => JSON.stringify(name));
-    throw new EntryLineError(`an entry must have "key" and "value", as in ${EXAMPLE}: got ${got.join(', ') || '{}'}`);
+    const got = listFields([...sources.keys()]);
+    throw new EntryFieldsError(`an entry must have "key" and "value", as in ${EXAMPLE}: got ${got}`);
   }
   const unknown = [...sources.keys()].find((name) => !FIELDS.includes(name));
   if (unknown !== undefined)
-    throw new EntryLineError(`unknown field "${unknown}": an entry has "key", "value" and, for a TTL, "expiresAt"`);
+    throw new EntryFieldsError(`unknown field "${unknown}": an entry has "key", "value" and, for a TTL, "expiresAt"`);
   const { key, keyBase64, value, expiresAt = null } = fields;
   if (key !== undefined && keyBase64 !== undefined)
     throw new EntryLineError('an entry must have either "key" or "keyBase64": got both');
   return {
-    key: key === undefined ? parseBase64Key(keyBase64) : parseKey(key, sources.get('key') ?? ''),
+    key: key === undefined ? parseBase64Key(keyBase64) : parseKey('key', sources.get('key') ?? ''),
     text,
     json: value,
     expiresAtMs: expiresAt === null ? null : parseTime(expiresAt),
   };
 }
 
-function parseJson(line: string): unknown {
+export function listFields(names: readonly string[]): string {
+  const quoted = names.slice(0, LISTED_FIELDS_MAX).map((name) => JSON.stringify(name));
+  return quoted.join(', ') || '{}';
+}
+
+export function parseJson(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch (cause) {
-    // V8 counts the lines of its input, which is always one.
-    const reason = errorMessage(cause).replace(/ \(line 1 column \d+\)$/, '');
+    // V8 counts the lines of its input, which are not those of the file.
+    const reason = errorMessage(cause).replace(/ \(line \d+ column \d+\)$/, '');
     throw new EntryLineError(`not valid JSON: ${reason}`, { cause });
   }
 }
 
-function parseKey(key: unknown, source: string): string {
+/** @param source  the JSON text of the field */
+export function parseKey(field: string, source: string): string {
+  const key: unknown = JSON.parse(source);
   // A collection also converts a numeric id to a string.
   if (typeof key === 'number' && /^-?\d+$/.test(source)) return source;
-  if (typeof key !== 'string') throw new EntryLineError(`"key" must be a string: got ${describe(key)}`);
+  if (typeof key !== 'string')
+    throw new EntryLineError(`"${field}" must be a string or an integer: got ${describe(key)}`);
   if (key.isWellFormed()) return key;
-  throw new EntryLineError(`"key" must be well-formed Unicode: got ${JSON.stringify(key)}`);
+  throw new EntryLineError(`"${field}" must be well-formed Unicode: got ${JSON.stringify(key)}`);
 }
 
 function parseBase64Key(encoded: unknown): Uint8Array {
@@ -110,8 +123,13 @@ function parseBase64Key(encoded: unknown): Uint8Array {
   throw new EntryLineError(`"keyBase64" must be base64 with padding: got ${describe(encoded)}`);
 }
 
+/** Returns milliseconds since 1970, or NaN. */
+export function parseTimeWithZone(time: unknown): number {
+  return typeof time === 'string' && TIME_WITH_ZONE.test(time) ? Date.parse(time) : Number.NaN;
+}
+
 function parseTime(time: unknown): number {
-  const ms = typeof time === 'string' && TIME_WITH_ZONE.test(time) ? Date.parse(time) : Number.NaN;
+  const ms = parseTimeWithZone(time);
   if (!Number.isNaN(ms)) return ms;
   throw new EntryLineError(
     `"expiresAt" must be an ISO 8601 time with a zone, such as "2030-01-31T12:00:00Z": got ${describe(time)}`,
@@ -119,7 +137,7 @@ function parseTime(time: unknown): number {
 }
 
 /** Returns the text of each field of `object`, which must be a valid JSON object. */
-function fieldSources(object: string): Map<string, string> {
+export function fieldSources(object: string): Map<string, string> {
   const sources = new Map<string, string>();
   let start = object.indexOf('"');
   while (start !== -1) {
@@ -132,34 +150,4 @@ function fieldSources(object: string): Map<string, string> {
     start = object.indexOf('"', valueEnd);
   }
   return sources;
-}
-
-/** Returns the position of the comma or the brace that follows a field's value. */
-function endOfValue(json: string, start: number): number {
-  let depth = 0;
-  for (let at = start; ; at += 1) {
-    const character = json[at];
-    if (character === '"') at = endOfString(json, at) - 1;
-    else if (character === '{' || character === '[') depth += 1;
-    else if (depth === 0 && (character === ',' || character === '}')) return at;
-    else if (character === '}' || character === ']') depth -= 1;
-  }
-}
-
-/** Returns the position after the string whose opening quote is at `start`. */
-function endOfString(json: string, start: number): number {
-  let at = start + 1;
-  while (json[at] !== '"') at += json[at] === '\\' ? 2 : 1;
-  return at + 1;
-}
-
-function withoutWhiteSpace(json: string): string {
-  let compact = '';
-  let at = 0;
-  for (let quote = json.indexOf('"'); quote !== -1; quote = json.indexOf('"', at)) {
-    const end = endOfString(json, quote);
-    compact += json.slice(at, quote).replace(/\s/g, '') + json.slice(quote, end);
-    at = end;
-  }
-  return compact + json.slice(at).replace(/\s/g, '');
 }

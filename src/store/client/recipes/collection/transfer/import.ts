@@ -20,7 +20,7 @@ import { type EntryPut, type EntryWriter, plainWriter } from '../entry-writer.ts
 import { ANY_JSON, findCollections, type IndexedCollection, readCollection } from '../indexes/catalog.ts';
 import { AdoptedIndexes, IndexDefinitions } from '../indexes/definitions.ts';
 import { IndexedWriter } from '../indexes/writer.ts';
-import { EntryLineError, isSameJson, type ParsedEntryLine, parseEntryLine, toLineText } from './entry-line.ts';
+import { EntryLineError, isSameJson, type ParsedEntryLine, toLineText } from './entry-line.ts';
 import { reservedFor } from './reserved-keys.ts';
 import { SeenKeys } from './seen-keys.ts';
 
@@ -28,8 +28,11 @@ import { SeenKeys } from './seen-keys.ts';
 const TTL_STEP_SHARE = 1 / 32;
 const TOO_LARGE = 'the entry and its index rows must fit one transaction, which normally has at most 1.5 MiB';
 
+/** A line, or a document that starts on that line. */
 export interface ImportLine {
   readonly number: number;
+  /** Position of a document in its array, from 1. */
+  readonly element?: number;
   /** Null if the line is not UTF-8. */
   readonly text: string | null;
 }
@@ -37,6 +40,7 @@ export interface ImportLine {
 /** Why a line is refused. */
 export interface ImportProblem {
   readonly line: number;
+  readonly element?: number | undefined;
   /**
    * - `malformed`: the line is no entry
    * - `foreignKey`: the key is reserved, or belongs to another collection that has indexes
@@ -74,6 +78,8 @@ export interface ImportOptions extends CallOptions {
   readonly overwrite: boolean;
   /** Goes on without indexes if the user may not read their definitions. Otherwise `start` then rejects. */
   readonly assumeUnindexed: boolean;
+  /** @throws EntryLineError */
+  parse(text: string): ParsedEntryLine;
   /** Called in the order of the lines, after their batch has committed. */
   onProblem(problem: ImportProblem): void;
   onProgress(soFar: ImportCounts): void;
@@ -81,6 +87,7 @@ export interface ImportOptions extends CallOptions {
 
 interface NumberedEntry extends ParsedEntryLine {
   readonly line: number;
+  readonly element?: number | undefined;
 }
 
 type Item = NumberedEntry | ImportProblem;
@@ -128,7 +135,7 @@ export class EntryImport {
 
   /** Imports the next lines. Wait for each call before the next. */
   async add(lines: readonly ImportLine[]): Promise<void> {
-    const waiting = lines.map((line) => this.#parse(line));
+    const waiting = lines.map((line): Item => ({ ...this.#parse(line), element: line.element }));
     const body = (transaction: OpenTransaction, batch: readonly Item[]) => this.#writeBatch(transaction, batch);
     while (waiting.length > 0) {
       const options = { signal: this.#options.signal, firstItems: this.#batchSize };
@@ -151,14 +158,15 @@ export class EntryImport {
   #parse({ number: line, text }: ImportLine): Item {
     if (text === null) return { line, code: 'malformed', message: 'not valid UTF-8: save the file as UTF-8' };
     try {
-      const entry = parseEntryLine(text);
+      const entry = this.#options.parse(text);
       this.hasSeenEntry = true;
       const key = keyAsText(entry.key);
       const message = this.#keyProblem(this.#prefix + key);
       if (message !== null) return { line, code: 'foreignKey', key, message };
       const otherLine = this.#seenKeys.add(entry.key, line);
       if (otherLine === null) return { ...entry, line };
-      const duplicate = `duplicate key '${key}', which line ${otherLine} also has: remove one of the two lines`;
+      const other = otherLine === line ? 'an earlier document' : `line ${otherLine}`;
+      const duplicate = `duplicate key '${key}', which ${other} also has: remove one of the two`;
       return { line, code: 'duplicateKey', key, otherLine, message: duplicate };
     } catch (error) {
       if (error instanceof EntryLineError) return { line, code: 'malformed', message: error.message };
@@ -216,11 +224,11 @@ export class EntryImport {
   #record(batch: readonly Item[], outcomes: readonly Outcome[]): void {
     const { counts } = this;
     this.lastLine = batch.at(-1)?.line ?? this.lastLine;
-    for (const outcome of outcomes) {
+    for (const [at, outcome] of outcomes.entries()) {
       if (outcome === 'created' || outcome === 'overwritten') counts.imported += 1;
       if (typeof outcome === 'object') {
         counts.refused += 1;
-        this.#options.onProblem(outcome);
+        this.#options.onProblem({ ...outcome, element: batch[at]?.element });
       } else if (outcome !== 'created') {
         counts[outcome] += 1;
       }

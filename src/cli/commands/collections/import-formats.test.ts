@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+import { servedCollections, stdin, usersOf } from './served-collections.fixture.ts';
+
+const { store, cli } = await servedCollections();
+const IMPORT = 'collection import users/ --key-field _id';
+const DOCUMENTS = [
+  { _id: 'a', email: 'é"},{[\\', tags: [{ _id: 'nested' }, []] },
+  { _id: 'b', email: '{"$oid":"text"}', expiresAt: '2001-01-01T00:00:00Z' },
+];
+const compact = DOCUMENTS.map((document) => JSON.stringify(document));
+const pretty = DOCUMENTS.map((document) => JSON.stringify(document, null, '\t'));
+const LAYOUTS = [compact.join('\n'), `${pretty.join('\n')}\n`, `[${compact}]\n`, `[${pretty.join(',\n')}]\n\n`];
+
+const stored = (field: 'keyText' | 'valueText') =>
+  Array.fromAsync(store.range({ prefix: 'users/' }), (kv) => kv[field]);
+
+test("each of mongoexport's layouts gives the same entries, in any encoding and however it is chunked", async () => {
+  for (const layout of LAYOUTS) {
+    const fromWindows = `\ufeff${'\n'.repeat(20)}${layout}`.replaceAll('\n', '\r\n');
+    for (const bytes of [Buffer.from(layout), Buffer.from(fromWindows), Buffer.from(fromWindows, 'utf16le')]) {
+      await store.delete({ prefix: 'users/' });
+      const inputChunks = () => Readable.from([...bytes].map((byte) => Buffer.of(byte)));
+      assert.deepEqual(await cli(IMPORT, { inputChunks }), { code: 0, stdout: 'imported 2 entries\n', stderr: '' });
+      assert.deepEqual(await stored('valueText'), compact);
+    }
+  }
+});
+
+test('without --key-field, the error for plain documents names the flag', async () => {
+  for (const text of [...LAYOUTS, '{"_id":1,"key":"a","value":2}'])
+    assert.match((await cli('collection import users/', stdin(text))).stderr, /--key-field _id/);
+  assert.match((await cli('collection import users/ --key _id', stdin(''))).stderr, /--key-field _id/);
+  assert.deepEqual(await stored('keyText'), []);
+});
+
+test('Extended JSON becomes plain JSON with all its digits', async () => {
+  const conversions = [
+    ['{"$oid":"65a1b2c3d4e5f60718293a4b"}', '"65a1b2c3d4e5f60718293a4b"'],
+    ['{ "$date": "2024-01-31T13:00:00.5+01:00" }', '"2024-01-31T12:00:00.500Z"'],
+    ['{"$date":{"$numberLong":"-1000"}}', '"1969-12-31T23:59:59.000Z"'],
+    ['{"$numberLong":"9007199254740993"}', '9007199254740993'],
+    ['-9223372036854775807', '-9223372036854775807'],
+    ['[{"$numberInt":"1"},{"$numberDouble":"1.5E+30"}]', '[1,1.5E+30]'],
+    ['{"$numberDouble":"-Infinity"}', '"-Infinity"'],
+    ['{"$numberDecimal":"19.90"}', '"19.90"'],
+    ['{"$binary":{"base64":"AAEC","subType":"00"}}', '"AAEC"'],
+    ['{"$binary":{"base64":"AAECAwQFBgcICQoLDA0ODw==","subType":"04"}}', '"00010203-0405-0607-0809-0a0b0c0d0e0f"'],
+    ['{"$ref":"teams","$id":{"$numberInt":"7"}}', '{"$ref":"teams","$id":7}'],
+    ['{"$timestamp":{"t":1,"i":2}}', '{"$timestamp":{"t":1,"i":2}}'],
+    ['{"$date":"soon","by":1}', '{"$date":"soon","by":1}'],
+  ];
+  const side = (index: number) => conversions.map((pair, at) => `{"_id":${10 + at},"0":${pair[index]}}`);
+  const { code, stderr } = await cli(IMPORT, stdin(side(0).join('\n')));
+  assert.deepEqual([code, await stored('valueText')], [0, side(1)]);
+  assert.match(stderr, /^coterie: warning: integers beyond 2\^53, such as 9007199254740993 in '13'.*\n$/);
+});
+
+test('a key is a string or an integer, and may be nested', async () => {
+  const ids = ['7.0', '{"$numberLong":"9007199254740993"}', '{"$oid":"ab"}', '1.5', 'null', '""', '{"a":1}'];
+  const input = stdin(ids.map((id) => `{"user":{"id":${id}}}\n`).join(''));
+  const { stdout } = await cli('collection import users/ --key-field user.id', input);
+  assert.equal(stdout, 'imported 3 entries, 4 documents refused\n');
+  assert.deepEqual(await stored('keyText'), ['users/7', 'users/9007199254740993', 'users/ab']);
+});
+
+test('a malformed line does not affect the next', async () => {
+  const broken = ['{"_id":"x', '{"_id":"x","a":', '{"_id":"x"}}', '[{"_id":"x"}]', '{"_id":{"$date":"soon"}}', '{}'];
+  const { stdout, stderr } = await cli(IMPORT, stdin(broken.map((line, at) => `${line}\n{"_id":${at}}\n`).join('')));
+  assert.equal(stdout, 'imported 6 entries, 6 documents refused\n');
+  assert.deepEqual(stderr.match(/(?<=^coterie: line )\d+/gm).map(Number), [1, 3, 5, 7, 9, 11]);
+});
+
+test('a problem in an array names its document, and a truncated array is an error', async () => {
+  await usersOf(store).index('email').build();
+  const { code, stderr } = await cli(IMPORT, stdin('[{"_id":1,"email":"a"},{"_id":2,"email":"a"},7,{"_id":1},'));
+  assert.match(stderr, /document 2: the index .*\n.*document 3: .* an object.*\n.*document 4: duplicate key '1'/);
+  assert.match(stderr, /is not closed: the file is truncated or malformed at document 5/);
+  assert.equal(code, 2);
+});
+
+test('an array may be longer than the longest line, but a document may not', async () => {
+  const padding = Array(18).fill(Buffer.alloc(2 ** 20, ' '));
+  const padded = (start, end) => ({
+    inputChunks: () => Readable.from([Buffer.from(start), ...padding, Buffer.from(end)]),
+  });
+  assert.equal((await cli(IMPORT, padded('[{"_id":1},', '{"_id":2}]'))).stdout, 'imported 2 entries\n');
+  assert.match((await cli(IMPORT, padded('[{"_id":1', '}]'))).stderr, /a document on line 1 .* is longer than/);
+});
