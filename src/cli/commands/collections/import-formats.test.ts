@@ -58,11 +58,11 @@ test('Extended JSON becomes plain JSON with all its digits', async () => {
 });
 
 test('a key is a string or an integer, and may be nested', async () => {
-  const ids = ['7.0', '{"$numberLong":"9007199254740993"}', '{"$oid":"ab"}', '1.5', 'null', '""', '{"a":1}'];
+  const ids = ['7.0E+06', '{"$numberLong":"9007199254740993"}', '{"$oid":"ab"}', '1.5', 'null', '""', '{"a":1}'];
   const input = stdin(ids.map((id) => `{"user":{"id":${id}}}\n`).join(''));
   const { stdout } = await cli('collection import users/ --key-field user.id', input);
   assert.equal(stdout, 'imported 3 entries, 4 documents refused\n');
-  assert.deepEqual(await stored('keyText'), ['users/7', 'users/9007199254740993', 'users/ab']);
+  assert.deepEqual(await stored('keyText'), ['users/7000000', 'users/9007199254740993', 'users/ab']);
 });
 
 test('a malformed line does not affect the next', async () => {

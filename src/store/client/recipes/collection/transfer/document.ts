@@ -18,8 +18,9 @@ export function parseDocument(source: string, keyField: string): ParsedEntryLine
     const got = listFields(Object.keys(parsed));
     throw new EntryLineError(`a document must have the key's field "${keyField}": got ${got}`);
   }
-  // An id that MongoDB holds as a double is exported as 7.0.
-  const key = parseKey(keyField, keySource.replace(/\.0+$/, ''));
+  // An id that MongoDB holds as a double is exported as 7.0 or 1.2345678E+07.
+  const number = Number(keySource);
+  const key = parseKey(keyField, Number.isSafeInteger(number) ? String(number) : keySource);
   if (key === '') throw new EntryLineError(`"${keyField}" must not be empty`);
   return { key, text, json: JSON.parse(text), expiresAtMs: null };
 }
