@@ -15,6 +15,9 @@ const COMMANDS = JSON.parse(readFileSync(new URL('../bin/bundled-commands.json',
 /** What the bundle may import from the other copy: descriptions of commands, and the parser of config files. */
 const HARMLESS_IMPORT = /^cli\/commands\/|^compat\/cli\/|^lab\/located-json\//;
 
+/** Only `--data` imports this module, and with that flag bin/main.cjs does not use the bundle. */
+const UNREACHED_IMPORT = 'cli/flags/directory-access.js';
+
 /** Requires a module when one of its exports is first read, and then keeps that export as a plain property. */
 const REQUIRE_LAZILY = `function requireLazily(id) {
   const get = (_, name, exports) => Object.defineProperty(exports, name, { value: require(id)[name] })[name];
@@ -45,7 +48,7 @@ export async function bundleCli(output) {
         },
         renderDynamicImport({ targetModuleId: id }) {
           if (id?.startsWith('@')) return { left: 'Promise.resolve(require(', right: '))' };
-          if (id !== null && HARMLESS_IMPORT.test(pathOf(id))) return null;
+          if (id !== null && (HARMLESS_IMPORT.test(pathOf(id)) || pathOf(id) === UNREACHED_IMPORT)) return null;
           this.error(`a command in bin/bundled-commands.json imports ${id} at run time: remove it from that list`);
         },
         resolveImportMeta(property, { moduleId }) {

@@ -2,6 +2,7 @@
 import { COMMON_FLAGS } from '../src/cli/arguments.ts';
 import type { Command, Flag } from '../src/cli/command.ts';
 import type { Section } from '../src/cli/commands/index.ts';
+import { DIRECTORY_FLAG, takesDirectory } from '../src/cli/flags/directory.ts';
 import { NAMESPACE_FLAG } from '../src/cli/flags/namespace.ts';
 import { DATA_FLAGS, ENDPOINT_FLAGS } from '../src/cli/flags/store-access.ts';
 import { EXIT_CODES, flagSyntax, usageLine, VALUE_SYNTAX } from '../src/cli/help.ts';
@@ -26,6 +27,9 @@ export function cliPage(sections: readonly Section[]): string {
     '## Connection flags',
     'Commands that connect to a store accept these flags.',
     flagTable(ENDPOINT_FLAGS),
+    '## Directory flag',
+    'The commands that [work on an embedded store](../operations/embedded-cli.md) accept this flag. It is never read from the environment or a config file.',
+    flagTable(DIRECTORY_FLAG),
     '## Namespace flag',
     'The commands for keys, leases, locks, elections, queues and crons accept this flag. Keys and names are then relative to the [namespace](../guide/namespaces.md).',
     flagTable(NAMESPACE_FLAG),
@@ -43,8 +47,9 @@ export function cliPage(sections: readonly Section[]): string {
 }
 
 function commandBlocks(command: Command): string[] {
-  const own = Object.entries(command.flags).filter(([name]) => !(connects(command) && name in DATA_FLAGS));
-  const andNamespace = 'namespace' in command.flags ? ' and [`--namespace`](#namespace-flag)' : '';
+  const own = Object.entries(command.flags).filter(([name]) => !isListedOnce(command, name));
+  const andNamespace = 'namespace' in command.flags ? ', and [`--namespace`](#namespace-flag)' : '';
+  const orDirectory = takesDirectory(command) ? ' or [`--data`](#directory-flag)' : '';
   const paragraphs = command.notes
     .replaceAll('$0', 'coterie')
     .replace(/^\n|\n$/g, '')
@@ -54,7 +59,7 @@ function commandBlocks(command: Command): string[] {
     `${prose(command.summary)}.`,
     codeBlock(usageLine(command)),
     ...(own.length > 0 ? [flagTable(Object.fromEntries(own))] : []),
-    ...(connects(command) ? [`Accepts the [connection flags](#connection-flags)${andNamespace}.`] : []),
+    ...(connects(command) ? [`Accepts the [connection flags](#connection-flags)${orDirectory}${andNamespace}.`] : []),
     ...paragraphs.map((text) => (text.startsWith('  ') ? codeBlock(text.replace(/^ {2}/gm, '')) : prose(text))),
   ];
 }
@@ -63,7 +68,7 @@ export function settingsPage(sections: readonly Section[]): string {
   const commands = sections.flatMap((section) => section.commands);
   const own = commands.flatMap((command) => {
     const flags = Object.entries(command.flags).filter(
-      ([name, { isSetting }]) => isSetting && !(connects(command) && name in DATA_FLAGS),
+      ([name, { isSetting }]) => isSetting && !isListedOnce(command, name),
     );
     return flags.length === 0 ? [] : [`## ${command.name}`, settingsTable(flags)];
   });
@@ -95,6 +100,11 @@ function settingsTable(flags: readonly (readonly [string, Flag])[]): string {
     prose(flag.help.replace(DEFAULT, '')),
   ]);
   return table(['Flag', 'Environment variable', 'Config field', 'Default', 'Description'], rows);
+}
+
+/** Whether a flag has its own section, in place of a row for each command. */
+function isListedOnce(command: Command, flag: string): boolean {
+  return flag === 'data' ? takesDirectory(command) : connects(command) && flag in DATA_FLAGS;
 }
 
 function connects({ flags }: Command): boolean {

@@ -6,6 +6,7 @@ import type { ErrorCode } from '../store/client/kv/errors.ts';
 import { type Arguments, parse } from './arguments.ts';
 import { type Command, CommandFailure, EXIT, EXIT_OF, type ExitCode, UsageError } from './command.ts';
 import { allCommands, allSections, commandsOf } from './commands/index.ts';
+import { checkDirectoryFlag, takesDirectory } from './flags/directory.ts';
 import { refusingNamespace } from './flags/namespace.ts';
 import { commandHelp, groupHelp, overview } from './help.ts';
 import { withoutCarriageReturns } from './input/environment.ts';
@@ -29,14 +30,21 @@ export async function run(typed: readonly string[], unescaped: Terminal): Promis
    * store.
    */
   let suggest: SuggestedCommands | null = null;
+  let hints = HINTS;
   try {
     return await dispatch(typed, terminal, (command, given) => {
       if (connectsToStore(command)) suggest = new SuggestedCommands(given);
+      if (takesDirectory(command) && given.has('data')) {
+        checkDirectoryFlag(given);
+        hints = DIRECTORY_HINTS;
+      }
       return runWithSettings(command, given, terminal);
     });
   } catch (error) {
     const isVerbatim = error instanceof Error && 'isVerbatim' in error;
-    const message = isVerbatim ? error.message : resolveDocPaths(await completeCommands(oneLine(error), suggest));
+    const message = isVerbatim
+      ? error.message
+      : resolveDocPaths(await completeCommands(oneLine(error, hints), suggest));
     const frames = userFrames(error);
     if (!asksForJson(typed))
       warnLines(terminal, `coterie: ${message.replace(/^coterie: /, '')}\n${describeFrames(frames)}`);
@@ -159,9 +167,9 @@ function unknownCommand(group: string, typed: string, names: readonly string[]):
   return new UsageError(`unknown command '${full(typed)}': ${hint}`);
 }
 
-function oneLine(error: unknown): string {
+function oneLine(error: unknown, hints: ReadonlyMap<string, string>): string {
   const message = errorMessage(error);
-  const hint = error instanceof CommandFailure ? undefined : HINTS.get(codeOf(error));
+  const hint = error instanceof CommandFailure ? undefined : hints.get(codeOf(error));
   const whole = hint === undefined ? message : `${message}: ${hint}`;
   return whole.replaceAll(/\s*\n\s*/g, ' ');
 }
@@ -178,12 +186,16 @@ async function completeCommands(message: string, suggest: SuggestedCommands | nu
   for (const [, words = ''] of message.matchAll(SUGGESTED_COMMAND)) {
     const commands = await commandsOf(words.replace(/ .*/, ''));
     if (suggest === null || !commands.some(connectsToStore) || /--(?:help|endpoints)/.test(words)) continue;
-    const hasNamespace = commands.some(({ flags }) => 'namespace' in flags);
-    completed.set(words, `'${hasNamespace ? suggest.inNamespace(words) : suggest.client(words)}'`);
+    completed.set(words, `'${withAcceptedFlags(words, commands, suggest)}'`);
   }
   return withProgramName(
     message.replaceAll(SUGGESTED_COMMAND, (quoted, words: string) => completed.get(words) ?? quoted),
   );
+}
+
+function withAcceptedFlags(words: string, commands: readonly Command[], suggest: SuggestedCommands): string {
+  if (commands.some(({ flags }) => 'namespace' in flags)) return suggest.inNamespace(words);
+  return commands.some(takesDirectory) ? suggest.onStore(words) : suggest.client(words);
 }
 
 function connectsToStore({ flags }: Command): boolean {
@@ -207,4 +219,11 @@ const HINTS: ReadonlyMap<string, string> = new Map<ErrorCode, string>([
     "the quota or the disk is full: delete keys, run 'coterie compact REVISION', and then 'coterie alarm disarm'",
   ],
   ['damagedRow', 'write the key again, or restore the data directory from a backup'],
+]);
+
+/** Replaces the advice that names a command which cannot take `--data`. */
+const DIRECTORY_HINTS: ReadonlyMap<string, string> = new Map([
+  ...HINTS,
+  ['futureRevision', 'use an earlier revision'],
+  ['noSpace', "free some disk space, or delete keys and run 'coterie compact REVISION'"],
 ]);

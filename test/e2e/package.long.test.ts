@@ -133,6 +133,14 @@ describe('an installed package', () => {
     }
   });
 
+  test('runs a command with --data from one copy of the client, whose errors it must recognize', async () => {
+    await loadedBy('-e', "import('coterie').then(({ open }) => open('for-commands'))");
+    for (const flag of [['--data', 'for-commands'], ['--data=for-commands']]) {
+      const words = ['node_modules/coterie/bin/coterie.cjs', 'put', 'a', 'b', ...flag];
+      assert.doesNotMatch((await loadedBy(...words)).join(), /client-commands/);
+    }
+  });
+
   test('imports the client and opens a store from a few files, without the packages of other features', async () => {
     const imported = await loadedBy('-e', "import('coterie')");
     const opened = await loadedBy('-e', "import('coterie').then(({ open }) => open('data'))");

@@ -41,7 +41,7 @@ export function collectionCommand(given: Arguments, name: string, prefix: string
   const command = `collection ${name} ${shellLine(argumentWords([prefix]))}`;
   if (namespace === '') return suggest.inNamespace(command);
   const flag = shellLine(['--namespace', (given.text('namespace') ?? '') + namespace]);
-  return suggest.client(command.replace(/(?= -- )|$/, () => ` ${flag}`));
+  return suggest.onStore(command.replace(/(?= -- )|$/, () => ` ${flag}`));
 }
 
 /** Returns a question if PREFIX seems to lack its final slash, or else null. */

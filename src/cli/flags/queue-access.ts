@@ -6,6 +6,7 @@ import type { Arguments } from '../arguments.ts';
 import { UsageError } from '../command.ts';
 import type { Terminal } from '../terminal.ts';
 import { DAY_MS, type DurationRule, SECOND_MS } from '../values/duration.ts';
+import type { DirectoryOptions } from './directory-access.ts';
 import { withNamespace } from './store-access.ts';
 
 /** The rule for a timeout or a deadline. A bare number is in seconds. */
@@ -29,7 +30,7 @@ export function withQueue<R>(
   given: Arguments,
   terminal: Terminal,
   use: (queue: Queue<unknown>, store: Namespace) => Promise<R>,
-  options: QueueOptions = {},
+  { needsOwner = false, ...options }: QueueOptions & Pick<DirectoryOptions, 'needsOwner'> = {},
 ): Promise<R> {
-  return withNamespace(given, terminal, (store) => use(store.queue(given.at(0), options), store));
+  return withNamespace(given, terminal, (store) => use(store.queue(given.at(0), options), store), { needsOwner });
 }

@@ -1,12 +1,17 @@
 import { schemesOf, splitList } from '../../runtimes/host/net/endpoint.ts';
-import { type ConnectOptions, connect } from '../../store/client/connect.ts';
+import { BackedStore } from '../../store/client/backed-store.ts';
+import type { Backend } from '../../store/client/backends/backend.ts';
+import { type ConnectOptions, connect, connectNatively } from '../../store/client/connect.ts';
 import type { Bytes } from '../../store/client/kv/bytes.ts';
 import type { Selection } from '../../store/client/kv/selection.ts';
+import type { SharedBackend } from '../../store/client/shared/shared-backend.ts';
 import type { Namespace, Store } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Flag, settings, UsageError } from '../command.ts';
 import { diagnose } from '../output/diagnosis.ts';
 import type { Terminal } from '../terminal.ts';
+import { DIRECTORY_FLAG, refusePathAsEndpoint } from './directory.ts';
+import type { DirectoryOptions } from './directory-access.ts';
 import { NAMESPACE_FLAG, parseNamespace } from './namespace.ts';
 import { parseTlsOptions, TLS_FLAGS } from './tls.ts';
 import { parseCredentials, USER_FLAG } from './user.ts';
@@ -24,8 +29,11 @@ export const ENDPOINT_FLAGS: Readonly<Record<string, Flag>> = settings({
   ...USER_FLAG,
 });
 
+/** The flags of a command that works on a server or a data directory. */
+export const STORE_FLAGS: Readonly<Record<string, Flag>> = { ...DIRECTORY_FLAG, ...ENDPOINT_FLAGS };
+
 /** The flags of a command that works on keys, and so can work inside a namespace. */
-export const DATA_FLAGS: Readonly<Record<string, Flag>> = { ...NAMESPACE_FLAG, ...ENDPOINT_FLAGS };
+export const DATA_FLAGS: Readonly<Record<string, Flag>> = { ...NAMESPACE_FLAG, ...STORE_FLAGS };
 
 export const HEX_FLAG: Readonly<Record<string, Flag>> = {
   hex: { help: 'Read and print keys and values in hexadecimal' },
@@ -49,9 +57,49 @@ export function parseConnectOptions(given: Arguments, env: Terminal['env']): Con
   return { ...parseTlsOptions(given), ...parseCredentials(given, env), tls };
 }
 
-/** Connects to the store that the flags select, runs `use`, and closes the connection. */
-export function withStore<T>(given: Arguments, terminal: Terminal, use: (store: Store) => Promise<T>): Promise<T> {
-  return useStore(parseEndpoints(given, terminal.env), parseConnectOptions(given, terminal.env), use);
+/** Connects to the store that the flags select, or opens its directory, runs `use`, and closes the store. */
+export function withStore<T>(
+  given: Arguments,
+  terminal: Terminal,
+  use: (store: Store) => Promise<T>,
+  options: DirectoryOptions = {},
+): Promise<T> {
+  const useBackend = async (backend: Backend): Promise<T> => {
+    await using store = new BackedStore(backend);
+    return await use(store);
+  };
+  return withTarget(given, terminal, options, {
+    directory: useBackend,
+    server: (endpoints, access) => useBackend(connectNatively(endpoints, access)),
+  });
+}
+
+/** What a command does with each of the targets that `STORE_FLAGS` can select. */
+interface TargetHandlers<T> {
+  directory(backend: SharedBackend): Promise<T>;
+  server(endpoints: readonly string[], access: ConnectOptions): Promise<T>;
+}
+
+/** Runs one of the handlers. A server's availability errors are rethrown with a diagnosis of the cluster. */
+export async function withTarget<T>(
+  given: Arguments,
+  terminal: Terminal,
+  options: DirectoryOptions,
+  handlers: TargetHandlers<T>,
+): Promise<T> {
+  const directory = given.text('data');
+  if (directory !== undefined) {
+    const { openDirectory } = await import('./directory-access.ts');
+    await using opened = await openDirectory(directory, given, terminal, options);
+    return await handlers.directory(opened.backend);
+  }
+  refusePathAsEndpoint(given);
+  const [endpoints, access] = [parseEndpoints(given, terminal.env), parseConnectOptions(given, terminal.env)];
+  try {
+    return await handlers.server(endpoints, access);
+  } catch (error) {
+    throw await diagnose(error, endpoints, access, { suggestsDirectory: !given.has('endpoints') });
+  }
 }
 
 /** Like `withStore`, for a command with `DATA_FLAGS`: `use` gets the namespace that they select, or else the store. */
@@ -59,9 +107,10 @@ export function withNamespace<T>(
   given: Arguments,
   terminal: Terminal,
   use: (store: Namespace) => Promise<T>,
+  options: DirectoryOptions = {},
 ): Promise<T> {
   const prefix = parseNamespace(given);
-  return withStore(given, terminal, (store) => use(prefix === undefined ? store : store.namespace(prefix)));
+  return withStore(given, terminal, (store) => use(prefix === undefined ? store : store.namespace(prefix)), options);
 }
 
 /**

@@ -10,6 +10,7 @@ export async function diagnose(
   error: unknown,
   endpoints: readonly string[],
   options: ConnectOptions,
+  { suggestsDirectory = false }: { readonly suggestsDirectory?: boolean } = {},
 ): Promise<unknown> {
   if (!(error instanceof UnavailableError || error instanceof UnknownOutcomeError || error instanceof RejectedError)) {
     return error;
@@ -17,7 +18,10 @@ export async function diagnose(
   const responses = await probe(endpoints, options);
   const cause = { cause: error as Error };
   if (responses.size === 0 && error instanceof UnavailableError) {
-    return new UnavailableError(describeConnectFailure(await findConnectFailure(endpoints, options), endpoints), cause);
+    const failure = await findConnectFailure(endpoints, options);
+    const hint =
+      suggestsDirectory && failure.type === 'nothingListens' ? '. For an embedded store, pass --data DIR' : '';
+    return new UnavailableError(describeConnectFailure(failure, endpoints) + hint, cause);
   }
   const loss = await findQuorumLoss(responses, options);
   if (loss === null) return error;

@@ -25,7 +25,8 @@ export async function warnOfBypassedIndexes(
 ): Promise<void> {
   if (written.some((keys) => toText(toKeyRange(keys).key).includes(INDEXES_PREFIX))) {
     const problem = `the keys below ${INDEXES_PREFIX} belong to indexes, so lookups may now miss entries`;
-    printWarning(given, terminal, `${problem}: check the collection with 'coterie collection verify'`);
+    const verify = collectionCommand(given, 'verify', 'PREFIX');
+    printWarning(given, terminal, `${problem}. To check the collection, run: ${verify}`);
   }
   const warnings = new Set<string>();
   const signal = AbortSignal.timeout(SEARCH_TIMEOUT_MS);

@@ -25,6 +25,7 @@ export function reportOutages(store: Namespace, keys: Selection, given: Argument
     if (!signal.aborted) terminal.warn(given.has('json') ? JSON.stringify({ code, message }) : `coterie: ${message}`);
   };
   const explain = async (problem: UnavailableError): Promise<string> => {
+    if (given.has('data')) return problem.why;
     const [endpoints, options] = [parseEndpoints(given, terminal.env), parseConnectOptions(given, terminal.env)];
     const diagnosis = diagnose(problem, endpoints, options).catch(() => problem);
     const found = await Promise.race([diagnosis, setTimeout(DIAGNOSIS_MS_MAX, problem, { ref: false })]);

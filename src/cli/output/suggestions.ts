@@ -22,9 +22,14 @@ export class SuggestedCommands implements Suggestions {
     return this.#withTyped(command, CONNECTION_FLAGS);
   }
 
-  /** Like `client`, for a command that accepts `--namespace`. */
+  /** Like `client`, for a command that also works on a data directory. */
+  onStore(command: string): string {
+    return this.#withTyped(command, ['data', ...CONNECTION_FLAGS]);
+  }
+
+  /** Like `onStore`, for a command that accepts `--namespace`. */
   inNamespace(command: string): string {
-    return this.#withTyped(command, ['namespace', ...CONNECTION_FLAGS]);
+    return this.#withTyped(command, ['namespace', 'data', ...CONNECTION_FLAGS]);
   }
 
   #withTyped(command: string, names: readonly string[]): string {

@@ -5,6 +5,7 @@ import { withOfflineStore } from '../../../store/admin/offline-store.ts';
 import { describeUrl, UPLOAD_EXAMPLE } from '../../../store/api/backup-target.ts';
 import { writeBackup } from '../../../store/client/kv/backups/write-backup.ts';
 import { localClock } from '../../../store/client/kv/clock.ts';
+import { DirectoryError } from '../../../store/client/kv/errors.ts';
 import { prepareLocation, repeatBackups, saveBackupAt } from '../../../store/server/maintenance/backup-directory.ts';
 import {
   BackupError,
@@ -15,8 +16,7 @@ import {
 import { verifyStream } from '../../../store/server/maintenance/backup-stream.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
-import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
-import { diagnose } from '../../output/diagnosis.ts';
+import { STORE_FLAGS, withTarget } from '../../flags/store-access.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
 import { withProgramName } from '../../program-name.ts';
@@ -28,13 +28,13 @@ const EVERY_DAYS_MAX = 24;
 
 export const backup: Command = {
   name: 'backup',
-  summary: 'Save a consistent backup of a running store to a file or a pipe',
+  summary: 'Save a consistent backup of a store to a file or a pipe',
   arguments: ['PATH'],
   flags: {
     every: { value: 'TIME', help: 'Repeat at this interval until interrupted, such as 15m or 1h' },
     keep: { value: 'N', help: 'After each backup, delete all but the newest N backups in PATH (default: keep all)' },
-    from: { value: 'DIR', help: 'Back up the data directory of a stopped single-member store instead of a server' },
-    ...ENDPOINT_FLAGS,
+    from: { value: 'DIR', help: 'Like --data, but opens a stopped store without sharing it if it must, as for root' },
+    ...STORE_FLAGS,
   },
   notes: `
 PATH is a file, or a directory in which backups get timestamped names. With --every or --keep it is always a
@@ -49,7 +49,7 @@ command warns, and marks those backups as protected. --keep also leaves the N pr
 revisions, and deletes the .part files of killed backups after a day.
 
 With --every, the command exits if the first backup fails. Later failures are reported and retried within a
-minute.
+minute. With --data, --every needs a service that runs with { shared: true }.
 
 Example:
 
@@ -57,6 +57,8 @@ Example:
 `,
   async run(given, terminal) {
     checkTarget(given, terminal);
+    if (given.has('from') && given.has('data'))
+      throw new UsageError('--data cannot be combined with --from: give only one');
     const everyMs = given.duration('every', { minMs: 1, maxMs: EVERY_DAYS_MAX * DAY_MS }) ?? null;
     const keep = given.number('keep', { min: 1, max: Number.MAX_SAFE_INTEGER });
     const interrupted = new AbortController();
@@ -131,20 +133,29 @@ async function writeToStdout(given: Arguments, terminal: Terminal, signal: Abort
   terminal.warn(given.has('json') ? JSON.stringify({ file: '-', revision, bytes }) : text);
 }
 
-/** Passes a backup of the server, or of the directory of `--from`, to `receive`. */
+/** Passes a backup of the server, or of the directory of `--data` or `--from`, to `receive`. */
 async function take<Received>(
   given: Arguments,
   terminal: Terminal,
   signal: AbortSignal,
   receive: (chunks: AsyncIterable<Uint8Array>, onProgress: OnProgress) => Promise<Received>,
 ): Promise<Received> {
-  const { env } = terminal;
   using progress = new ProgressLine(terminal, given.has('json'));
   const show: OnProgress = (phase, bytes, total) => progress.update(() => `${phase}: ${describeBytes(bytes, total)}`);
+  const save = (chunks: AsyncIterable<Uint8Array>): Promise<Received> => receive(chunks, show);
   const from = given.text('from');
-  if (from !== undefined) return await withOfflineStore(from, (member) => receive(streamBackup(member), show));
-  const [endpoints, access] = [parseEndpoints(given, env), parseConnectOptions(given, env)];
-  return await downloadBackup(endpoints, access, signal, (chunks) => receive(chunks, show)).catch(async (error) => {
-    throw await diagnose(error, endpoints, access);
+  if (from === undefined) {
+    const options = { needsOwner: given.has('every'), signal };
+    return await withTarget(given, terminal, options, {
+      directory: (backend) => backend.download(signal, save),
+      server: (endpoints, access) => downloadBackup(endpoints, access, signal, save),
+    });
+  }
+  const { openDirectory } = await import('../../flags/directory-access.ts');
+  await using shared = await openDirectory(from, given, terminal, { signal }).catch((error) => {
+    if (error instanceof DirectoryError) return null; // the directory may still open without sharing
+    throw error;
   });
+  if (shared !== null) return await shared.backend.download(signal, save);
+  return await withOfflineStore(from, (member) => save(streamBackup(member)));
 }

@@ -1,13 +1,13 @@
 import { wholeNumber } from '../../arguments.ts';
 import type { Command } from '../../command.ts';
-import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
+import { STORE_FLAGS, withStore } from '../../flags/store-access.ts';
 import { printResult } from '../../output/json.ts';
 
 export const compact: Command = {
   name: 'compact',
   summary: 'Discard history older than REVISION',
   arguments: ['REVISION'],
-  flags: ENDPOINT_FLAGS,
+  flags: STORE_FLAGS,
   notes: `
 Afterwards, reads and watches at older revisions fail. Current values are not affected.
 

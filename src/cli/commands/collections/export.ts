@@ -2,6 +2,7 @@ import { assert } from '../../../kernel/assert.ts';
 import { BackedStore } from '../../../store/client/backed-store.ts';
 import { untilAborted } from '../../../store/client/kv/until-aborted.ts';
 import { type ExportResult, exportEntries } from '../../../store/client/recipes/collection/transfer/export.ts';
+import type { Namespace } from '../../../store/client/store.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT } from '../../command.ts';
 import {
@@ -69,7 +70,7 @@ async function exportTo(
 ): Promise<ExportResult> {
   using progress = new ProgressLine(terminal, given.has('json'));
   const showsLines = terminal.isTty && parseFile(given) === null;
-  return await withNamespace(given, terminal, async (store) => {
+  const exportFrom = async (store: Namespace): Promise<ExportResult> => {
     assert(store instanceof BackedStore, 'connect() and namespace() return a BackedStore');
     const hint = await missingSlashHint(store, prefix);
     if (hint !== null) printWarning(given, terminal, hint);
@@ -81,7 +82,8 @@ async function exportTo(
       },
       onNotJson: (key) => printWarning(given, terminal, `'${key}' is left out, because its value is not JSON`),
     });
-  });
+  };
+  return await withNamespace(given, terminal, exportFrom, { signal });
 }
 
 function summary({ exported, withTtl, notJson, reserved }: ExportResult): string {

@@ -1,4 +1,4 @@
-import { open } from 'node:fs/promises';
+import { type FileHandle, open } from 'node:fs/promises';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { isCoterieError } from '../../../store/client/kv/is-coterie-error.ts';
 import { untilAborted } from '../../../store/client/kv/until-aborted.ts';
@@ -8,6 +8,7 @@ import {
   type ImportCounts,
   type ImportProblem,
 } from '../../../store/client/recipes/collection/transfer/import.ts';
+import type { Namespace } from '../../../store/client/store.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import {
@@ -17,6 +18,7 @@ import {
   parseTransferredPrefix,
 } from '../../flags/collection-access.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
+import { spool } from '../../input/spool.ts';
 import { counted } from '../../output/columns.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
@@ -33,6 +35,13 @@ interface Input {
   readonly chunks: AsyncIterable<Uint8Array>;
   /** Null for a pipe. */
   readonly totalBytes: number | null;
+}
+
+interface ImportRequest {
+  readonly prefix: string;
+  readonly input: Input;
+  readonly format: ImportFormat;
+  readonly signal: AbortSignal | undefined;
 }
 
 export const importCommand: Command = {
@@ -71,15 +80,39 @@ Example:
 `,
   async run(given, terminal) {
     const prefix = parseTransferredPrefix(given);
+    const format = parseImportFormat(given, terminal);
+    const signal = interruptionSignal(given, terminal, 'the import is incomplete');
     const file = parseFile(given);
-    if (file === null) return await importFrom(given, terminal, prefix, standardInput(terminal));
     const name = `'${file}'`;
-    await using handle = await open(file).catch(failToRead(name));
-    const stats = await handle.stat();
-    const chunks = handle.createReadStream({ autoClose: false, highWaterMark: CHUNK_BYTES });
-    return await importFrom(given, terminal, prefix, { name, chunks, totalBytes: stats.isFile() ? stats.size : null });
+    await using handle = file === null ? null : await open(file).catch(failToRead(name));
+    const source = handle === null ? standardInput(terminal) : await fileInput(handle, name);
+    await using spooled = (await needsSpooling(given, source)) ? await spool(readChunks(source, signal)) : null;
+    const input = spooled === null ? source : await fileInput(spooled, source.name);
+    const run = (store: Namespace): Promise<ImportCounts> =>
+      importInto(store, { prefix, input, format, signal }, given, terminal);
+    const counts = await withNamespace(given, terminal, run, { signal });
+    await printResult(given, terminal, counts, `${summary(counts, format)}\n`);
+    return counts.refused === 0 ? EXIT.ok : EXIT.failed;
   },
 };
+
+/**
+ * A command must not hold a directory's lock while it waits for a pipe. Nor can it be the client of an export at the
+ * pipe's other end, which ends first.
+ */
+async function needsSpooling(given: Arguments, { totalBytes }: Input): Promise<boolean> {
+  const directory = given.text('data');
+  if (directory === undefined || totalBytes !== null) return false;
+  const { isSharedByProgram } = await import('../../flags/directory-access.ts');
+  return !(await isSharedByProgram(directory));
+}
+
+async function fileInput(handle: FileHandle, name: string): Promise<Input> {
+  const stats = await handle.stat();
+  const start = stats.isFile() ? 0 : undefined;
+  const chunks = handle.createReadStream({ start, autoClose: false, highWaterMark: CHUNK_BYTES });
+  return { name, chunks, totalBytes: stats.isFile() ? stats.size : null };
+}
 
 function standardInput(terminal: Terminal): Input {
   const chunks = terminal.inputChunks?.() ?? null;
@@ -87,49 +120,48 @@ function standardInput(terminal: Terminal): Input {
   return { name: 'standard input', chunks, totalBytes: null };
 }
 
-async function importFrom(given: Arguments, terminal: Terminal, prefix: string, input: Input): Promise<number> {
-  const format = parseImportFormat(given, terminal);
-  const signal = interruptionSignal(given, terminal, 'the import is incomplete');
-  const counts = await withNamespace(given, terminal, async (store) => {
-    const hint = await missingSlashHint(store, prefix);
-    if (hint !== null) throw new UsageError(hint);
-    using progress = new ProgressLine(terminal, given.has('json'));
-    let readBytes = 0;
-    let problemCount = 0;
-    const running: EntryImport = await EntryImport.start(store, prefix, {
-      signal,
-      overwrite: given.has('overwrite'),
-      assumeUnindexed: given.has('assume-unindexed'),
-      parse: format.parse,
-      onProblem(problem) {
-        printProblem(given, terminal, input, problem);
-        problemCount += 1;
-        if (problemCount === MALFORMED_START_MAX && !running.hasSeenEntry)
-          throw new UsageError(`${input.name} ${format.mismatch}`);
-      },
-      onProgress: (soFar) =>
-        progress.update(() => `importing: ${describeBytes(readBytes, input.totalBytes)}, ${summary(soFar, format)}`),
-    }).catch((error) => {
-      throw explainHiddenIndexes(error, given, prefix);
-    });
-    const chunks = readChunks(input, signal, (bytes) => {
-      readBytes += bytes;
-    });
-    try {
-      for await (const lines of format.split(chunks, input.name)) await running.add(lines);
-    } catch (error) {
-      if (running.hasSeenEntry && running.lastLine > 0) {
-        const done = `the import stopped after line ${running.lastLine} (${summary(running.counts, format)})`;
-        printWarning(given, terminal, `${done}. It is safe to run it again`);
-      }
-      throw error;
-    }
-    // A failed export leaves an empty file or pipe.
-    if (running.lastLine === 0) printWarning(given, terminal, `${input.name} is empty`);
-    return running.counts;
+async function importInto(
+  store: Namespace,
+  { prefix, input, format, signal }: ImportRequest,
+  given: Arguments,
+  terminal: Terminal,
+): Promise<ImportCounts> {
+  const hint = await missingSlashHint(store, prefix);
+  if (hint !== null) throw new UsageError(hint);
+  using progress = new ProgressLine(terminal, given.has('json'));
+  let readBytes = 0;
+  let problemCount = 0;
+  const running: EntryImport = await EntryImport.start(store, prefix, {
+    signal,
+    overwrite: given.has('overwrite'),
+    assumeUnindexed: given.has('assume-unindexed'),
+    parse: format.parse,
+    onProblem(problem) {
+      printProblem(given, terminal, input, problem);
+      problemCount += 1;
+      if (problemCount === MALFORMED_START_MAX && !running.hasSeenEntry)
+        throw new UsageError(`${input.name} ${format.mismatch}`);
+    },
+    onProgress: (soFar) =>
+      progress.update(() => `importing: ${describeBytes(readBytes, input.totalBytes)}, ${summary(soFar, format)}`),
+  }).catch((error) => {
+    throw explainHiddenIndexes(error, given, prefix);
   });
-  await printResult(given, terminal, counts, `${summary(counts, format)}\n`);
-  return counts.refused === 0 ? EXIT.ok : EXIT.failed;
+  const chunks = readChunks(input, signal, (bytes) => {
+    readBytes += bytes;
+  });
+  try {
+    for await (const lines of format.split(chunks, input.name)) await running.add(lines);
+  } catch (error) {
+    if (running.hasSeenEntry && running.lastLine > 0) {
+      const done = `the import stopped after line ${running.lastLine} (${summary(running.counts, format)})`;
+      printWarning(given, terminal, `${done}. It is safe to run it again`);
+    }
+    throw error;
+  }
+  // A failed export leaves an empty file or pipe.
+  if (running.lastLine === 0) printWarning(given, terminal, `${input.name} is empty`);
+  return running.counts;
 }
 
 function explainHiddenIndexes(error: unknown, given: Arguments, prefix: string): unknown {
@@ -144,14 +176,14 @@ function explainHiddenIndexes(error: unknown, given: Arguments, prefix: string):
 async function* readChunks(
   { name, chunks }: Input,
   signal: AbortSignal | undefined,
-  onRead: (bytes: number) => void,
+  onRead?: (bytes: number) => void,
 ): AsyncGenerator<Uint8Array> {
   const iterator = chunks[Symbol.asyncIterator]();
   try {
     for (;;) {
       const { done, value } = await untilAborted(iterator.next().catch(failToRead(name)), signal);
       if (done) return;
-      onRead(value.length);
+      onRead?.(value.length);
       yield value;
     }
   } finally {

@@ -44,11 +44,12 @@ Example:
     const listen = async (store: Namespace): Promise<void> => {
       for await (const leader of store.leaders(name, { signal })) await print(leader);
     };
+    const takePart = async (store: Namespace): Promise<void> => {
+      using _ = reportOutages(store, { prefix: `${name}/` }, given, terminal);
+      await (given.has('listen') ? listen : lead)(store);
+    };
     try {
-      await withNamespace(given, terminal, async (store) => {
-        using _ = reportOutages(store, { prefix: `${name}/` }, given, terminal);
-        await (given.has('listen') ? listen : lead)(store);
-      });
+      await withNamespace(given, terminal, takePart, { needsOwner: true, signal });
     } catch (error) {
       if (!signal.aborted) throw error;
     }

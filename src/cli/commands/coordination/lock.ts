@@ -1,5 +1,6 @@
 import { hasWindowsShell } from '../../../runtimes/host/shell/words.ts';
 import type { Held } from '../../../store/client/recipes/lock/lock.ts';
+import type { Namespace } from '../../../store/client/store.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure } from '../../command.ts';
 import { namespaceEnvironment } from '../../flags/namespace.ts';
@@ -45,7 +46,7 @@ Example:
         ),
       );
     const { signal } = interrupted;
-    return withNamespace(given, terminal, async (store) => {
+    const hold = async (store: Namespace): Promise<number> => {
       const name = given.at(0);
       using _ = reportOutages(store, { prefix: `${name}/` }, given, terminal);
       const options = { ttlSeconds, signal };
@@ -55,7 +56,8 @@ Example:
       if (held === null)
         throw new CommandFailure(`the lock '${name}' is held by another client: omit --try to wait for it`);
       return await runUnder(held, given, signal, terminal);
-    });
+    };
+    return withNamespace(given, terminal, hold, { needsOwner: true, signal });
   },
 };
 

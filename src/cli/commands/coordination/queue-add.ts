@@ -65,7 +65,7 @@ Example:
         else await printResult(given, terminal, job, `${printable(id)}\n`);
       }
     };
-    await withQueue(given, terminal, addAll, parseDeadLetter(given));
+    await withQueue(given, terminal, addAll, { ...parseDeadLetter(given), needsOwner: given.has('wait') });
     return EXIT.ok;
   },
 };
@@ -84,11 +84,13 @@ Example:
 
   $0 queue result mail welcome-ada
 `,
-  run: (given, terminal) =>
-    withQueue(given, terminal, async (queue, store) => {
+  run(given, terminal) {
+    const wait = async (queue: Queue<unknown>, store: Namespace): Promise<number> => {
       using _ = reportOutages(store, queueKeys(given), given, terminal);
       return await printJobResult(given, terminal, queue, { id: given.at(1) });
-    }),
+    };
+    return withQueue(given, terminal, wait, { needsOwner: true });
+  },
 };
 
 async function printJobResult(

@@ -99,7 +99,7 @@ Example:
         await Promise.allSettled(commands);
         if (failure !== undefined) throw failure;
       },
-      parseQueueOptions(given),
+      { ...parseQueueOptions(given), needsOwner: true },
     );
     return EXIT.ok;
   },

@@ -10,7 +10,7 @@ import {
 import { keysInside } from '../../../store/api/namespace-prefix.ts';
 import { isRefused } from '../../../store/api/refusal.ts';
 import type { ResponseTo } from '../../../store/api/response.ts';
-import type { EtcdRequest } from '../../../store/client/backends/backend.ts';
+import type { Backend, EtcdRequest } from '../../../store/client/backends/backend.ts';
 import { connectBackend } from '../../../store/client/connect.ts';
 import { toBytes, toText } from '../../../store/client/kv/bytes.ts';
 import { RefusedError } from '../../../store/client/kv/errors.ts';
@@ -18,15 +18,9 @@ import type { Namespace } from '../../../store/client/store.ts';
 import { leaseDigits } from '../../../store/machine/lease/leases.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
+import type { DirectoryOptions } from '../../flags/directory-access.ts';
 import { parseNamespace } from '../../flags/namespace.ts';
-import {
-  DATA_FLAGS,
-  parseConnectOptions,
-  parseEndpoints,
-  parseLeaseId,
-  withNamespace,
-} from '../../flags/store-access.ts';
-import { diagnose } from '../../output/diagnosis.ts';
+import { DATA_FLAGS, parseLeaseId, withNamespace, withTarget } from '../../flags/store-access.ts';
 import { printResult } from '../../output/json.ts';
 import type { Terminal } from '../../terminal.ts';
 import { parseDuration, SECOND_MS, wholeUnits } from '../../values/duration.ts';
@@ -101,13 +95,21 @@ Example:
     const request = LeaseKeepAliveRequest.of({ id: parseLeaseId(given.at(0)) });
     const interrupted = new AbortController();
     void terminal.interrupted().then(() => interrupted.abort());
-    while (!interrupted.signal.aborted) {
-      const { ttlSeconds } = await send(given, terminal, request);
-      if (ttlSeconds <= 0) throw leaseNotFound(given.at(0));
-      await printResult(given, terminal, { ttlSeconds }, `${ttlSeconds} s from now\n`);
-      if (given.has('once')) break;
-      const waitMs = Math.min((ttlSeconds * 1_000) / 3, KEEP_ALIVE_INTERVAL_MS_MAX);
-      await setTimeout(waitMs, undefined, { signal: interrupted.signal }).catch(() => {});
+    const { signal } = interrupted;
+    const renew = async (backend: Backend): Promise<void> => {
+      while (!signal.aborted) {
+        const { ttlSeconds } = await call(backend, request);
+        if (ttlSeconds <= 0) throw leaseNotFound(given.at(0));
+        await printResult(given, terminal, { ttlSeconds }, `${ttlSeconds} s from now\n`);
+        if (given.has('once')) break;
+        const waitMs = Math.min((ttlSeconds * 1_000) / 3, KEEP_ALIVE_INTERVAL_MS_MAX);
+        await setTimeout(waitMs, undefined, { signal }).catch(() => {});
+      }
+    };
+    try {
+      await withLeases(given, terminal, renew, { needsOwner: !given.has('once'), signal });
+    } catch (error) {
+      if (!signal.aborted) throw error;
     }
     return EXIT.ok;
   },
@@ -169,23 +171,33 @@ function leaseNotFound(id: string): CommandFailure {
   return new CommandFailure(`lease ${id} not found: it has expired, was revoked, or was never granted`);
 }
 
-/** Sends a request to the whole store, to which leases belong. */
-async function send<Request extends EtcdRequest>(
+/** Runs `use` on the whole store, to which leases belong. */
+function withLeases<T>(
+  given: Arguments,
+  terminal: Terminal,
+  use: (backend: Backend) => Promise<T>,
+  options: DirectoryOptions = {},
+): Promise<T> {
+  parseNamespace(given); // a bad prefix is an error even where it has no effect
+  return withTarget(given, terminal, options, {
+    directory: (backend) => use(backend).finally(backend.clock.keepProcess()),
+    server(endpoints, access) {
+      const backend = connectBackend(endpoints, access);
+      return use(backend).finally(() => backend.close());
+    },
+  });
+}
+
+async function call<Request extends EtcdRequest>(backend: Backend, request: Request): Promise<ResponseTo<Request>> {
+  const response = await backend.call(request, undefined);
+  if (isRefused(response)) throw new RefusedError(response.code, response.message);
+  return response;
+}
+
+function send<Request extends EtcdRequest>(
   given: Arguments,
   terminal: Terminal,
   request: Request,
 ): Promise<ResponseTo<Request>> {
-  parseNamespace(given); // a bad prefix is an error even where it has no effect
-  const endpoints = parseEndpoints(given, terminal.env);
-  const options = parseConnectOptions(given, terminal.env);
-  const backend = connectBackend(endpoints, options);
-  try {
-    const response = await backend.call(request, undefined);
-    if (isRefused(response)) throw new RefusedError(response.code, response.message);
-    return response;
-  } catch (error) {
-    throw await diagnose(error, endpoints, options);
-  } finally {
-    await backend.close();
-  }
+  return withLeases(given, terminal, (backend) => call(backend, request));
 }

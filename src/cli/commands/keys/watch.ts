@@ -1,6 +1,7 @@
 import { bytesToJson } from '../../../store/client/kv/bytes.ts';
 import type { Change, WatchOptions } from '../../../store/client/kv/change.ts';
 import { RefusedError, UnavailableError } from '../../../store/client/kv/errors.ts';
+import type { Namespace } from '../../../store/client/store.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { DATA_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { dataLine, toHex } from '../../output/escaped-output.ts';
@@ -41,19 +42,20 @@ Example:
     const line = given.has('json')
       ? jsonLineOf
       : (change: Change) => dataLine(terminal, fieldsOf(change, given.has('hex')));
-    await withNamespace(given, terminal, async (store) => {
+    const printChanges = async (store: Namespace): Promise<void> => {
       using _ = reportOutages(store, keys, given, terminal);
       // A watch retries unreachable members forever. Fail now on a TLS error, which retrying cannot fix. The watch
       // does not wait for this check, which is slow while a shard is down, or it would miss the changes made meanwhile.
       void store.status({ signal: interrupted.signal }).catch((error) => {
         if (error instanceof UnavailableError && error.tlsFailure !== null) failed.abort(error);
       });
-      try {
-        for await (const change of store.watch(keys, options)) await terminal.write(line(change));
-      } catch (error) {
-        if (!interrupted.signal.aborted) throw withFlagName(error);
-      }
-    });
+      for await (const change of store.watch(keys, options)) await terminal.write(line(change));
+    };
+    try {
+      await withNamespace(given, terminal, printChanges, { needsOwner: true, signal: interrupted.signal });
+    } catch (error) {
+      if (!interrupted.signal.aborted) throw withFlagName(error);
+    }
     return EXIT.ok;
   },
 };

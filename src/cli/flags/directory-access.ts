@@ -1,0 +1,50 @@
+/** Opens a data directory for a command. Client commands import this lazily, because it loads the storage engine. */
+import { dialPrivateSocket, findPrivateSocket } from '../../runtimes/host/directory/private-socket.ts';
+import { openForCommand } from '../../store/client/shared/open-shared.ts';
+import type { SharedBackend } from '../../store/client/shared/shared-backend.ts';
+import type { Arguments } from '../arguments.ts';
+import { printWarning } from '../output/json.ts';
+import type { Terminal } from '../terminal.ts';
+
+const NOT_SUSPENDED =
+  "this command cannot be suspended, because it would keep the directory's lock and stall your service. Ctrl-C ends it";
+
+export interface DirectoryOptions {
+  /** For a command that may never end, and so must not take the lock. Default: false. */
+  readonly needsOwner?: boolean;
+  /** Ends the wait for an owner. A command that handles Ctrl-C itself must pass this. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface OpenDirectory extends AsyncDisposable {
+  readonly backend: SharedBackend;
+}
+
+/** Joins the directory's owner, or else opens and shares the directory until the result is disposed. */
+export async function openDirectory(
+  directory: string,
+  given: Arguments,
+  terminal: Terminal,
+  { needsOwner = false, signal }: DirectoryOptions,
+): Promise<OpenDirectory> {
+  const onSuspend = (): void => printWarning(given, terminal, NOT_SUSPENDED);
+  const allowSuspend = (): void => void process.off('SIGTSTP', onSuspend);
+  if (!needsOwner) process.on('SIGTSTP', onSuspend);
+  try {
+    const backend = await openForCommand(directory, { needsOwner, signal });
+    if (!backend.isOwner) allowSuspend();
+    return { backend, [Symbol.asyncDispose]: () => backend.close().finally(allowSuspend) };
+  } catch (error) {
+    allowSuspend();
+    throw error;
+  }
+}
+
+/** Whether the directory has an owner that is not a command. */
+export async function isSharedByProgram(directory: string): Promise<boolean> {
+  const at = await findPrivateSocket(directory);
+  if (at === null || at.isCommand) return false;
+  const socket = await dialPrivateSocket(at);
+  socket?.destroy();
+  return socket !== null;
+}
