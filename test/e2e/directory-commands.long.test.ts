@@ -9,12 +9,13 @@ import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { open } from '../../src/exports/coterie.ts';
+import { FIRST_FORMAT } from '../../src/kernel/format-gates.ts';
 import { unpack, unpackRelease } from '../releases/archives.ts';
 import { sample } from '../seeds.ts';
 import { skipUnless } from '../tools.ts';
 import { MAIN } from './cluster.ts';
 import { coterie } from './command.ts';
-import { Program } from './program.ts';
+import { Program, ROOT } from './program.ts';
 import { RELEASE_0_5, RELEASE_0_6, readJson, WRITERS } from './released-data.ts';
 import { PATIENCE_MS, until } from './until.ts';
 
@@ -132,7 +133,28 @@ test('backup --from works where sharing is refused', async (t) => {
   assert.match((await runRecorded(['backup', `${data}.backup`, '--from', data])).stdout, /saved revision/);
 });
 
-for (const { commit, format } of sample(WRITERS, (writer) => writer === RELEASE_0_5)) {
+test('--data refuses formats 2 and 4 and leaves them as they are, and backup --from reads them', async (t) => {
+  const root = await unpack(t, 'd408555', 'one-member');
+  execFileSync('tar', [
+    '-xzf',
+    join(ROOT, 'src/store/migrations/format-2/directories.fixture.tgz'),
+    '-C',
+    root,
+    './killed',
+  ]);
+  for (const [name, format] of [
+    ['killed', 2],
+    ['a', 4],
+  ]) {
+    const data = join(root, name);
+    assert.match((await runRecorded(['get', 'a', '--data', data])).stderr, /open it once in your program/);
+    assert.equal((await readJson(data, 'identity.json')).format, format);
+    assert.match((await runRecorded(['backup', `${data}.backup`, '--from', data])).stdout, /saved revision/);
+  }
+});
+
+const SHAREABLE = WRITERS.filter(({ format }) => format >= FIRST_FORMAT.nativeClients);
+for (const { commit, format } of sample(SHAREABLE, (writer) => writer === RELEASE_0_5)) {
   test(`after a write with --data, format ${format} opens in its release`, async (t) => {
     const data = join(await unpack(t, commit, 'one-member'), 'a');
     const { code, stderr } = await coterie(['put', 'added', 'later', '--ttl', '1h', '--data', data]);

@@ -45,7 +45,7 @@ export interface Identity {
 type RequestedIdentity = Omit<Identity, 'clusterId'> & Partial<Identity>;
 
 /** The contents of identity.json. */
-interface IdentityFile extends Identity {
+export interface IdentityFile extends Identity {
   readonly format: number;
   readonly history: IncarnationHistory;
 }
@@ -267,7 +267,7 @@ async function mustBeEmpty(path: string): Promise<void> {
   throw new DirectoryError('directoryFormat', message);
 }
 
-async function readIdentityFile(path: string): Promise<IdentityFile | null> {
+export async function readIdentityFile(path: string): Promise<IdentityFile | null> {
   const file = join(path, IDENTITY_FILE);
   let text: string;
   try {
