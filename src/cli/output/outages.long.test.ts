@@ -67,6 +67,8 @@ describe('a command that waits', { concurrency: true }, () => {
     for (const { warned } of commands) await warned(/waiting for the store: group 3 \(keys from "m" to "t"\)/);
     await cluster.restartShard();
     for (const { warned } of commands.slice(0, 4)) await warned(/available again/);
+    // 'queue result' does not handle the interruption, and would wait forever for a closed cluster.
+    assert.equal((await commands[4].ended).code, 4);
     assert.deepEqual(unaffected.warnings, []);
   });
 });
