@@ -1,8 +1,5 @@
 /** Opens a data directory for a command. Client commands import this lazily, because it loads the storage engine. */
-import { FIRST_FORMAT } from '../../kernel/format-gates.ts';
-import { readIdentityFile } from '../../runtimes/host/directory/directory.ts';
 import { dialPrivateSocket, findPrivateSocket } from '../../runtimes/host/directory/private-socket.ts';
-import { DirectoryError } from '../../store/client/kv/errors.ts';
 import { openForCommand } from '../../store/client/shared/open-shared.ts';
 import type { SharedBackend } from '../../store/client/shared/shared-backend.ts';
 import type { Arguments } from '../arguments.ts';
@@ -30,7 +27,6 @@ export async function openDirectory(
   terminal: Terminal,
   { needsOwner = false, signal }: DirectoryOptions,
 ): Promise<OpenDirectory> {
-  await requireNativeProtocol(directory);
   const onSuspend = (): void => printWarning(given, terminal, NOT_SUSPENDED);
   const allowSuspend = (): void => void process.off('SIGTSTP', onSuspend);
   if (!needsOwner) process.on('SIGTSTP', onSuspend);
@@ -42,14 +38,6 @@ export async function openDirectory(
     allowSuspend();
     throw error;
   }
-}
-
-/** Sharing needs the native protocol, which a member serves only once the store's format has it. */
-async function requireNativeProtocol(directory: string): Promise<void> {
-  const identity = await readIdentityFile(directory).catch(() => null); // opening the directory reports the cause
-  if (identity === null || identity.format >= FIRST_FORMAT.nativeClients) return;
-  const problem = `"${directory}" has format ${identity.format}, which is too old to be shared`;
-  throw new DirectoryError('directoryFormat', `${problem}: open it once in your program, which upgrades it`);
 }
 
 /** Whether the directory has an owner that is not a command. */

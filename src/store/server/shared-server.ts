@@ -33,10 +33,6 @@ async function serveSocket(
   await member.catchUp();
   // No process can be the client of a store without the native protocol, so an upgrade locks none out.
   const needsUpgrade = !acceptsNativeClients(member.core.learner.membership);
-  if (needsUpgrade && isCommand) {
-    const problem = `the format of "${directory}" is too old to be shared, and a command does not raise it`;
-    throw new DirectoryError('directoryFormat', `${problem}: open the directory once in your program`);
-  }
   const server = createMemberServer(member, undefined, undefined, monitor, { servesGateway: false });
   const stopListening = await listenPrivately(directory, isCommand, (socket) => server.accept(trust(socket)));
   if (raisesFormat || needsUpgrade) member.subscribe({ onClose: upgradeClusterWhenReady(member) });

@@ -5,7 +5,7 @@ import { withOfflineStore } from '../../../store/admin/offline-store.ts';
 import { describeUrl, UPLOAD_EXAMPLE } from '../../../store/api/backup-target.ts';
 import { writeBackup } from '../../../store/client/kv/backups/write-backup.ts';
 import { localClock } from '../../../store/client/kv/clock.ts';
-import { DirectoryError } from '../../../store/client/kv/errors.ts';
+import { DirectoryError, InUseError } from '../../../store/client/kv/errors.ts';
 import { prepareLocation, repeatBackups, saveBackupAt } from '../../../store/server/maintenance/backup-directory.ts';
 import {
   BackupError,
@@ -154,6 +154,7 @@ async function take<Received>(
   const { openDirectory } = await import('../../flags/directory-access.ts');
   await using shared = await openDirectory(from, given, terminal, { signal }).catch((error) => {
     if (error instanceof DirectoryError) return null; // the directory may still open without sharing
+    if (error instanceof InUseError) Object.assign(error, { code: 'directoryHeld' }); // scripts know this flag by that code
     throw error;
   });
   if (shared !== null) return await shared.backend.download(signal, save);

@@ -53,6 +53,7 @@ export const REUSE_REMEDY: string =
 
 /** Ends the description in the claim of a holder that serves other processes (private-socket.ts). */
 const SHARED_SUFFIX = ', shared';
+const NO_DESCRIPTION = 'it is starting, or left no description';
 
 /** The data directory is locked by another process, or by another store in this process. */
 export class DirectoryHeldError extends Error {
@@ -65,16 +66,14 @@ export class DirectoryHeldError extends Error {
   /** How the other process holds the lock. @internal */
   readonly mode: 'exclusive' | 'shared' | 'acquiring' | 'unverified';
 
-  /** @param description  null while the other process is still acquiring the lock */
-  constructor(directory: string, pid: number, description: string | null, details: HolderDetails = {}) {
+  constructor(directory: string, pid: number, description: string, details: HolderDetails = {}) {
     const { isPidLocal = true, unverifiedFile = null } = details;
     const local = pid === process.pid ? `this process (${pid})` : `process ${pid}`;
     const known = isPidLocal ? local : `process ${pid} of another container or machine`;
     const who = pid === 0 ? 'another process' : known;
     const isSelf = isPidLocal && pid === process.pid;
     const remedy = isSelf ? REUSE_REMEDY : 'Stop that process, or use another directory';
-    const holder = `${who}: ${description ?? 'it is starting, or left no description'}`;
-    const problem = `the data directory "${directory}" ${unverifiedFile === null ? 'is' : 'may be'} in use by ${holder}`;
+    const problem = `the data directory "${directory}" ${unverifiedFile === null ? 'is' : 'may be'} in use by ${who}: ${description}`;
     super(
       unverifiedFile === null
         ? `${problem}. ${remedy}`
@@ -87,8 +86,8 @@ export class DirectoryHeldError extends Error {
   }
 }
 
-function modeOf(description: string | null): 'exclusive' | 'shared' | 'acquiring' {
-  if (description === null) return 'acquiring';
+function modeOf(description: string): 'exclusive' | 'shared' | 'acquiring' {
+  if (description === NO_DESCRIPTION) return 'acquiring';
   return description.endsWith(SHARED_SUFFIX) ? 'shared' : 'exclusive';
 }
 
@@ -142,7 +141,7 @@ export class DirectoryLock {
           return lock;
         }
         if (contender !== null && (contender.description !== null || attempt >= ATTEMPTS_MAX)) {
-          throw new DirectoryHeldError(path, contender.pid, contender.description, contender);
+          throw new DirectoryHeldError(path, contender.pid, contender.description ?? NO_DESCRIPTION, contender);
         }
         if (attempt >= ATTEMPTS_MAX)
           throw new Error(

@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { IDENTITY_FILE, type Identity, ownerOf } from '../../../runtimes/host/directory/directory.ts';
+import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
+import { IDENTITY_FILE, type Identity, ownerOf, readIdentityFile } from '../../../runtimes/host/directory/directory.ts';
 import { isError, isMissing } from '../../../runtimes/host/disk.ts';
 import { needsMigration } from '../../migrations/index.ts';
 import { DirectoryError } from '../kv/errors.ts';
@@ -43,4 +44,12 @@ export function refuseClusterMember(directory: string): void {
   if (!existsSync(join(directory, 'peers.json'))) return;
   const problem = `"${directory}" holds a member of a cluster, which a command does not start`;
   throw new DirectoryError('directoryForeign', `${problem}: start the cluster, and give its addresses in --endpoints`);
+}
+
+/** Sharing needs the native protocol, and a command does not raise the format to get it. */
+export async function refuseOldFormat(directory: string): Promise<void> {
+  const identity = await readIdentityFile(directory);
+  if (identity === null || identity.format >= FIRST_FORMAT.nativeClients) return;
+  const problem = `"${directory}" has format ${identity.format}, which is too old to be shared`;
+  throw new DirectoryError('directoryFormat', `${problem}: open it once in your program, which upgrades it`);
 }

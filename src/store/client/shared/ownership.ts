@@ -7,7 +7,7 @@ import { needsMigration, ownerAfterMigration } from '../../migrations/index.ts';
 import { localClock } from '../kv/clock.ts';
 import { DirectoryError, InUseError } from '../kv/errors.ts';
 import { warn } from '../kv/warnings.ts';
-import { findOtherUser, refuseClusterMember, requireStore } from './directory-checks.ts';
+import { findOtherUser, refuseClusterMember, refuseOldFormat, requireStore } from './directory-checks.ts';
 import { type Occasion, Owner, type OwnerOptions } from './owner.ts';
 
 /** After its member has failed, a process leaves the lock to the others for this long. Each further failure doubles it. */
@@ -102,7 +102,10 @@ export class Ownership {
       return name;
     }
     const { node } = await requireStore(directory);
-    if (occasion === 'command') refuseClusterMember(directory);
+    if (occasion === 'command') {
+      refuseClusterMember(directory);
+      await refuseOldFormat(directory);
+    }
     return node;
   }
 
