@@ -1,7 +1,7 @@
 /** What the commands that run a member in this process have in common. */
 import { setFlagsFromString } from 'node:v8';
 import type { Log } from '../../runtimes/host/log.ts';
-import { DrainedError } from '../../store/server/member/errors.ts';
+import { DrainedError } from '../../store/server/membership/admission/errors.ts';
 import { MemoryGovernor } from '../../store/server/memory/governor.ts';
 import { NodeProcessMemory, shrinkHeapAtStart } from '../../store/server/memory/process-memory.ts';
 import { realEnvironment } from '../../store/server/real-environment.ts';

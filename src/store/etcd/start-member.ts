@@ -15,7 +15,7 @@ import {
   RemovedAsLostError,
   RemovedError,
   salvageAdvice,
-} from '../server/member/errors.ts';
+} from '../server/membership/admission/errors.ts';
 import type { AuditLevel } from '../server/services/audit.ts';
 import { membersSite } from '../server/services/http/members.ts';
 import { type MemberConsole, publicSite } from '../server/services/http/site.ts';

@@ -7,11 +7,16 @@ export { watchParts } from './keyspace/watch-parts.ts';
 export { prepareLocation, saveBackupAt } from './maintenance/backup-directory.ts';
 export { BackupError, saveBackup, streamBackup } from './maintenance/backup-file.ts';
 export { verifyStream } from './maintenance/backup-stream.ts';
-export { LostDataError, RemovedAsCorruptError, RemovedAsLostError, salvageAdvice } from './member/errors.ts';
 export { handOver } from './member/handover.ts';
 export type { RunningMember } from './member/member.ts';
 export type { MemberOptions } from './member/options.ts';
 export { needsInstanceRecord, recordInstance } from './member/record-instance.ts';
 export { startMember } from './member/start-member.ts';
+export {
+  LostDataError,
+  RemovedAsCorruptError,
+  RemovedAsLostError,
+  salvageAdvice,
+} from './membership/admission/errors.ts';
 export type { MemberConsole } from './services/http/site.ts';
 export { type Listener, type Server, type ServerOptions, type ServerParts, startServer } from './start.ts';

@@ -5,8 +5,7 @@ import { cluster as fiveNodes, lose, NOW_MS, plan, survivorsOf } from '../admin/
 import { recover } from '../admin/recovery/recover.ts';
 import { AdministeredCluster } from '../admin/simulated-admin.fixture.ts';
 import { replicaColumns, SIGNS } from '../server/describe-shards.ts';
-import { RemovedError } from '../server/member/errors.ts';
-import { removalError } from '../server/member/removal.ts';
+import { RemovedError, removalError } from '../server/membership/admission/errors.ts';
 import { activeCorruptAlarms, applyCorruptAlarmCommand } from './core/corrupt-alarms.ts';
 import { CORE } from './map.ts';
 

@@ -4,7 +4,7 @@ import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { ALL_KEYS } from '../../api/shard.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import { put, txn } from '../../machine/requests.ts';
-import { wasDrained } from '../../server/member/removal.ts';
+import { wasDrained } from '../../server/membership/admission/errors.ts';
 import { unseenRevision } from '../start-revision.ts';
 import { findDifferences } from './confirmation.ts';
 import { describeLosses, requireDisaster, withoutQuorum } from './plan.ts';

@@ -7,13 +7,13 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import type { Membership } from '../../../replication/membership.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
-import { type Presence, probeNode } from '../../../runtimes/host/net/find-duplicate.ts';
 import type { ClusterNames } from '../../../runtimes/host/net/handshake.ts';
 import type { ConfiguredAddresses } from '../../../runtimes/host/net/unlisted-callers.ts';
+import { DuplicateMemberError } from '../membership/admission/errors.ts';
+import { type Presence, probeNode } from '../membership/admission/probe.ts';
+import { DUPLICATE, RefusalFile } from '../membership/admission/refusal-file.ts';
 import { realEnvironment } from '../real-environment.ts';
-import { DuplicateMemberError } from './errors.ts';
 import type { MemberOptions } from './options.ts';
-import { DUPLICATE, RefusalFile } from './refusal-file.ts';
 
 /** How long a member with a new address watches its old one, where the original of a copy may be restarting. */
 const DUPLICATE_SEARCH_MS = 3_000;

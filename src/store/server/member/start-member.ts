@@ -14,17 +14,16 @@ import { isMemberMessage } from '../../sharding/formats/peer-messages.ts';
 import { isReplica } from '../../sharding/map.ts';
 import { Lifecycle } from '../lifecycle.ts';
 import { dataDisk } from '../maintenance/disk-space.ts';
+import { ForeignClusterError, LostDataError, RemovedError, removalError } from '../membership/admission/errors.ts';
+import { DUPLICATE, LOST_DATA, REMOVED, RefusalFile } from '../membership/admission/refusal-file.ts';
 import { IdleTrim } from '../memory/idle-trim.ts';
 import { planMemory } from '../memory/plan.ts';
 import { realEnvironment } from '../real-environment.ts';
 import { checkPeerPort } from '../security.ts';
-import { ForeignClusterError, LostDataError, RemovedError } from './errors.ts';
 import { RunningMember } from './member.ts';
 import { defineMemberNode, initialVoters } from './node-definition.ts';
 import type { MemberOptions } from './options.ts';
-import { DUPLICATE, LOST_DATA, REMOVED, RefusalFile } from './refusal-file.ts';
 import { configuredAddresses, refuseCopy } from './refuse-copy.ts';
-import { removalError } from './removal.ts';
 
 export type HostedMember = RunningMember<Host>;
 

@@ -10,10 +10,10 @@
  * address, and the second for which a peer may not have saved what it has seen.
  */
 import assert from 'node:assert/strict';
-import type { Model } from '../../../exports/check.ts';
-import { clone } from '../../../kernel/data/clone.ts';
-import { continuesFrom, type Incarnation, type LastSeen } from '../../../runtimes/host/directory/incarnations.ts';
-import { acceptsUnlistedCaller } from '../../../runtimes/host/net/unlisted-callers.ts';
+import type { Model } from '../../../../exports/check.ts';
+import { clone } from '../../../../kernel/data/clone.ts';
+import { continuesFrom, type Incarnation, type LastSeen } from '../../../../runtimes/host/directory/incarnations.ts';
+import { acceptsUnlistedCaller } from '../../../../runtimes/host/net/unlisted-callers.ts';
 
 const NAMES = ['a', 'b', 'c'] as const;
 /** In place of 64, so that two starts push an incarnation into the archive. */

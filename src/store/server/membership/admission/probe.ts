@@ -1,9 +1,7 @@
-import type { NodeId } from '../../../kernel/address.ts';
-import { EMPTY_HISTORY } from '../directory/incarnations.ts';
-import type { Credentials } from '../tls/credentials.ts';
-import { dial } from '../tls/tls.ts';
-import type { Endpoint } from './endpoint.ts';
-import { FrameReader, frameOf } from './frame.ts';
+import type { NodeId } from '../../../../kernel/address.ts';
+import { EMPTY_HISTORY } from '../../../../runtimes/host/directory/incarnations.ts';
+import type { Endpoint } from '../../../../runtimes/host/net/endpoint.ts';
+import { FrameReader, frameOf } from '../../../../runtimes/host/net/frame.ts';
 import {
   type ClusterNames,
   decodeGreeting,
@@ -11,7 +9,9 @@ import {
   GREETING_BYTES_MAX,
   PROTOCOL,
   SAME_NAME,
-} from './handshake.ts';
+} from '../../../../runtimes/host/net/handshake.ts';
+import type { Credentials } from '../../../../runtimes/host/tls/credentials.ts';
+import { dial } from '../../../../runtimes/host/tls/tls.ts';
 
 /** `silent` means that the port accepts a connection and sends nothing, as that of a paused process does. */
 export type Presence = 'running' | 'silent' | 'absent';

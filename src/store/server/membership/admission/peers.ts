@@ -1,13 +1,13 @@
-import type { NodeId } from '../../../kernel/address.ts';
-import { equal } from '../../../kernel/data/equal.ts';
-import { everyone, isMember, type Membership, REMOVED_MAX } from '../../../replication/membership.ts';
-import { type Endpoint, parseEndpoint, splitScheme } from '../../../runtimes/host/net/endpoint.ts';
-import { possibleAddresses } from '../../api/instance-names.ts';
-import { checkPeerAddress } from '../../machine/member-checks.ts';
-import { clusterFormat } from '../keyspace/cluster-format.ts';
-import type { MemberContext } from '../keyspace/keyspace.ts';
+import type { NodeId } from '../../../../kernel/address.ts';
+import { equal } from '../../../../kernel/data/equal.ts';
+import { everyone, isMember, type Membership, REMOVED_MAX } from '../../../../replication/membership.ts';
+import { type Endpoint, parseEndpoint, splitScheme } from '../../../../runtimes/host/net/endpoint.ts';
+import { possibleAddresses } from '../../../api/instance-names.ts';
+import { checkPeerAddress } from '../../../machine/member-checks.ts';
+import { clusterFormat } from '../../keyspace/cluster-format.ts';
+import type { MemberContext } from '../../keyspace/keyspace.ts';
+import type { MemberOptions } from '../../member/options.ts';
 import { RemovedError } from './errors.ts';
-import type { MemberOptions } from './options.ts';
 
 /** How long a removed member keeps running, so that its last messages, such as redirects to the new leader, get out. */
 const REMOVAL_GRACE_MS = 500;

@@ -5,10 +5,10 @@ import { writeFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { PATIENCE_MS, until } from '../../../../test/e2e/until.ts';
-import { frameOf } from '../../../runtimes/host/net/frame.ts';
-import { encodeGreeting } from '../../../runtimes/host/net/handshake.ts';
-import { forceNewCluster } from '../../admin/force-new-cluster.ts';
+import { PATIENCE_MS, until } from '../../../../../test/e2e/until.ts';
+import { frameOf } from '../../../../runtimes/host/net/frame.ts';
+import { encodeGreeting } from '../../../../runtimes/host/net/handshake.ts';
+import { forceNewCluster } from '../../../admin/force-new-cluster.ts';
 import { PATIENT, stoppedCluster, write } from './stopped-cluster.fixture.ts';
 
 const REMOVED = { code: 'removed', message: /removed from its cluster while it was unreachable.*member salvage/ };

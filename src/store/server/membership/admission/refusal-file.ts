@@ -1,12 +1,12 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { NodeId } from '../../../kernel/address.ts';
-import { list, record, type Schema, text } from '../../../kernel/data/schema.ts';
-import { errorMessage } from '../../../kernel/realms.ts';
-import { DirectoryError } from '../../../runtimes/host/directory/directory.ts';
-import { isMissing, replaceDurably } from '../../../runtimes/host/disk.ts';
-import type { Log } from '../../../runtimes/host/log.ts';
-import type { MemberOptions } from './options.ts';
+import type { NodeId } from '../../../../kernel/address.ts';
+import { list, record, type Schema, text } from '../../../../kernel/data/schema.ts';
+import { errorMessage } from '../../../../kernel/realms.ts';
+import { DirectoryError } from '../../../../runtimes/host/directory/directory.ts';
+import { isMissing, replaceDurably } from '../../../../runtimes/host/disk.ts';
+import type { Log } from '../../../../runtimes/host/log.ts';
+import type { MemberOptions } from '../../member/options.ts';
 
 interface RefusalKind<Refusal> {
   readonly file: string;

@@ -5,11 +5,11 @@ import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { freePorts } from '../../../../test/e2e/ports.ts';
-import { PATIENCE_MS, until } from '../../../../test/e2e/until.ts';
-import { put } from '../../machine/requests.ts';
-import type { MemberOptions } from './options.ts';
-import { type HostedMember, startMember } from './start-member.ts';
+import { freePorts } from '../../../../../test/e2e/ports.ts';
+import { PATIENCE_MS, until } from '../../../../../test/e2e/until.ts';
+import { put } from '../../../machine/requests.ts';
+import type { MemberOptions } from '../../member/options.ts';
+import { type HostedMember, startMember } from '../../member/start-member.ts';
 
 export const PATIENT = { timeoutMs: PATIENCE_MS };
 

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
-import { IS_WIDE } from '../../../../test/seeds.ts';
-import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
-import { addIncarnations } from '../../../runtimes/host/test-host.fixture.ts';
-import { Credentials } from '../../../runtimes/host/tls/credentials.ts';
-import type { MemberOptions } from './options.ts';
-import type { HostedMember } from './start-member.ts';
+import { until } from '../../../../../test/e2e/until.ts';
+import { IS_WIDE } from '../../../../../test/seeds.ts';
+import { runRecorded } from '../../../../cli/recorded-terminal.fixture.ts';
+import { addIncarnations } from '../../../../runtimes/host/test-host.fixture.ts';
+import { Credentials } from '../../../../runtimes/host/tls/credentials.ts';
+import type { MemberOptions } from '../../member/options.ts';
+import type { HostedMember } from '../../member/start-member.ts';
 import { newAddresses, stoppedCluster, write } from './stopped-cluster.fixture.ts';
 
 /** More than a handshake's history holds. */

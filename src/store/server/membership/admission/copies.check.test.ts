@@ -1,8 +1,8 @@
 /** Checks which copies can join, and that the moves in docs/operations/instances.md work. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IS_WIDE } from '../../../../test/seeds.ts';
-import { describeResult, explore, type Properties } from '../../../exports/check.ts';
+import { IS_WIDE } from '../../../../../test/seeds.ts';
+import { describeResult, explore, type Properties } from '../../../../exports/check.ts';
 import {
   copiesModel,
   type Event,
