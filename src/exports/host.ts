@@ -17,9 +17,8 @@ export type { HostOptions } from '../runtimes/host/host-options.ts';
 export { LmdbEngine, StorageOpenError } from '../runtimes/host/lmdb/engine.ts';
 export { STORAGE_KEY_BYTES_MAX, StorageKeyError } from '../runtimes/host/lmdb/storage.ts';
 export type { Log } from '../runtimes/host/log.ts';
-export type { Refusal } from '../runtimes/host/net/connection.ts';
 export { type Endpoint, formatEndpoint, parseEndpoint, resolveEndpoint } from '../runtimes/host/net/endpoint.ts';
-export type { RefusalVerdict, Verdict } from '../runtimes/host/net/handshake.ts';
+export type { Refusal, RefusalVerdict, Verdict } from '../runtimes/host/net/handshake.ts';
 export { type ClusterNames, describeCluster } from '../runtimes/host/net/handshake.ts';
 export {
   ListenError,

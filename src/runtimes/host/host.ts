@@ -271,6 +271,11 @@ export class Host {
     this.#transport.setPeers(peers, removed);
   }
 
+  /** What this node knows in a handshake, and the policy that decides on it. @internal */
+  get handshakes(): Pick<Transport, 'own' | 'records' | 'policy'> {
+    return this.#transport;
+  }
+
   /**
    * Dials all peers at once, and waits until they have answered or the timeout expires. Returns the peers that have
    * accepted this node. @internal

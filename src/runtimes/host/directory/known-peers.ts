@@ -5,10 +5,6 @@ import { isMissing, replaceDurably } from '../disk.ts';
 import { DirectoryError } from './directory.ts';
 import { continuesFrom, type IncarnationHistory, type LastSeen, lastSeenV4 } from './incarnations.ts';
 
-export const LOST_DATA_REMEDY: string =
-  'its data directory was wiped, restored from a copy, or taken from another cluster, so it may have forgotten votes ' +
-  "and acknowledged writes. Start it on its original directory or, if that is lost, replace it: 'coterie serve --join HOST:PORT --replace NAME'";
-
 interface MutableLastSeen extends LastSeen {
   walBatches: number; // updated in place, because it can change with every message
 }
@@ -46,16 +42,6 @@ export class KnownPeers {
     return new KnownPeers(file, parse(file, text), onFailed);
   }
 
-  /**
-   * Returns the reason to refuse a peer whose history shows that it has lost data, or null if the history is
-   * acceptable.
-   */
-  checkHistory(node: NodeId, history: IncarnationHistory): string | null {
-    const lastSeen = this.#lastSeen.get(node);
-    if (lastSeen === undefined || continuesFrom(history, lastSeen)) return null;
-    return `node "${node}" has lost data since it was last connected: ${LOST_DATA_REMEDY}`;
-  }
-
   lastSeen(node: NodeId): LastSeen | null {
     return this.#lastSeen.get(node) ?? null;
   }
@@ -65,10 +51,11 @@ export class KnownPeers {
    * changed, starts saving peers.json. Returns false if another incarnation has superseded it since the handshake.
    */
   recordIncarnation(node: NodeId, history: IncarnationHistory): boolean {
-    if (this.checkHistory(node, history) !== null) return false;
+    const lastSeen = this.#lastSeen.get(node);
+    if (lastSeen !== undefined && !continuesFrom(history, lastSeen)) return false;
     const { starts, incarnations } = history;
     const current = incarnations.at(-1);
-    if (current === undefined || this.#lastSeen.get(node)?.incarnation === current.name) return true;
+    if (current === undefined || lastSeen?.incarnation === current.name) return true;
     this.#lastSeen.set(node, { starts, incarnation: current.name, walBatches: current.walBatches });
     this.#isSaved = false;
     this.save();

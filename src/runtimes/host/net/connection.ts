@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { NodeId } from '../../../kernel/address.ts';
 import { asError } from '../../../kernel/realms.ts';
 import { FORMAT_UNNAMED } from '../directory/format.ts';
-import { currentIncarnation, type IncarnationArchive, type IncarnationHistory } from '../directory/incarnations.ts';
+import { currentIncarnation, type IncarnationHistory } from '../directory/incarnations.ts';
 import type { KnownPeers } from '../directory/known-peers.ts';
 import { defer, Timeout } from '../time.ts';
 import { checkCallerCertificate, onTlsFailure } from '../tls/tls.ts';
@@ -10,37 +10,25 @@ import { PREFACE } from './channel.ts';
 import { type Frame, FrameReader, frameOf, sealFrame } from './frame.ts';
 import {
   type ClusterNames,
-  checkGreeting,
   decodeGreeting,
   encodeGreeting,
   GREETING_BYTES_MAX,
   type Greeting,
+  type Handshake,
+  type HandshakeDecision,
   type Hello,
   helloTo,
   isOtherCluster,
-  knowsIncarnation,
-  type Peers,
-  type RefusalVerdict,
+  type LocalNode,
+  type Refusal,
   type Rejection,
   redactRefusal,
 } from './handshake.ts';
 import { writeParts } from './write.ts';
 
-/** A peer's permanent refusal of this node, because this node was removed from the cluster or has lost data. */
-export interface Refusal {
-  readonly by: NodeId;
-  /** The refusing peer's client address, or empty if it serves no clients. */
-  readonly door: string;
-  readonly verdict: Exclude<RefusalVerdict, null>;
-  readonly reason: string;
-}
-
 export interface ConnectionOptions {
-  readonly node: NodeId;
-  readonly peers: Peers;
-  readonly names: ClusterNames;
-  readonly history: IncarnationHistory;
-  readonly archive?: IncarnationArchive | undefined;
+  readonly own: LocalNode;
+  readonly admit: (peer: Handshake) => HandshakeDecision;
   /** Null for a node without a data directory, which cannot check incarnations. */
   readonly knownPeers: KnownPeers | null;
   /** The peer that this node dialed, or null for an accepted connection. */
@@ -60,9 +48,7 @@ export interface ConnectionOptions {
    */
   readonly echo: string;
   /** This node's address, if it dialed an address that is not in its configuration. */
-  readonly unlistedCaller?: string;
-  /** Returns the reason to refuse a verified caller that may be a copy of a peer, or null. */
-  readonly checkCaller: (hello: Hello) => string | null;
+  readonly unlistedCaller: string | undefined;
   /** While this returns true, nothing is written after the handshake. */
   readonly isHeld?: () => boolean;
   readonly frameBytesMax: number;
@@ -302,16 +288,17 @@ export class Connection {
       });
       return this.#end(new Error(certificateProblem), () => this.#socket.destroySoon());
     }
-    const rejection = checkGreeting(greeting, { ...this.#options, expected: dialled });
-    if (rejection?.isOwnLoss && greeting.type === 'hello') this.#onOwnLoss(greeting, rejection);
-    if (rejection !== null || greeting.type === 'refused')
-      return this.#refuse(greeting, rejection ?? { reason: 'refused', verdict: null });
-    const canCallBack = dialled === null && !checksCertificates && knownPeers !== null && hosts.length > 0;
-    this.#isUnverified = canCallBack && !knowsIncarnation(greeting, this.#options);
-    if (this.#isUnverified) return this.#options.onUnverified(greeting);
-    const reason = dialled === null ? this.#options.checkCaller(greeting) : null;
-    if (reason === null) this.#accept(greeting);
-    else this.#refuse(greeting, { reason, verdict: null });
+    const needsProof = dialled === null && !checksCertificates && knownPeers !== null;
+    const decision = this.#options.admit({ type: 'handshake', greeting, expected: dialled, needsProof });
+    switch (decision.type) {
+      case 'accept':
+        return this.#accept(decision.hello);
+      case 'callBack':
+        this.#isUnverified = true;
+        return this.#options.onUnverified(decision.hello);
+      case 'refuse':
+        return this.#refuse(greeting, decision);
+    }
   }
 
   #accept({ from, history, format = FORMAT_UNNAMED }: Hello): void {
@@ -327,51 +314,35 @@ export class Connection {
   }
 
   /**
-   * Stops this node if a peer that it dialed has shown that it lacks data. The peer has either replied on that
-   * connection, or called back with the name of this incarnation.
+   * Ends a failed handshake. Finding that a peer belongs to another cluster can make this node shut down, so that is
+   * reported only for connections that this node dialed.
    */
-  #onOwnLoss({ from, echo }: Hello, { reason }: Rejection): void {
-    const { dialled, history } = this.#options;
-    const isCallBack = echo !== '' && echo === currentIncarnation(history);
-    if (dialled !== null || isCallBack) this.#options.onRefused({ by: from, door: '', verdict: 'lostData', reason });
-  }
-
-  /**
-   * Ends a failed handshake. Being refused permanently, or finding that a peer belongs to another cluster, can make
-   * this node shut down. Both are therefore believed only on connections that this node dialed, since anyone can open
-   * an incoming one. A verdict names the cluster of the refused node, and is ignored if it names another.
-   */
-  #refuse(greeting: Greeting, { reason, verdict }: Rejection): void {
-    const { node, names, dialled, checksCertificates, clientAddress } = this.#options;
+  #refuse(greeting: Greeting, { reason, verdict, ownRefusal }: Rejection): void {
+    const { own, dialled, checksCertificates, clientAddress } = this.#options;
+    const { node, names } = own;
     const isForeign = isOtherCluster(greeting, names);
-    const isOwnId = names.clusterId === '' || greeting.clusterId === names.clusterId;
+    if (ownRefusal !== undefined) this.#options.onRefused(ownRefusal);
     if (dialled === null && verdict !== null) {
       const { cluster, clusterId } = greeting;
       this.#write({ type: 'refused', cluster, clusterId, reason, verdict, clientAddress });
     } else if (dialled === null) {
       const isKnown =
         checksCertificates && greeting.type === 'hello' && this.#options.hostsOf(greeting.from).length > 0;
-      const disclosed = isKnown ? { ...names, reason } : redactRefusal(greeting, reason, this.#options);
+      const disclosed = isKnown ? { ...names, reason } : redactRefusal(greeting, reason, own);
       this.#write({ type: 'refused', ...disclosed, verdict, clientAddress: '' });
       // The incoming connection names another cluster. Confirm that by dialing the peer's configured address. Only the
       // node whose name sorts last does so, or the two nodes would dial each other forever.
       if (isForeign && greeting.type === 'hello' && node > greeting.from) this.#options.onUnverified(greeting);
     } else if (isForeign) {
       this.#options.onForeign(dialled, greeting);
-    } else if (greeting.type === 'refused' && greeting.verdict !== null && isOwnId) {
-      this.#options.onRefused({
-        by: dialled,
-        door: greeting.clientAddress,
-        verdict: greeting.verdict,
-        reason: greeting.reason,
-      });
     }
     this.#end(new Error(reason), () => this.#socket.destroySoon());
   }
 
   #greet(to: NodeId): void {
-    const { echo, unlistedCaller } = this.#options;
-    this.#write({ ...helloTo(to, this.#options), echo, ...(unlistedCaller !== undefined && { unlistedCaller }) });
+    const { own, knownPeers, echo, unlistedCaller } = this.#options;
+    const hello = helloTo(to, own, knownPeers?.lastSeen(to) ?? null);
+    this.#write({ ...hello, echo, ...(unlistedCaller !== undefined && { unlistedCaller }) });
   }
 
   #write(greeting: Greeting): void {

@@ -16,7 +16,7 @@
  * stops a caller that can only reach the port, but not one that can eavesdrop.
  *
  * A refusal with a verdict is permanent, and can make the refused node shut down. After any other refusal the node
- * retries. connection.ts drives these steps.
+ * retries. `checkHandshake` decides, and connection.ts drives these steps.
  */
 import { hash } from 'node:crypto';
 import type { NodeId } from '../../../kernel/address.ts';
@@ -26,6 +26,7 @@ import { count, type Fields, nullable, oneOf, optional, text, union } from '../.
 import { FORMAT } from '../directory/format.ts';
 import {
   continuesFrom,
+  currentIncarnation,
   EMPTY_HISTORY,
   type IncarnationArchive,
   type IncarnationHistory,
@@ -33,7 +34,7 @@ import {
   type LastSeen,
   lastSeenV4,
 } from '../directory/incarnations.ts';
-import { type KnownPeers, LOST_DATA_REMEDY } from '../directory/known-peers.ts';
+import type { Endpoint } from './endpoint.ts';
 
 /** The name and id by which a node identifies its cluster. */
 export interface ClusterNames {
@@ -71,7 +72,7 @@ export type Greeting = ClusterNames &
          * identity.
          */
         readonly echo?: string;
-        /** The sender's address, if it dialed an address that is not in its configuration. See unlisted-callers.ts. */
+        /** The sender's address, if it dialed an address that is not in its configuration. */
         readonly unlistedCaller?: string;
       }
     | {
@@ -97,15 +98,21 @@ export type RefusalVerdict = 'removed' | 'lostData' | null;
 /** @deprecated Renamed to `RefusalVerdict`. */
 export type Verdict = RefusalVerdict;
 
-export interface Rejection {
+/** A peer's permanent refusal of this node, because this node was removed from the cluster or has lost data. */
+export interface Refusal {
+  readonly by: NodeId;
+  /** The refusing peer's client address, or empty if it serves no clients. */
+  readonly door: string;
+  readonly verdict: Exclude<RefusalVerdict, null>;
   readonly reason: string;
-  readonly verdict: RefusalVerdict;
-  /** Present if it is the local node that has lost data. */
-  readonly isOwnLoss?: true;
 }
 
+export const LOST_DATA_REMEDY: string =
+  'its data directory was wiped, restored from a copy, or taken from another cluster, so it may have forgotten votes ' +
+  "and acknowledged writes. Start it on its original directory or, if that is lost, replace it: 'coterie serve --join HOST:PORT --replace NAME'";
+
 export const PROTOCOL = 4;
-/** The start of a refusal that nodes of other versions match (find-duplicate.ts), so it cannot change. */
+/** The start of a refusal that the probes of all versions match, so it cannot change. */
 export const SAME_NAME = 'it has the same name as this node';
 /**
  * Maximum size of a handshake frame. Fits two node names of 2 KiB, the cluster's name and a full incarnation history.
@@ -182,62 +189,132 @@ export function decodeGreeting(payload: Uint8Array): Greeting {
   };
 }
 
-/** The nodes from which connections are accepted. */
-export interface Peers {
-  has(node: NodeId): boolean;
-  /** Former members, which are refused with the verdict `removed`. */
-  readonly removed: ReadonlySet<NodeId>;
-}
-
-/** The local node's state, against which a received handshake is checked. */
-export interface HandshakeContext {
+/** What a node knows about itself. */
+export interface LocalNode {
   readonly node: NodeId;
-  readonly peers: Peers;
   readonly names: ClusterNames;
-  /** The peer that this node dialed, or null for an accepted connection. */
-  readonly expected: NodeId | null;
   readonly history: IncarnationHistory;
   readonly archive?: IncarnationArchive | undefined;
-  readonly knownPeers: KnownPeers | null;
 }
 
-export function helloTo(to: NodeId, { node, names, history, knownPeers }: Omit<HandshakeContext, 'expected'>): Hello {
-  const lastSeen = knownPeers?.lastSeen(to) ?? null;
+/** What a node remembers about another. */
+export interface PeerRecord {
+  /** Whether it is in the peer list. A removed member stays there for a while. */
+  readonly isPeer: boolean;
+  readonly isRemoved: boolean;
+  /** The addresses at which this node dials it. */
+  readonly endpoints: readonly Endpoint[];
+  readonly lastSeen: LastSeen | null;
+  /** Its incarnation on the latest connection, or null if there has been none since this node started. */
+  readonly incarnation: string | null;
+  readonly isConnected: boolean;
+}
+
+export interface PeerRecords {
+  readonly recordOf: (node: NodeId) => PeerRecord;
+}
+
+/** A received greeting, and how it arrived. */
+export interface Handshake {
+  readonly type: 'handshake';
+  readonly greeting: Greeting;
+  /** The peer that this node dialed, or at which a relayed route begins. Null for an incoming connection. */
+  readonly expected: NodeId | null;
+  /** Whether the sender must prove its identity with an incarnation's name, because no certificate does. */
+  readonly needsProof: boolean;
+}
+
+export type HandshakeDecision =
+  | { readonly type: 'accept'; readonly hello: Hello }
+  /** Send no reply, and dial the peer that the caller claims to be. */
+  | { readonly type: 'callBack'; readonly hello: Hello }
+  | Rejection;
+
+export interface Rejection {
+  readonly type: 'refuse';
+  readonly reason: string;
+  /** The verdict on the other node. */
+  readonly verdict: RefusalVerdict;
+  /** Present if it is this node that must stop. */
+  readonly ownRefusal?: Refusal;
+}
+
+/** Decides on a node's handshakes, direct or relayed, and learns of those that may stop the node. */
+export interface HandshakePolicy {
+  readonly admit: (own: LocalNode, peer: Handshake, remembered: PeerRecords) => HandshakeDecision;
+  /** Returns `Hello.unlistedCaller` for a connection to this address. */
+  readonly unlistedCallerAt?: (at: Endpoint) => string | undefined;
+  readonly onRefused?: ((refusal: Refusal) => void) | undefined;
+  readonly onForeign?: ((peer: NodeId, names: ClusterNames, at: Endpoint) => void) | undefined;
+}
+
+export function helloTo(to: NodeId, { node, names, history }: LocalNode, lastSeen: LastSeen | null): Hello {
   return { type: 'hello', protocol: PROTOCOL, format: FORMAT, ...names, from: node, to, history, lastSeen };
 }
 
-/** Checks a received handshake. Returns why the connection must be refused, or null to accept it. */
-export function checkGreeting(greeting: Greeting, context: HandshakeContext): Rejection | null {
-  if (greeting.type === 'hello' && isFromFormerCluster(greeting, context)) {
-    return { reason: `node "${greeting.from}" was removed when a new cluster was forced`, verdict: 'removed' };
-  }
-  const wrong = findMismatch(greeting, context);
-  if (wrong !== null || greeting.type === 'refused') return { reason: wrong ?? '', verdict: null };
-  const { node, peers, knownPeers } = context;
-  const { from, history, lastSeen } = greeting;
-  if (lastSeen !== null && !continuesFrom(context.history, lastSeen, context.archive)) {
-    const reason = `this node, "${node}", has lost data since it was last connected to node "${from}": ${LOST_DATA_REMEDY}`;
-    return { reason, verdict: null, isOwnLoss: true };
-  }
-  const lost = knownPeers?.checkHistory(from, history) ?? null;
+/** The checks that every node makes, whatever protocol it runs. Has no effects. */
+export function checkHandshake(own: LocalNode, peer: Handshake, { recordOf }: PeerRecords): HandshakeDecision {
+  const { greeting, expected, needsProof } = peer;
+  if (greeting.type === 'refused') return checkRefusal(own, greeting, expected);
+  const record = recordOf(greeting.from);
+  if (expected === null && isFromFormerCluster(own, greeting, record))
+    return refuse(`node "${greeting.from}" was removed when a new cluster was forced`, 'removed');
+  const mismatch = findMismatch(own, greeting, expected);
+  if (mismatch !== null) return refuse(mismatch);
+  const rejection = checkOwnData(own, greeting, expected) ?? checkSender(own, greeting, record);
+  if (rejection !== null) return rejection;
+  const isUnverified = needsProof && record.endpoints.length > 0 && !knowsIncarnation(own, greeting, record);
+  return { type: isUnverified ? 'callBack' : 'accept', hello: greeting };
+}
+
+export function refuse(reason: string, verdict: RefusalVerdict = null): Rejection {
+  return { type: 'refuse', reason, verdict };
+}
+
+/**
+ * A verdict stops this node, and anyone can open an incoming connection. So it counts only from a peer that this node
+ * dialed, and only if it names this node's cluster.
+ */
+function checkRefusal({ names }: LocalNode, refused: Exclude<Greeting, Hello>, by: NodeId | null): Rejection {
+  const { verdict, reason, clientAddress: door } = refused;
+  const rejection = refuse(`it refused: ${reason}`);
+  const isOwnCluster =
+    names.clusterId === '' ? refused.cluster === names.cluster : refused.clusterId === names.clusterId;
+  if (by === null || verdict === null || !isOwnCluster) return rejection;
+  return { ...rejection, ownRefusal: { by, door, verdict, reason } };
+}
+
+/**
+ * Checks that this node still has what the sender saw. A loss stops this node only if it dialed the sender, which has
+ * either replied on that connection, or called back with the name of this incarnation.
+ */
+function checkOwnData(own: LocalNode, { from, lastSeen, echo }: Hello, expected: NodeId | null): Rejection | null {
+  if (lastSeen === null || continuesFrom(own.history, lastSeen, own.archive)) return null;
+  const reason = `this node, "${own.node}", has lost data since it was last connected to node "${from}": ${LOST_DATA_REMEDY}`;
+  const isCallBack = echo !== '' && echo === currentIncarnation(own.history);
+  if (expected === null && !isCallBack) return refuse(reason);
+  return { ...refuse(reason), ownRefusal: { by: from, door: '', verdict: 'lostData', reason } };
+}
+
+/** Checks that the sender is a member, and still has what this node saw. */
+function checkSender({ node }: LocalNode, { from, history }: Hello, record: PeerRecord): Rejection | null {
+  const { isPeer, isRemoved, lastSeen } = record;
+  const hasLostData = lastSeen !== null && !continuesFrom(history, lastSeen);
   // Refuse a removed member only once it has left the peer list, or if it has lost data. Until then it may connect, so
   // that it learns of its removal from the replicated log.
-  if (peers.removed.has(from) && (lost !== null || !peers.has(from)))
-    return { reason: `node "${from}" was removed from the cluster`, verdict: 'removed' };
-  if (!peers.has(from)) {
-    return { reason: `node "${from}" is not a member of the cluster, according to node "${node}"`, verdict: null };
-  }
-  return lost === null ? null : { reason: lost, verdict: 'lostData' };
+  if (isRemoved && (hasLostData || !isPeer)) return refuse(`node "${from}" was removed from the cluster`, 'removed');
+  if (!isPeer) return refuse(`node "${from}" is not a member of the cluster, according to node "${node}"`);
+  if (!hasLostData) return null;
+  return refuse(`node "${from}" has lost data since it was last connected: ${LOST_DATA_REMEDY}`, 'lostData');
 }
 
 /**
  * Returns whether the caller was a member with this node before `force-new-cluster` changed the cluster id. A name does
  * not show that, because clusters share names. So one of the two nodes must also know an incarnation of the other.
  */
-function isFromFormerCluster(hello: Hello, context: HandshakeContext): boolean {
-  const { node, names, peers, expected } = context;
-  if (expected !== null || hello.to !== node || !peers.removed.has(hello.from)) return false;
-  return isOtherCluster(hello, names) && knowsIncarnation(hello, context);
+function isFromFormerCluster(own: LocalNode, hello: Hello, record: PeerRecord): boolean {
+  if (hello.to !== own.node || !record.isRemoved) return false;
+  return isOtherCluster(hello, own.names) && knowsIncarnation(own, hello, record);
 }
 
 /**
@@ -245,14 +322,10 @@ function isFromFormerCluster(hello: Hello, context: HandshakeContext): boolean {
  * can verify: the one that this node last saw for that peer, or one of this node's own. These names act as shared
  * secrets, because they are sent only to a peer's configured address or over a verified connection.
  */
-export function knowsIncarnation(
-  { from, history, echo, lastSeen: seenByCaller }: Hello,
-  { history: own, knownPeers }: Pick<HandshakeContext, 'history' | 'knownPeers'>,
-): boolean {
-  const lastSeen = knownPeers?.lastSeen(from)?.incarnation;
+function knowsIncarnation(own: LocalNode, hello: Hello, { lastSeen }: PeerRecord): boolean {
   return (
-    history.incarnations.some(({ name }) => name === lastSeen) ||
-    own.incarnations.some(({ name }) => name === echo || name === seenByCaller?.incarnation)
+    hello.history.incarnations.some(({ name }) => name === lastSeen?.incarnation) ||
+    own.history.incarnations.some(({ name }) => name === hello.echo || name === hello.lastSeen?.incarnation)
   );
 }
 
@@ -265,7 +338,7 @@ const REDACTED = '?';
 export function redactRefusal(
   greeting: Greeting,
   reason: string,
-  { node, names }: Pick<HandshakeContext, 'node' | 'names'>,
+  { node, names }: LocalNode,
 ): ClusterNames & { readonly reason: string } {
   if (isOtherCluster(greeting, names)) {
     const other = `it belongs to ${describeCluster(greeting)}, but this node belongs to another cluster`;
@@ -276,8 +349,7 @@ export function redactRefusal(
   return { ...said, reason: `it expects node "${greeting.to}" at this address, but this is another node` };
 }
 
-function findMismatch(greeting: Greeting, { node, names, expected }: HandshakeContext): string | null {
-  if (greeting.type === 'refused') return `it refused: ${greeting.reason}`;
+function findMismatch({ node, names }: LocalNode, greeting: Hello, expected: NodeId | null): string | null {
   if (greeting.protocol !== PROTOCOL)
     return `it uses peer protocol ${greeting.protocol}, but node "${node}" uses protocol ${PROTOCOL}`;
   if (isOtherCluster(greeting, names)) {

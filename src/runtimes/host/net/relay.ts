@@ -12,10 +12,18 @@ import { isBytes } from '../../../kernel/realms.ts';
 import { isRoute, nextHop, type Probe, type Route, Routes } from '../../../kernel/routes.ts';
 import { FORMAT_UNNAMED } from '../directory/format.ts';
 import { currentIncarnation, type IncarnationHistory } from '../directory/incarnations.ts';
+import type { KnownPeers } from '../directory/known-peers.ts';
 import type { Log } from '../log.ts';
 import { Timeout } from '../time.ts';
 import { FRAME_HEAD_BYTES, type Frame } from './frame.ts';
-import { checkGreeting, decodeGreeting, encodeGreeting, type HandshakeContext, helloTo } from './handshake.ts';
+import {
+  decodeGreeting,
+  encodeGreeting,
+  type Handshake,
+  type HandshakeDecision,
+  helloTo,
+  type LocalNode,
+} from './handshake.ts';
 
 /** The process name to which packets are addressed. */
 export const RELAY = '\0relay';
@@ -31,7 +39,9 @@ export interface RelayTransport {
   /** Lists the peers that are connected and read `FIRST_FORMAT.relay`. */
   connected(): readonly NodeId[];
   isMember(node: NodeId): boolean;
-  handshakeContext(): HandshakeContext;
+  own(): LocalNode;
+  admit(peer: Handshake): HandshakeDecision;
+  readonly knownPeers: KnownPeers | null;
   /** Sends a packet, unless the peer is not connected or does not read `FIRST_FORMAT.relay`. */
   send(next: NodeId, packet: RelayPacket): void;
   onPayload(from: NodeId, payload: Buffer): void;
@@ -69,7 +79,7 @@ export class Relay {
   send(route: Route, frame: Frame): void {
     const { node } = this.#transport;
     const next = nextHop(route, node);
-    const incarnation = currentIncarnation(this.#transport.handshakeContext().history);
+    const incarnation = currentIncarnation(this.#transport.own().history);
     const payload = Buffer.concat(frame.parts).subarray(FRAME_HEAD_BYTES);
     if (next !== null) this.#transport.send(next, { type: 'relayed', route, incarnation, payload });
   }
@@ -109,18 +119,20 @@ export class Relay {
     const receiver = route.at(-1);
     if (route.length === 2 || receiver === undefined) return NO_HELLO;
     if (route[0] !== this.#transport.node) return this.#receivedHello;
-    return encodeGreeting(helloTo(receiver, this.#transport.handshakeContext()));
+    const lastSeen = this.#transport.knownPeers?.lastSeen(receiver) ?? null;
+    return encodeGreeting(helloTo(receiver, this.#transport.own(), lastSeen));
   }
 
   /**
-   * Checks a relayed handshake. A failure is not reported to the sender, because a delayed probe from an earlier
+   * Checks a relayed handshake. A failure stops neither node, because a delayed probe from an earlier
    * incarnation also looks like lost data.
    */
   #admit(sender: NodeId, encoded: Uint8Array): boolean {
-    const context = { ...this.#transport.handshakeContext(), expected: sender };
-    const hello = tryDecodeGreeting(encoded);
-    if (hello?.type !== 'hello' || checkGreeting(hello, context) !== null) return false;
-    const { history, format = FORMAT_UNNAMED } = hello;
+    const greeting = tryDecodeGreeting(encoded);
+    if (greeting === null) return false;
+    const decision = this.#transport.admit({ type: 'handshake', greeting, expected: sender, needsProof: false });
+    if (decision.type !== 'accept') return false;
+    const { history, format = FORMAT_UNNAMED } = decision.hello;
     this.#admitted.set(sender, { history, format });
     return true;
   }
@@ -129,7 +141,7 @@ export class Relay {
   #confirm(sender: NodeId, incarnation: string): boolean {
     const history = this.#admitted.get(sender)?.history;
     if (history === undefined || currentIncarnation(history) !== incarnation) return false;
-    return this.#transport.handshakeContext().knownPeers?.recordIncarnation(sender, history) ?? true;
+    return this.#transport.knownPeers?.recordIncarnation(sender, history) ?? true;
   }
 
   #logRoute(peer: NodeId, route: Route | null): void {

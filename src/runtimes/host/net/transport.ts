@@ -13,15 +13,23 @@ import type { Log } from '../log.ts';
 import { defer, repeat, Timeout } from '../time.ts';
 import { dial, type ServerTls, TlsAcceptor } from '../tls/tls.ts';
 import { limitConnections } from './admission.ts';
-import { Connection, type Refusal } from './connection.ts';
+import { Connection } from './connection.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
 import { CorruptFrameError, type Frame } from './frame.ts';
-import type { ClusterNames, HandshakeContext, Hello } from './handshake.ts';
+import {
+  type ClusterNames,
+  checkHandshake,
+  type HandshakePolicy,
+  type Hello,
+  type LocalNode,
+  type PeerRecord,
+  type PeerRecords,
+  type Refusal,
+} from './handshake.ts';
 import { ListenError } from './listen-error.ts';
 import { type AddressedMessage, decodeMessageFrame, encodeMessageFrame } from './message-frame.ts';
 import { countRefusal } from './refusals.ts';
 import { directPing, isRelayPacket, RELAY, Relay, type RelayPacket } from './relay.ts';
-import { acceptsUnlistedCaller, type ConfiguredAddresses, describeUnlistedCaller } from './unlisted-callers.ts';
 
 /** The options of a host that concern its connections to peers. */
 export interface PeerOptions {
@@ -64,8 +72,6 @@ export interface PeerOptions {
   readonly tls?: ServerTls | undefined;
   /** Holds back the messages from and to peers until `releaseMessages` is called. Default: false. @internal */
   readonly holdsMessages?: boolean;
-  /** Lets peers refuse this node if it may be a copy. Default: none. @internal */
-  readonly configuredAddresses?: ConfiguredAddresses | null;
   /** Maximum size of an encoded message. Default: 64 MiB. */
   readonly frameBytesMax?: number;
 }
@@ -193,6 +199,8 @@ export class Transport {
   readonly #options: TransportOptions;
   /** The cluster id used in new handshakes. */
   clusterId: string;
+  policy: HandshakePolicy;
+  readonly records: PeerRecords = { recordOf: (node) => this.#recordOf(node) };
   readonly #frameBytesMax: number;
   readonly #queueBytesMax: number;
   readonly #peers = new Map<NodeId, Peer>();
@@ -219,11 +227,17 @@ export class Transport {
   constructor(options: TransportOptions) {
     this.#options = options;
     this.clusterId = options.clusterId ?? '';
+    this.policy = { admit: checkHandshake, onRefused: options.onRefused, onForeign: options.onForeign };
     this.#frameBytesMax = options.frameBytesMax ?? FRAME_BYTES_MAX_DEFAULT;
     this.#queueBytesMax = options.queueBytesMax ?? QUEUE_BYTES_MAX_DEFAULT;
     this.#relay = options.relays ? this.#createRelay() : null;
     this.#held = options.holdsMessages ? { messages: [], bytes: 0 } : null;
     this.setPeers(options.peers);
+  }
+
+  get own(): LocalNode {
+    const { node, cluster, history = EMPTY_HISTORY, archive } = this.#options;
+    return { node, names: { cluster, clusterId: this.clusterId }, history, archive };
   }
 
   /** Starts accepting peers at one more address. Port 0 picks a free port. Resolves to the bound address. */
@@ -419,7 +433,9 @@ export class Transport {
       node: this.#options.node,
       connected: () => [...this.#peers.values()].filter(canRelay).map(({ node }) => node),
       isMember: (node) => this.#peers.has(node) && !this.#removed.has(node),
-      handshakeContext: () => this.#handshakeContext(),
+      own: () => this.own,
+      admit: (peer) => this.policy.admit(this.own, peer, this.records),
+      knownPeers: this.#options.knownPeers ?? null,
       send: (next, packet) => this.#sendPacket(next, packet),
       onPayload: (from, payload) => {
         const received = this.#read(payload, from);
@@ -465,40 +481,42 @@ export class Transport {
     traffic.sentBytes += frame.length;
   }
 
-  #handshakeContext(): HandshakeContext {
+  #recordOf(node: NodeId): PeerRecord {
+    const peer = this.#peers.get(node);
     return {
-      node: this.#options.node,
-      peers: { has: (node) => !this.#options.peersOnly || this.#peers.has(node), removed: this.#removed },
-      names: { cluster: this.#options.cluster, clusterId: this.clusterId },
-      expected: null,
-      history: this.#options.history ?? EMPTY_HISTORY,
-      archive: this.#options.archive,
-      knownPeers: this.#options.knownPeers ?? null,
+      isPeer: peer !== undefined || !this.#options.peersOnly,
+      isRemoved: this.#removed.has(node),
+      endpoints: peer?.endpoints ?? [],
+      lastSeen: this.#options.knownPeers?.lastSeen(node) ?? null,
+      incarnation: peer?.incarnation ?? null,
+      isConnected: this.isConnected(node),
     };
   }
 
   #connectionOptions(dialled: NodeId | null, at?: Endpoint): ConstructorParameters<typeof Connection>[1] {
-    const { onClient, configuredAddresses: configured } = this.#options;
+    const { own, policy } = this;
+    const { onClient, knownPeers = null } = this.#options;
     const onOther = (connection: Connection, socket: Socket): void => {
       this.#accepted.delete(connection);
       onClient?.(socket);
     };
     return {
       ...(onClient === undefined || dialled !== null ? {} : { onClient: onOther }),
-      ...this.#handshakeContext(),
+      own,
+      admit: (peer) => policy.admit(own, peer, this.records),
+      knownPeers,
       dialled,
       checksCertificates: checksCertificates(this.#options.tls ?? null),
       hostsOf: (node) => this.#peers.get(node)?.endpoints.map(({ host }) => host) ?? [],
       onUnverified: (hello) => this.#callBack(hello),
       echo: this.#peers.get(dialled ?? '')?.echo ?? '',
-      ...(configured && at && !configured.all.includes(formatEndpoint(at)) && { unlistedCaller: configured.own }),
-      checkCaller: (hello) => this.#checkCaller(hello),
+      unlistedCaller: at && policy.unlistedCallerAt?.(at),
       isHeld: () => this.#held !== null,
       frameBytesMax: this.#frameBytesMax,
       onReady: (connection, node) => this.#onReady(connection, node),
-      onForeign: (peer, names) => at && this.#options.onForeign?.(peer, names, at),
+      onForeign: (peer, names) => at && policy.onForeign?.(peer, names, at),
       clientAddress: this.#options.door ?? '',
-      onRefused: (refusal) => this.#options.onRefused?.(refusal),
+      onRefused: (refusal) => policy.onRefused?.(refusal),
       onPayload: (node, payload) => this.#onPayload(node, payload),
       onPartialFrame: (node) => this.#relay?.routes.onLinkBusy(node),
       onClosed: (connection, reason) => this.#onClosed(connection, reason),
@@ -547,15 +565,6 @@ export class Transport {
     if (peer === undefined || peer.connection !== null) return;
     peer.echo = currentIncarnation(history).slice(0, ECHO_CHARACTERS_MAX);
     this.#dial(peer);
-  }
-
-  #checkCaller({ from, history, unlistedCaller: address }: Hello): string | null {
-    const peer = this.#peers.get(from);
-    if (address === undefined || peer === undefined) return null;
-    const { endpoints, incarnation, connection } = peer;
-    const known = { addresses: endpoints.map(formatEndpoint), incarnation, isConnected: connection !== null };
-    if (acceptsUnlistedCaller({ address, incarnation: currentIncarnation(history) }, known)) return null;
-    return describeUnlistedCaller(from, address, this.#options.node);
   }
 
   #onReady(connection: Connection, node: NodeId): void {

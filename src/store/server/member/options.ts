@@ -23,7 +23,7 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly cluster: ReadonlyMap<NodeId, Endpoint> | null;
   /**
    * For a member inside a service: the address of each instance. They are further addresses to dial, and take the place
-   * of `cluster` in the checks for copies (refuse-copy.ts).
+   * of `cluster` in the checks for copies (admit.ts).
    */
   readonly instances?: ReadonlyMap<string, Endpoint>;
   /** Set when joining: the id of the existing cluster, which must already have added this member. */

@@ -1,20 +1,37 @@
 /**
  * A model of the checks that keep a copied data directory out of its original's cluster.
  *
- * Members a, b and c run in production. The copy of a is a', and starts in staging. A node's `cluster` lists the three
- * addresses of the site at which it runs. A scenario lists events, each of which happens at most once, and running nodes
- * dial each other at any time. A run ends when a copy connects with an original.
+ * Members a, b and c run in production. The copy of a is a', and starts in staging. A node's `cluster`, if it has one,
+ * lists the three addresses of the site at which it runs. A scenario lists events, each of which happens at most once,
+ * and running nodes dial each other at any time. A run ends when a copy connects with an original.
  *
- * `continuesFrom` and `acceptsUnlistedCaller` are the real ones. The steps around them follow start-member.ts,
- * refuse-copy.ts and the handshake. Left out: relays, call-backs, members of 0.5, copies that are given a production
- * address, and the second for which a peer may not have saved what it has seen.
+ * The real `admit` makes every decision, from the options of a real start. The model supplies the network and the
+ * disks, and carries out the decisions as admission.ts and the host do. Left out: relays, call-backs, paused processes,
+ * members of 0.5, copies that are given a production address, and the second for which a peer may not have saved what it
+ * has seen.
  */
 import assert from 'node:assert/strict';
 import type { Model } from '../../../../exports/check.ts';
 import { clone } from '../../../../kernel/data/clone.ts';
-import { continuesFrom, type Incarnation, type LastSeen } from '../../../../runtimes/host/directory/incarnations.ts';
-import { acceptsUnlistedCaller } from '../../../../runtimes/host/net/unlisted-callers.ts';
+import { membershipOf } from '../../../../replication/membership.ts';
+import { FORMAT } from '../../../../runtimes/host/directory/format.ts';
+import type { Incarnation, LastSeen } from '../../../../runtimes/host/directory/incarnations.ts';
+import type { Endpoint } from '../../../../runtimes/host/net/endpoint.ts';
+import { type Greeting, type HandshakeDecision, type Hello, helloTo } from '../../../../runtimes/host/net/handshake.ts';
+import type { MemberOptions } from '../../member/options.ts';
+import {
+  admit,
+  type Decision,
+  type EarlierRefusals,
+  type Evidence,
+  NO_REFUSALS,
+  type Own,
+  type Presence,
+  type Remembered,
+  unlistedCallerAt,
+} from './admit.ts';
 
+const CLUSTER = { cluster: 'a,b,c', clusterId: 'c1' };
 const NAMES = ['a', 'b', 'c'] as const;
 /** In place of 64, so that two starts push an incarnation into the archive. */
 const INCARNATIONS_MAX = 2;
@@ -32,21 +49,33 @@ export type Event =
   /** In a `write`, the first node logs a batch and acknowledges it to the second. */
   | `${'write' | 'disconnect' | 'dial'} ${Id} ${Id}`;
 
-export type Safeguard =
-  | 'duplicate probe'
-  | 'duplicate file'
-  | 'check for lost data'
-  | 'lost-data file'
-  | 'incarnation archive'
-  | 'closing batch'
-  | 'confirmation of handshakes'
-  | 'check of unlisted callers';
+/** The options with which each command restarts a member, given its address and those of its site. */
+export const WAYS_TO_START = {
+  'serve --cluster': (_name, _at, cluster) => ({ cluster }),
+  'open()': (name, at, instances) => ({ cluster: new Map([[name, at]]), joins: CLUSTER.clusterId, instances }),
+  'serve --peer': (_name, at) => ({ listen: at, peerAddress: at }),
+  'serve --join': (name, at) => ({ cluster: new Map([[name, at]]), joins: CLUSTER.clusterId, peerAddress: at }),
+  'coterie etcd': (_name, at) => ({ announces: false, peerListeners: [{ at, tls: null }] }),
+} satisfies Record<string, (name: Name, at: Endpoint, site: Map<string, Endpoint>) => Partial<MemberOptions>>;
+
+export type WayToStart = keyof typeof WAYS_TO_START;
+
+/** What a mutant may replace: the decisions, and two things that the host does. */
+export interface Implementation {
+  readonly admit: typeof admit;
+  readonly logsClosingBatch: boolean;
+  readonly confirmsHandshakes: boolean;
+}
+
+const REAL: Implementation = { admit, logsClosingBatch: true, confirmsHandshakes: true };
 
 export interface Scenario {
   readonly events: readonly Event[];
   /** Default: the events happen in any order. */
   readonly isOrdered?: boolean;
-  readonly without?: Safeguard;
+  /** Default: `serve --cluster`. */
+  readonly way?: WayToStart;
+  readonly mutant?: Partial<Implementation>;
 }
 
 interface Directory {
@@ -54,7 +83,7 @@ interface Directory {
   walBatches: number;
   readonly lastSeen: Record<Name, LastSeen>;
   readonly addresses: Record<Name, Site>;
-  hasRefusalFile: boolean;
+  refusals: EarlierRefusals;
 }
 
 /** What has really happened to a node. Only properties read this. */
@@ -88,21 +117,22 @@ export interface State {
   readonly eventsLeft: Event[];
 }
 
-export function copiesModel({ events, isOrdered = false, without }: Scenario): Model<State, Event> {
+export function copiesModel(scenario: Scenario): Model<State, Event> {
+  const { events, isOrdered = false, way = 'serve --cluster', mutant } = scenario;
   return {
     initial: () => [{ nodes: NAMES.map(runningMember), eventsLeft: [...events] }],
     actions(state) {
       if (intrusions(state).length > 0) return [];
       const due = new Set(isOrdered ? state.eventsLeft.slice(0, 1) : state.eventsLeft);
       const dials = state.nodes.flatMap((node) =>
-        dialledBy(node, state).map((peer): Event => `dial ${node.id} ${peer.id}`),
+        dialledBy(node, state, way).map((peer): Event => `dial ${node.id} ${peer.id}`),
       );
       return [...due.values().filter((event) => isEnabled(event, state)), ...dials];
     },
     next(before, event) {
       const state = clone(before);
       if (state.eventsLeft.includes(event)) state.eventsLeft.splice(state.eventsLeft.indexOf(event), 1);
-      new Transition(state, without).apply(event);
+      new Transition(state, way, { ...REAL, ...mutant }).apply(event);
       return state;
     },
   };
@@ -117,11 +147,13 @@ export function intrusions(state: State): { readonly copy: Node; readonly member
 
 class Transition {
   readonly #state: State;
-  readonly #without: Safeguard | undefined;
+  readonly #way: WayToStart;
+  readonly #code: Implementation;
 
-  constructor(state: State, without: Safeguard | undefined) {
+  constructor(state: State, way: WayToStart, code: Implementation) {
     this.#state = state;
-    this.#without = without;
+    this.#way = way;
+    this.#code = code;
   }
 
   apply(event: Event): void {
@@ -147,7 +179,6 @@ class Transition {
 
   #start(node: Node, site: Site, isIsolated: boolean): void {
     const { id, name, directory, facts } = node;
-    if (directory.hasRefusalFile) return;
     const twin = this.#state.nodes.find((other) => other.name === name && other.site !== null);
     const reachesTwin = !isIsolated && twin?.site === directory.addresses[name];
     const running = reachesTwin ? 'running' : 'unreachable';
@@ -158,45 +189,99 @@ class Transition {
     });
     this.#outdateCopy(node);
     node.site = site;
-    if (isIsolated) return;
-    if (this.#has('duplicate probe') && reachesTwin) this.#refuse(node, 'duplicate file');
-    else this.#contact(node, dialledBy(node, this.#state));
+    if (this.#probeForOriginal(node, isIsolated))
+      this.#contact(node, isIsolated ? [] : dialledBy(node, this.#state, this.#way));
   }
 
-  /** A caller confirms its handshakes only if no peer has found that it lacks data. */
+  /** Returns whether the node may go on. It does not listen yet, so no probe finds the node itself. */
+  #probeForOriginal(node: Node, isIsolated: boolean): boolean {
+    const reachable = isIsolated ? [] : this.#state.nodes.filter((other) => other !== node);
+    const found = new Map<string, Presence>();
+    for (;;) {
+      const decision = this.#decide(node, { type: 'probes', found });
+      if (decision.type !== 'probe') return decision.type === 'proceed';
+      const runs = reachable.some(({ name, site }) => name === decision.node && site === decision.at.host);
+      found.set(decision.node, runs ? 'running' : 'absent');
+    }
+  }
+
+  /** A caller confirms its handshakes only if it is not refused. */
   #contact(caller: Node, peers: readonly Node[]): void {
     const answers = peers.map((peer) => this.#handshake(caller, peer));
-    const accepting = peers.filter((_, index) => answers[index] === 'accepted');
-    if (answers.includes('lostData')) {
-      if (!this.#has('confirmation of handshakes')) for (const peer of accepting) this.#hear(peer, caller);
-      return this.#refuse(caller, 'lost-data file');
-    }
+    const accepting = peers.filter((_, index) => answers[index]?.type === 'accept');
+    if (!this.#code.confirmsHandshakes) for (const peer of accepting) this.#hear(peer, caller);
+    const [refusal] = answers.flatMap((answer) => (answer.type === 'refuse' && answer.ownRefusal) || []);
+    if (refusal !== undefined)
+      return this.#refuse(caller, { [refusal.verdict]: { clusterId: CLUSTER.clusterId, by: refusal.by } });
+    const formats = new Map(accepting.map(({ name }) => [name, FORMAT]));
+    if (this.#decide(caller, { type: 'answers', accepting: formats }).type === 'stop') return;
     for (const peer of accepting) {
       this.#attach(caller, peer);
       this.#attach(peer, caller);
     }
   }
 
-  #handshake(caller: Node, receiver: Node): 'accepted' | 'retry' | 'lostData' {
-    assert(caller.site !== null && receiver.site !== null);
-    if (this.#lacksData(receiver, caller, 'itself')) return 'retry';
-    if (this.#lacksData(caller, receiver, 'peer')) return 'lostData';
-    if (this.#has('check of unlisted callers') && caller.site !== receiver.site) {
-      const known = {
-        addresses: [receiver.site, receiver.directory.addresses[caller.name]],
-        incarnation: receiver.met[caller.name],
-        isConnected: receiver.connections[caller.name] !== null,
-      };
-      if (!acceptsUnlistedCaller({ address: caller.site, incarnation: incarnationOf(caller) }, known)) return 'retry';
-    }
-    return this.#lacksData(caller, receiver, 'itself') ? 'lostData' : 'accepted';
+  /** Returns the caller's decision on the receiver's reply. */
+  #handshake(caller: Node, receiver: Node): HandshakeDecision {
+    const unlistedCaller = unlistedCallerAt(addressOf(receiver.name, receiver.site), this.#own(caller).options);
+    const hello = { ...this.#hello(caller, receiver), ...(unlistedCaller !== undefined && { unlistedCaller }) };
+    const decision = this.#receive(receiver, hello, null);
+    const reply: Greeting =
+      decision.type === 'refuse'
+        ? { ...CLUSTER, type: 'refused', reason: decision.reason, verdict: decision.verdict, clientAddress: '' }
+        : this.#hello(receiver, caller);
+    return this.#receive(caller, reply, receiver.name);
   }
 
-  #lacksData({ name, directory: { incarnations } }: Node, peer: Node, checkedBy: 'itself' | 'peer'): boolean {
-    const history = { starts: incarnations.length, incarnations: incarnations.slice(-INCARNATIONS_MAX) };
-    const archived = checkedBy === 'itself' && this.#has('incarnation archive') ? incarnations : [];
-    const archive = (start: number) => archived[start - 1] ?? null;
-    return this.#has('check for lost data') && !continuesFrom(history, peer.directory.lastSeen[name], archive);
+  #hello(from: Node, to: Node): Hello {
+    return helloTo(to.name, this.#own(from), from.directory.lastSeen[to.name]);
+  }
+
+  #receive(node: Node, greeting: Greeting, expected: Name | null): HandshakeDecision {
+    const handshake = { type: 'handshake', greeting, expected, needsProof: false } as const;
+    return this.#code.admit(this.#own(node), handshake, this.#remembered(node));
+  }
+
+  #decide(node: Node, evidence: Evidence): Decision {
+    const decision = this.#code.admit(this.#own(node), evidence, this.#remembered(node));
+    if (decision.type !== 'stop') return decision;
+    const duplicate = decision.code === 'duplicateMember' ? decision.record : null;
+    this.#refuse(node, duplicate === null ? {} : { duplicate });
+    return decision;
+  }
+
+  #own({ name, site, directory: { incarnations } }: Node): Own {
+    const listed = new Map(NAMES.map((each) => [each, addressOf(each, site)]));
+    const given = WAYS_TO_START[this.#way](name, addressOf(name, site), listed);
+    return {
+      node: name,
+      names: CLUSTER,
+      history: { starts: incarnations.length, incarnations: incarnations.slice(-INCARNATIONS_MAX) },
+      archive: (start) => incarnations[start - 1] ?? null,
+      options: { name, directory: name, cluster: null, ...given },
+      isNew: false,
+    };
+  }
+
+  #remembered(node: Node): Remembered {
+    const { addresses, refusals, lastSeen } = node.directory;
+    const stored = new Map(NAMES.map((name) => [name, { peer: addressOf(name, addresses[name]), client: '' }]));
+    return {
+      membership: membershipOf(NAMES, null, stored),
+      hasLoggedRemoval: false,
+      refusals,
+      recordOf: (peer) => {
+        const name = NAMES.find((each) => each === peer) ?? assert.fail(`${peer} is not a member`);
+        return {
+          isPeer: true,
+          isRemoved: false,
+          endpoints: sitesToDial(node, name, this.#way).map((site) => addressOf(name, site)),
+          lastSeen: lastSeen[name],
+          incarnation: node.met[name],
+          isConnected: node.connections[name] !== null,
+        };
+      },
+    };
   }
 
   #attach(node: Node, peer: Node): void {
@@ -227,12 +312,12 @@ class Transition {
   }
 
   #close(node: Node): void {
-    this.#log(node, this.#has('closing batch') ? 1 : 0, peersOf(node, this.#state));
+    this.#log(node, this.#code.logsClosingBatch ? 1 : 0, peersOf(node, this.#state));
     this.#stop(node);
   }
 
-  #refuse(node: Node, file: Safeguard): void {
-    node.directory.hasRefusalFile = this.#has(file);
+  #refuse(node: Node, refusal: Partial<EarlierRefusals>): void {
+    node.directory.refusals = { ...node.directory.refusals, ...refusal };
     node.facts.wasRefused = true;
     this.#stop(node);
   }
@@ -247,10 +332,6 @@ class Transition {
   #outdateCopy(original: Node): void {
     const copy = find(`${original.id}'`, this.#state);
     if (copy !== undefined) copy.facts.isOutdated = true;
-  }
-
-  #has(safeguard: Safeguard): boolean {
-    return safeguard !== this.#without;
   }
 }
 
@@ -271,11 +352,24 @@ function isEnabled(event: Event, state: State): boolean {
   return peer !== undefined && node.connections[peer.name] === peer.id;
 }
 
-/** A node dials the members that it is not connected with, at their configured and stored addresses. */
-function dialledBy({ name, site, connections, directory }: Node, { nodes }: State): Node[] {
-  if (site === null) return [];
-  const missing = nodes.filter((peer) => peer.name !== name && connections[peer.name] === null);
-  return missing.filter((peer) => peer.site === site || peer.site === directory.addresses[peer.name]);
+/** A node dials the members that it is not connected with. */
+function dialledBy(node: Node, { nodes }: State, way: WayToStart): Node[] {
+  if (node.site === null) return [];
+  const missing = nodes.filter(({ name }) => name !== node.name && node.connections[name] === null);
+  return missing.filter(({ name, site }) => sitesToDial(node, name, way).includes(site));
+}
+
+function sitesToDial({ site, directory }: Node, peer: Name, way: WayToStart): (Site | null)[] {
+  return listsCluster(way) ? [site, directory.addresses[peer]] : [directory.addresses[peer]];
+}
+
+export function listsCluster(way: WayToStart): boolean {
+  return way === 'serve --cluster' || way === 'open()';
+}
+
+function addressOf(name: Name, site: Site | null): Endpoint {
+  assert(site !== null, `${name} has no address while it is down`);
+  return { host: site, port: 1 + NAMES.indexOf(name) };
 }
 
 export function peersOf({ connections }: Node, { nodes }: State): Node[] {
@@ -305,7 +399,7 @@ function runningMember(name: Name): Node {
     walBatches: 0,
     lastSeen: byName((peer) => ({ starts: 1, incarnation: `${peer}1`, walBatches: 0 })),
     addresses: byName(() => 'production'),
-    hasRefusalFile: false,
+    refusals: NO_REFUSALS,
   };
   return {
     ...stoppedNode(name, name, directory),

@@ -3,16 +3,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { IS_WIDE } from '../../../../../test/seeds.ts';
 import { describeResult, explore, type Properties } from '../../../../exports/check.ts';
+import { admit } from './admit.ts';
 import {
   copiesModel,
   type Event,
+  type Implementation,
   intrusions,
   isCopy,
+  listsCluster,
   type Node,
   peersOf,
-  type Safeguard,
   type Scenario,
   type State,
+  WAYS_TO_START,
+  type WayToStart,
 } from './copies-model.fixture.ts';
 
 function joins(matches: (copy: Node, member: Node) => boolean) {
@@ -23,12 +27,18 @@ function never(happens: (state: State) => boolean) {
   return (state: State) => (happens(state) ? 'it has happened' : null);
 }
 
-const SAFETY = {
+const WAYS = Object.keys(WAYS_TO_START) as WayToStart[];
+
+const SAFETY_WITHOUT_A_LIST = {
   noCopyStartedBesideItsOriginal: never(joins(({ facts }) => facts.originalAtFirstStart === 'running')),
   noCopyAfterItsRefusal: never(joins(({ facts }) => facts.wasRefused)),
   noOutdatedCopyAtAWitness: never(joins(({ facts }, member) => facts.witnesses[member.name])),
-  noCopyUnlessItsOriginalLeft: never(joins((copy, { facts }) => !facts.sawLeave[copy.name])),
   noOriginalRefused: never(({ nodes }) => nodes.some((node) => !isCopy(node) && node.facts.wasRefused)),
+};
+
+const SAFETY = {
+  ...SAFETY_WITHOUT_A_LIST,
+  noCopyUnlessItsOriginalLeft: never(joins((copy, { facts }) => !facts.sawLeave[copy.name])),
 };
 
 function check(scenario: Scenario, properties: Properties<State, Event>) {
@@ -38,7 +48,8 @@ function check(scenario: Scenario, properties: Properties<State, Event>) {
 }
 
 function assertHolds(scenario: Scenario, { invariants, goals = {} }: Properties<State, Event>): number {
-  const { verdict, states, report } = check(scenario, { invariants: { ...SAFETY, ...invariants }, goals });
+  const safety = scenario.way === undefined || listsCluster(scenario.way) ? SAFETY : SAFETY_WITHOUT_A_LIST;
+  const { verdict, states, report } = check(scenario, { invariants: { ...safety, ...invariants }, goals });
   assert.equal(verdict, 'holds', report);
   return states;
 }
@@ -80,7 +91,58 @@ for (const [name, { events, wide }] of Object.entries(SCENARIOS)) {
   });
 }
 
-const MUTANTS: [Safeguard, keyof typeof SCENARIOS, keyof typeof SAFETY][] = [
+const FEW_EVENTS: Event[] = ['copy a', 'write a b', 'close a', 'kill a', 'start a', "start a'", "start a'"];
+
+for (const way of WAYS) {
+  test(`under ${way}, a copy does not evict an original that it can reach`, () => {
+    const all = IS_WIDE ? Object.values(SCENARIOS).map(({ events }) => events) : [FEW_EVENTS];
+    for (const events of all) assertHolds({ events, way }, { goals: { aCopyJoins: joins(() => true) } });
+  });
+}
+
+/** The fault of 0.6: only a member with a list of the cluster's addresses probed for its original. */
+function probeOnlyWithAList(own, peer, remembered) {
+  const { instances, cluster, joins } = own.options;
+  const hasList = instances !== undefined || (cluster !== null && joins === undefined);
+  return peer.type === 'probes' && !hasList ? { type: 'proceed' } : admit(own, peer, remembered);
+}
+
+test('if only members with a list of addresses probe, the checker finds a copy that evicts its running original', () => {
+  const invariants = { noCopyStartedBesideItsOriginal: SAFETY.noCopyStartedBesideItsOriginal };
+  const mutant = { admit: probeOnlyWithAList };
+  const faulty = WAYS.filter((way) => check({ events: FEW_EVENTS, way, mutant }, { invariants }).violations.length > 0);
+  assert.deepEqual(faulty, ['serve --peer', 'serve --join', 'coterie etcd']);
+});
+
+function forgetting(refusal: string) {
+  return (own, peer, remembered) =>
+    admit(own, peer, { ...remembered, refusals: { ...remembered.refusals, [refusal]: null } });
+}
+
+function withGreeting(peer, fields) {
+  return peer.type === 'handshake' ? { ...peer, greeting: { ...peer.greeting, ...fields } } : peer;
+}
+
+/** Most mutants hide one fact from the real `admit`. */
+const WITHOUT = {
+  'duplicate probe': { admit: (own, peer, remembered) => admit({ ...own, isNew: true }, peer, remembered) },
+  'duplicate file': { admit: forgetting('duplicate') },
+  'lost-data file': { admit: forgetting('lostData') },
+  'check for lost data': {
+    admit(own, peer, remembered) {
+      const recordOf = (node) => ({ ...remembered.recordOf(node), lastSeen: null });
+      return admit(own, withGreeting(peer, { lastSeen: null }), { ...remembered, recordOf });
+    },
+  },
+  'incarnation archive': { admit: (own, peer, remembered) => admit({ ...own, archive: undefined }, peer, remembered) },
+  'check of unlisted callers': {
+    admit: (own, peer, remembered) => admit(own, withGreeting(peer, { unlistedCaller: undefined }), remembered),
+  },
+  'closing batch': { logsClosingBatch: false },
+  'confirmation of handshakes': { confirmsHandshakes: false },
+} satisfies Record<string, Partial<Implementation>>;
+
+const MUTANTS: [keyof typeof WITHOUT, keyof typeof SCENARIOS, keyof typeof SAFETY][] = [
   ['duplicate probe', 'a copy that a supervisor restarts', 'noCopyStartedBesideItsOriginal'],
   ['duplicate file', 'a copy that a supervisor restarts', 'noCopyStartedBesideItsOriginal'],
   ['check for lost data', 'a copy that a supervisor restarts', 'noOutdatedCopyAtAWitness'],
@@ -94,7 +156,10 @@ const MUTANTS: [Safeguard, keyof typeof SCENARIOS, keyof typeof SAFETY][] = [
 for (const [without, scenario, invariant] of MUTANTS) {
   test(`without the ${without}, the checker finds a counterexample`, () => {
     const { events } = SCENARIOS[scenario];
-    const { violations, report } = check({ events, without }, { invariants: { [invariant]: SAFETY[invariant] } });
+    const { violations, report } = check(
+      { events, mutant: WITHOUT[without] },
+      { invariants: { [invariant]: SAFETY[invariant] } },
+    );
     assert.equal(violations[0]?.type, 'invariant', report);
   });
 }
@@ -112,6 +177,11 @@ for (const [name, events] of Object.entries(REMAINING)) {
     assertHolds({ events, isOrdered: true }, { goals: { aCopyJoins: joins(() => true) } });
   });
 }
+
+test('without a list of addresses, a copy that could not reach its running original evicts it', () => {
+  const events: Event[] = ['copy a', "startIsolated a'"];
+  assertHolds({ events, isOrdered: true, way: 'serve --peer' }, { goals: { aCopyJoins: joins(() => true) } });
+});
 
 const ALL = ['a', 'b', 'c'] as const;
 const forAll = (...types: ('close' | 'kill' | 'move' | 'start' | 'announce')[]) =>
@@ -151,6 +221,13 @@ const isComplete = (state: State) => state.eventsLeft.length === 0;
 for (const [name, events] of Object.entries(MOVES)) {
   test(`all running members stay connected when they move ${name}`, () => {
     assertHolds({ events, isOrdered: true }, { invariants: { connected: never(isSplit) }, goals: { isComplete } });
+  });
+}
+
+for (const way of WAYS) {
+  test(`under ${way}, members restart and then move, one at a time`, () => {
+    const events = [...forAll('kill', 'start'), ...forAll('close', 'move', 'announce')];
+    assertHolds({ events, isOrdered: true, way }, { invariants: { connected: never(isSplit) }, goals: { isComplete } });
   });
 }
 

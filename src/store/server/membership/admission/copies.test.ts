@@ -45,7 +45,61 @@ function refusalOf(start: (options: Partial<MemberOptions>) => Promise<HostedMem
   });
 }
 
+/** The options of the commands that give member c a peer address, but no list of the cluster. */
+const WITHOUT_A_LIST = {
+  'serve --peer': (at) => ({ cluster: null, listen: at, peerAddress: at }),
+  'serve --join': (at, joins) => ({ cluster: new Map([['c', at]]), joins, listen: at, peerAddress: at }),
+  'coterie etcd': (at) => ({ cluster: null, announces: false, peerListeners: [{ at, tls: null }] }),
+};
+
+/** Returns the error of a start. On a busy machine, the original may answer the probe too late, so this tries again. */
+function untilRefused(start: () => Promise<HostedMember>) {
+  const attempt = () =>
+    start().then(
+      (copy) => copy.close(),
+      (error) => (error.code === 'portInUse' ? undefined : error),
+    );
+  return until(attempt, () => 'the copy is not refused');
+}
+
 describe('copied directories', { concurrency: true }, () => {
+  for (const [command, optionsAt] of Object.entries(WITHOUT_A_LIST)) {
+    test(`under ${command}, a copy is refused beside its original and afterwards, and the original can move`, async (t) => {
+      const { root, cluster, clusterId, start } = await stoppedCluster(t);
+      const [elsewhere, next] = (await newAddresses()).values();
+      const copy = { directory: copyOf(root, 'c'), ...optionsAt(elsewhere, clusterId) };
+      const original = await start('c', optionsAt(cluster.get('c'), clusterId));
+      assert.match((await untilRefused(() => start('c', copy))).message, /is already running at/);
+      await original.close();
+      await start('a');
+      await assert.rejects(start('c', copy), DUPLICATE);
+      await write(await start('c', optionsAt(next, clusterId)));
+    });
+  }
+
+  test('a copy that is given no peer address is not advised to take another one', async (t) => {
+    const { root, start } = await stoppedCluster(t);
+    const directory = copyOf(root, 'c');
+    await start('c');
+    const { code, message } = await untilRefused(() => start('c', { directory, cluster: null }));
+    assert.equal(code, 'duplicateMember');
+    assert.doesNotMatch(message, /--peer/);
+  });
+
+  test("with a pod's options and TLS, a copy is refused, and a restart passes a silent stored address", async (t) => {
+    const { root, cluster, clusterId, start, listenAs } = await stoppedCluster(t);
+    const tls = await createTls(root);
+    const listen = (await newAddresses()).get('c');
+    const pod = { joins: clusterId, peerAddress: cluster.get('c'), listen, tls };
+    const directory = copyOf(root, 'c');
+    const original = await start('c', { tls });
+    assert.equal((await untilRefused(() => start('c', { ...pod, directory }))).code, 'duplicateMember');
+    await original.close();
+    await listenAs('c', () => {});
+    await start('a', { tls });
+    await write(await start('c', pod));
+  });
+
   test('an old copy stays refused through a restart loop, also once its only witness is down', async (t) => {
     const { root, start } = await stoppedCluster(t);
     const directory = copyOf(root, 'c');
@@ -132,15 +186,7 @@ describe('copied directories', { concurrency: true }, () => {
     const directory = copyOf(root, 'c');
     await start('c');
     const listen = (await newAddresses()).get('c');
-    // On a busy machine, the original may answer the probe too late.
-    const refusal = await until(
-      () =>
-        start('c', { directory, listen }).then(
-          (clone) => clone.close(),
-          (error) => error,
-        ),
-      () => 'the clone is not refused',
-    );
+    const refusal = await untilRefused(() => start('c', { directory, listen }));
     assert.equal(refusal.code, 'duplicateMember');
   });
 

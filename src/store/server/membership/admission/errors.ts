@@ -65,6 +65,11 @@ export class RemovedAsCorruptError extends Error {
   }
 }
 
+/** A refusal and the log report a removal without saying what it means for the data. This adds that. */
+export function explainRemoval(error: Error, core: CoreReplica, directory: string | null): Error {
+  return error instanceof RemovedError ? removalError(core, directory) : error;
+}
+
 /** Returns the error with which a removed member stops. It depends on whether the member's data may still be needed. */
 export function removalError(core: CoreReplica, directory: string | null): Error {
   const quarantined = quarantinedGroups(core.machine.corruptAlarms, core.learner.membership.cluster, core.node);
@@ -116,7 +121,8 @@ export class DuplicateMemberError extends Error {
   constructor(member: string, evidence: string, file: string | null) {
     super(
       `member "${member}" ${evidence}, so this data directory is a copy and must not be started. ` +
-        'To clone the store, restore a backup. To move the member, stop it, and then copy its directory to an empty one. ' +
+        "To read its keys, use 'coterie member salvage'. To clone the store, restore a backup. " +
+        'To move the member, stop it, and then copy its directory to an empty one. ' +
         `If the original has stopped for good and this copy is up to date, remove the file "${file}" and start again`,
     );
   }

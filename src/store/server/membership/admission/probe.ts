@@ -1,6 +1,4 @@
-import type { NodeId } from '../../../../kernel/address.ts';
 import { EMPTY_HISTORY } from '../../../../runtimes/host/directory/incarnations.ts';
-import type { Endpoint } from '../../../../runtimes/host/net/endpoint.ts';
 import { FrameReader, frameOf } from '../../../../runtimes/host/net/frame.ts';
 import {
   type ClusterNames,
@@ -12,20 +10,33 @@ import {
 } from '../../../../runtimes/host/net/handshake.ts';
 import type { Credentials } from '../../../../runtimes/host/tls/credentials.ts';
 import { dial } from '../../../../runtimes/host/tls/tls.ts';
+import { realEnvironment } from '../../real-environment.ts';
+import type { Presence, Probe } from './admit.ts';
 
-/** `silent` means that the port accepts a connection and sends nothing, as that of a paused process does. */
-export type Presence = 'running' | 'silent' | 'absent';
+const POLL_INTERVAL_MS = 200;
+
+/** Repeats a probe until it finds the member running, or `watchMs` have passed. */
+export async function probeMember(
+  probe: Probe,
+  names: ClusterNames,
+  credentials: Credentials | null,
+): Promise<Presence> {
+  const deadlineMs = realEnvironment.now() + probe.watchMs;
+  for (;;) {
+    const presence = await probeOnce(probe, names, credentials);
+    if (presence === 'running' || realEnvironment.now() >= deadlineMs) return presence;
+    await realEnvironment.sleep(POLL_INTERVAL_MS);
+  }
+}
 
 /**
  * Returns whether `node` of this cluster is running at an address. It sends a handshake from that node to itself, which
  * every receiver refuses and none records. The reason is matched because released versions send no error code.
  */
-export async function probeNode(
-  at: Endpoint,
-  node: NodeId,
+async function probeOnce(
+  { node, at, timeoutMs }: Probe,
   names: ClusterNames,
   credentials: Credentials | null,
-  timeoutMs: number,
 ): Promise<Presence> {
   const hello = { ...names, protocol: PROTOCOL, from: node, to: node, history: EMPTY_HISTORY, lastSeen: null };
   const socket = dial(at, credentials);

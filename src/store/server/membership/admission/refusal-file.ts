@@ -1,12 +1,12 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { NodeId } from '../../../../kernel/address.ts';
 import { list, record, type Schema, text } from '../../../../kernel/data/schema.ts';
 import { errorMessage } from '../../../../kernel/realms.ts';
 import { DirectoryError } from '../../../../runtimes/host/directory/directory.ts';
 import { isMissing, replaceDurably } from '../../../../runtimes/host/disk.ts';
 import type { Log } from '../../../../runtimes/host/log.ts';
 import type { MemberOptions } from '../../member/options.ts';
+import type { Duplicate, PeerRefusal } from './admit.ts';
 
 interface RefusalKind<Refusal> {
   readonly file: string;
@@ -15,18 +15,6 @@ interface RefusalKind<Refusal> {
   readonly meaning: string;
   /** Completes "Delete the file only if …". */
   readonly condition: string;
-}
-
-interface PeerRefusal {
-  readonly clusterId: string;
-  /** The peer that refused this member. */
-  readonly by: NodeId;
-}
-
-interface Duplicate {
-  readonly clusterId: string;
-  /** The addresses at which this directory was started while its original was running. */
-  readonly addresses: readonly string[];
 }
 
 const peerRefusalV8 = record<PeerRefusal>({ clusterId: ['clusterId', text], by: ['by', text] });
@@ -81,14 +69,13 @@ export class RefusalFile<Refusal extends { readonly clusterId: string }> {
   }
 
   /**
-   * Returns the refusal that is still in force, or null. Deletes a refusal that `isLifted` says has ended, or that dates
-   * from before the member founded a new cluster.
+   * Returns the stored refusal, or null. Deletes one that dates from before the member founded a new cluster.
    * @throws DirectoryError if the file is damaged
    */
-  async load(clusterId: string, isLifted: (refusal: Refusal) => boolean = () => false): Promise<Refusal | null> {
+  async load(clusterId: string): Promise<Refusal | null> {
     if (this.path === null) return null;
     const refusal = await this.#read(this.path);
-    if (refusal === null || (refusal.clusterId === clusterId && !isLifted(refusal))) return refusal;
+    if (refusal === null || refusal.clusterId === clusterId) return refusal;
     await this.delete();
     return null;
   }

@@ -1,0 +1,284 @@
+/**
+ * Decides whether a process may act as a member of its cluster.
+ *
+ * Paxos needs each name to stand for one process that has all the votes ever cast under that name. etcd checks the
+ * cluster id and the removed members, and leaves the rest to the operator. A member here also checks for lost data and
+ * for copies of a directory. However it was started, it takes these steps (admission.ts), and `admit` decides each:
+ *
+ *   1. `probes`: before it listens or dials, it looks for itself at the address that the membership stores.
+ *   2. `handshake`: it dials all peers. Both sides check the handshake, as they do every later or relayed one.
+ *   3. `answers`: when the peers have answered or timed out, it starts to vote, unless an earlier refusal still holds.
+ *
+ *   error             evidence                                                    remembered in
+ *   duplicateMember   the member already runs at its stored address               duplicate.json
+ *   lostData          a peer saw a start or a log batch that the directory lacks  lost-data.json
+ *   removed           a peer's membership, or its own, lists it as removed        removed.json
+ *   foreignCluster    a majority of its voters has another cluster id             -
+ *
+ * Any other refused handshake is retried. No probe can distinguish every copy from a move: copies.check.test.ts lists
+ * the cases that remain.
+ */
+import type { NodeId } from '../../../../kernel/address.ts';
+import { isMember, type Membership } from '../../../../replication/membership.ts';
+import { currentIncarnation } from '../../../../runtimes/host/directory/incarnations.ts';
+import { type Endpoint, formatEndpoint } from '../../../../runtimes/host/net/endpoint.ts';
+import {
+  type ClusterNames,
+  checkHandshake,
+  type Handshake,
+  type HandshakeDecision,
+  type Hello,
+  type LocalNode,
+  type PeerRecord,
+  type PeerRecords,
+  refuse,
+} from '../../../../runtimes/host/net/handshake.ts';
+import type { MemberOptions } from '../../member/options.ts';
+import { forgetsLostData } from './earlier-releases.ts';
+
+/** The member that decides. */
+export interface Own extends LocalNode {
+  readonly options: MemberOptions;
+  /** Whether this start has created the member's data. */
+  readonly isNew: boolean;
+}
+
+/** What the member knew before it got the evidence. */
+export interface Remembered extends PeerRecords {
+  readonly membership: Membership;
+  /** Whether its own log says that it was removed, and it no longer leads. */
+  readonly hasLoggedRemoval: boolean;
+  readonly refusals: EarlierRefusals;
+}
+
+export interface EarlierRefusals {
+  readonly duplicate: Duplicate | null;
+  readonly lostData: PeerRefusal | null;
+  readonly removed: PeerRefusal | null;
+}
+
+export interface PeerRefusal {
+  readonly clusterId: string;
+  /** The peer that refused this member. */
+  readonly by: NodeId;
+}
+
+export interface Duplicate {
+  readonly clusterId: string;
+  /** The addresses at which this directory was started while its original was running. */
+  readonly addresses: readonly string[];
+}
+
+/** Evidence about the member itself. */
+export type Evidence =
+  /** The results of the probes so far. */
+  | { readonly type: 'probes'; readonly found: ReadonlyMap<NodeId, Presence> }
+  /** The peers that have accepted this member, each with the newest format that it reads. */
+  | { readonly type: 'answers'; readonly accepting: ReadonlyMap<NodeId, number> }
+  /** The peers whose addresses have led to another cluster. */
+  | { readonly type: 'foreignPeers'; readonly found: readonly ForeignPeer[] };
+
+/** `silent` means that the port accepts a connection and sends nothing, as that of a paused process does. */
+export type Presence = 'running' | 'silent' | 'absent';
+
+export interface ForeignPeer {
+  readonly node: NodeId;
+  readonly names: ClusterNames;
+  readonly at: Endpoint;
+}
+
+export type Decision = { readonly type: 'proceed' } | Probe | Stop;
+
+/** Asks for more evidence: whether `node` runs at an address. */
+export interface Probe {
+  readonly type: 'probe';
+  readonly node: NodeId;
+  readonly at: Endpoint;
+  readonly timeoutMs: number;
+  /** How long to keep trying. */
+  readonly watchMs: number;
+}
+
+/** The member must stop with the error of this code. */
+export type Stop = { readonly type: 'stop' } /** `record` is null if the refusal is already stored. */ & (
+  | { readonly code: 'duplicateMember'; readonly reason: string; readonly record: Duplicate | null }
+  | { readonly code: 'lostData'; readonly by: NodeId }
+  | { readonly code: 'removed' }
+  | { readonly code: 'foreignCluster'; readonly peer: ForeignPeer }
+);
+
+export const NO_REFUSALS: EarlierRefusals = { duplicate: null, lostData: null, removed: null };
+const PROCEED: Decision = { type: 'proceed' };
+
+/** How long a member with a new address watches its old one, where the original of a copy may be restarting. */
+const OLD_ADDRESS_WATCH_MS = 3_000;
+const PROBE_MS_MAX = 2_000;
+/** A pod's name may still resolve to its previous IP address, where nothing answers. That delays every start. */
+const UNMOVED_SERVER_PROBE_MS_MAX = 1_000;
+
+/** A pure function: the caller gathers the evidence, and carries out the decision. */
+export function admit(own: Own, peer: Handshake, remembered: Remembered): HandshakeDecision;
+export function admit(own: Own, peer: Evidence, remembered: Remembered): Decision;
+export function admit(own: Own, peer: Handshake | Evidence, remembered: Remembered): HandshakeDecision | Decision {
+  switch (peer.type) {
+    case 'probes':
+      return onProbes(own, peer.found, remembered);
+    case 'handshake':
+      return onHandshake(own, peer, remembered);
+    case 'answers':
+      return onAnswers(peer.accepting, remembered);
+    case 'foreignPeers':
+      return onForeignPeers(own, peer.found, remembered);
+  }
+}
+
+/** A recent copy lacks no data, so its peers would take it for the restarted member, and then refuse the original. */
+function onProbes(own: Own, found: ReadonlyMap<NodeId, Presence>, remembered: Remembered): Decision {
+  const { node, options, names, isNew } = own;
+  const { membership, refusals } = remembered;
+  const stored = membership.addresses.get(node)?.peer ?? null;
+  if (isNew || stored === null) return PROCEED;
+  const address = formatEndpoint(advertisedAddress(options) ?? peerListenersOf(options)[0]?.at ?? stored);
+  const refusedAt = refusals.duplicate?.addresses ?? [];
+  if (isKnownCopy(refusedAt, address, listedAddresses(options) ?? [address], membership)) {
+    const reason = 'was running, or seemed paused, elsewhere at an earlier start';
+    return { type: 'stop', code: 'duplicateMember', reason, record: null };
+  }
+  const original = findOriginal(own, stored, found, membership);
+  if (original?.type !== 'found') return original ?? PROCEED;
+  const record = { clusterId: names.clusterId, addresses: [...refusedAt, address] };
+  return { type: 'stop', code: 'duplicateMember', reason: original.reason, record };
+}
+
+/** Returns why the member seems to run at its stored address, or the next probe to make. Null if it does not run there. */
+function findOriginal(
+  { node, options }: Own,
+  stored: Endpoint,
+  found: ReadonlyMap<NodeId, Presence>,
+  { addresses }: Membership,
+): { readonly type: 'found'; readonly reason: string } | Probe | null {
+  const address = formatEndpoint(stored);
+  // Two processes cannot listen at one address.
+  const listensThere = peerListenersOf(options).some(({ at }) => formatEndpoint(at) === address);
+  if (listensThere || addresses.size === 1) return null;
+  const hasMoved = formatEndpoint(advertisedAddress(options) ?? stored) !== address;
+  const timeoutMs = hasMoved || options.instances !== undefined ? PROBE_MS_MAX : UNMOVED_SERVER_PROBE_MS_MAX;
+  const presence = found.get(node);
+  if (presence === undefined)
+    return { type: 'probe', node, at: stored, timeoutMs, watchMs: hasMoved ? OLD_ADDRESS_WATCH_MS : 0 };
+  if (presence === 'running') return { type: 'found', reason: `is already running at ${address}` };
+
+  // A paused original is silent, but so is a proxy without a backend. So also require a member that runs outside the
+  // listed addresses.
+  const listed = listedAddresses(options);
+  if (presence === 'absent' || !hasMoved || listed === null) return null;
+  for (const [other, { peer: at }] of addresses) {
+    if (other === node || at === null || listed.includes(formatEndpoint(at))) continue;
+    if (!found.has(other)) return { type: 'probe', node: other, at, timeoutMs, watchMs: 0 };
+    const reason = `may be paused at ${address}, which accepts connections, and "${other}" is still running at its old address`;
+    if (found.get(other) === 'running') return { type: 'found', reason };
+  }
+  return null;
+}
+
+/**
+ * `checkHandshake` has the rules that a store shares with every program on a `Host`: both sides are the expected nodes
+ * of one cluster, the sender is a member, and each side still has the starts and log batches that the other has seen.
+ */
+function onHandshake(own: Own, handshake: Handshake, remembered: Remembered): HandshakeDecision {
+  const decision = checkHandshake(own, handshake, remembered);
+  if (decision.type !== 'accept' || handshake.expected !== null) return decision;
+  const { from, unlistedCaller } = decision.hello;
+  if (!mayBeCopy(decision.hello, remembered.recordOf(from))) return decision;
+  return refuse(
+    `node "${from}" at ${unlistedCaller} may be a copy: it and node "${own.node}" do not have each other's address in their ` +
+      `list of the cluster. If "${from}" has moved, restart "${own.node}" with the new address`,
+  );
+}
+
+/**
+ * Only the peer that refused the member can lift its refusal, by accepting the member again. Any other peer may itself
+ * be removed, or may never have seen the lost data.
+ */
+function onAnswers(accepting: ReadonlyMap<NodeId, number>, { refusals, hasLoggedRemoval }: Remembered): Decision {
+  const { removed, lostData } = refusals;
+  if (removed !== null && !accepting.has(removed.by)) return { type: 'stop', code: 'removed' };
+  if (lostData !== null) {
+    const format = accepting.get(lostData.by);
+    if (format === undefined || forgetsLostData(format)) return { type: 'stop', code: 'lostData', by: lostData.by };
+  }
+  return hasLoggedRemoval && accepting.size === 0 ? { type: 'stop', code: 'removed' } : PROCEED;
+}
+
+/**
+ * Clients are given all addresses in `--cluster`, and must not see two different stores there, so one side has to stop.
+ * This member stops if it has no cluster id yet, or if a majority of its voters belongs to another cluster.
+ */
+function onForeignPeers(own: Own, found: readonly ForeignPeer[], { membership }: Remembered): Decision {
+  // A peer without a cluster id is still starting. A later handshake will show which cluster it belongs to.
+  const foreign = found.filter(
+    (peer) => peer.names.clusterId !== '' && isMember(membership, peer.node) && isAtGivenAddress(peer, own.options),
+  );
+  const peer = foreign.at(-1);
+  if (peer === undefined) return PROCEED;
+  const foreignVoters = membership.voters.filter((voter) => foreign.some(({ node }) => node === voter));
+  const mustStop = own.names.clusterId === '' || 2 * foreignVoters.length > membership.voters.length;
+  return mustStop ? { type: 'stop', code: 'foreignCluster', peer } : PROCEED;
+}
+
+/** A container may get another address at each start, so a known copy is also refused among any new addresses. */
+function isKnownCopy(
+  refusedAt: readonly string[],
+  address: string,
+  listed: readonly string[],
+  { addresses }: Membership,
+): boolean {
+  const sharesAddress = addresses.values().some(({ peer }) => peer !== null && listed.includes(formatEndpoint(peer)));
+  return refusedAt.includes(address) || (refusedAt.length > 0 && !sharesAddress);
+}
+
+/**
+ * A copy in another environment dials the addresses stored in its data, and neither side's configuration lists the
+ * other. Such a caller is accepted only if the receiver knows it already, or has seen the member leave, as in a deploy
+ * that changes all addresses, one member at a time.
+ */
+function mayBeCopy({ unlistedCaller, history }: Hello, { endpoints, incarnation, isConnected }: PeerRecord): boolean {
+  if (unlistedCaller === undefined) return false;
+  const isKnown = endpoints.map(formatEndpoint).includes(unlistedCaller) || incarnation === currentIncarnation(history);
+  const hasLeft = incarnation !== null && !isConnected;
+  return !isKnown && !hasLeft;
+}
+
+/** A handshake at another address, such as one that a member update has set, says nothing about the given one. */
+function isAtGivenAddress({ node, at }: ForeignPeer, { cluster, instances }: MemberOptions): boolean {
+  const address = formatEndpoint(at);
+  if (formatEndpoint(cluster?.get(node) ?? at) !== address) return false;
+  return instances === undefined || Array.from(instances.values(), formatEndpoint).includes(address);
+}
+
+/** Returns the member's own address if its configuration lists the cluster without `at`, for `Hello.unlistedCaller`. */
+export function unlistedCallerAt(at: Endpoint, options: MemberOptions): string | undefined {
+  const own = advertisedAddress(options);
+  const listed = listedAddresses(options);
+  return own === null || listed === null || listed.includes(formatEndpoint(at)) ? undefined : formatEndpoint(own);
+}
+
+/**
+ * Returns the addresses in the `cluster` of `open()` or the `--cluster` of `serve`, or null for a member that has
+ * neither. etcd's `--initial-cluster` does not count, because it is not kept up to date.
+ */
+function listedAddresses({ instances, cluster, joins, announces }: MemberOptions): string[] | null {
+  const listed = instances ?? (joins === undefined && announces !== false ? cluster : null);
+  return listed === null ? null : Array.from(listed.values(), formatEndpoint);
+}
+
+/** Returns the peer address that the member is going to store in the membership, or null if it keeps the stored one. */
+function advertisedAddress({ name, peerAddress, cluster, listen, announces }: MemberOptions): Endpoint | null {
+  return announces === false ? null : (peerAddress ?? cluster?.get(name) ?? listen ?? null);
+}
+
+/** Returns where the member is configured to listen for peers. Without any such address, it listens at its stored one. */
+export function peerListenersOf(options: MemberOptions): NonNullable<MemberOptions['peerListeners']> {
+  const { name, cluster, peerListeners, listen = cluster?.get(name), tls = null } = options;
+  return peerListeners ?? (listen === undefined ? [] : [{ at: listen, tls }]);
+}
