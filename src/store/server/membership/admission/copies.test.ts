@@ -10,7 +10,7 @@ import { addIncarnations } from '../../../../runtimes/host/test-host.fixture.ts'
 import { Credentials } from '../../../../runtimes/host/tls/credentials.ts';
 import type { MemberOptions } from '../../member/options.ts';
 import type { HostedMember } from '../../member/start-member.ts';
-import { newAddresses, stoppedCluster, write } from './stopped-cluster.fixture.ts';
+import { newAddresses, PATIENT, stoppedCluster, write } from './stopped-cluster.fixture.ts';
 
 /** More than a handshake's history holds. */
 const RESTARTS = IS_WIDE ? 300 : 70;
@@ -223,6 +223,7 @@ describe('copied directories', { concurrency: true }, () => {
     assert.ok(!c.node.isConnected('a') && !c.node.isConnected('b'));
     await start('a');
     await write(c);
+    for (const member of [c, copy]) assert(await member.catchUp(PATIENT.timeoutMs));
     assert.equal(c.status().revision, copy.status().revision, 'each store has one write');
   });
 
