@@ -92,10 +92,7 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
     ]);
     const wanted = name || baseName(replaced?.name ?? '');
     const isListComplete = removed.length < REMOVED_MAX;
-    const node =
-      isListComplete || (name !== '' && !used.has(name))
-        ? firstUnusedName(wanted, used)
-        : newestName(wanted || 'm', used);
+    const node = isListComplete ? firstUnusedName(wanted, used) : newestName(wanted || 'm', used);
     const problem = checkNewName(wanted || node) ?? checkNewName(node);
     if (problem !== null) return new Failure(status.INVALID_ARGUMENT, `coterie: ${problem}`);
     const to = { ...addressesOf(peer, peerUrls, null), ...(hasSuccessors && instance !== '' && { instance }) };
@@ -166,7 +163,7 @@ function firstUnusedName(wanted: string, used: ReadonlySet<string>): string {
 
 /**
  * Returns `name` with a suffix above all those in `used`. Once the membership has dropped old removed members, a name
- * with a lower suffix may belong to one of them.
+ * with a lower suffix, or with none, may belong to one of them. Peers that knew that member would refuse the new one.
  */
 function newestName(name: string, used: ReadonlySet<string>): string {
   const suffixes = Array.from(used, (each) => Number(/\.(\d{1,9})$/.exec(each)?.[1] ?? 0));
