@@ -1,9 +1,8 @@
 /**
  * An instance of somebody's service, as a test runs it: opens its store, says so, and does what it is told.
  */
-import { open } from '../../src/exports/coterie.ts';
-
-const [directory = '', options = '{}'] = process.argv.slice(2);
+const [directory = '', options = '{}', library = '../../src/exports/coterie.ts'] = process.argv.slice(2);
+const { open } = await import(library);
 const store = await open(directory, JSON.parse(options));
 process.send?.('open');
 

@@ -388,7 +388,8 @@ function withRemedy(
     ...securityWords(given),
     ...given.words(['user', 'domain', 'leader-domain']),
   ]);
-  return new CommandFailure(`${error.message}. On this machine, run: ${programName()} ${typed}`, { cause: error });
+  const remedy = `If the cluster still has a quorum, replace only this member. On this machine, run: ${programName()} ${typed}`;
+  return new CommandFailure(`${error.message}. ${remedy}`, { cause: error });
 }
 
 /** Checks that the ports are free, before a data directory is created for a member that could not listen. */

@@ -153,8 +153,10 @@ export class Admission {
         return this.#stop(new DuplicateMemberError(node, stop.reason, duplicate.path), async () => {
           if (stop.record !== null) await duplicate.save(stop.record);
         });
-      case 'lostData':
-        return this.#stop(new LostDataError(node, stop.by, `it has lost data: ${LOST_DATA_REMEDY}`, '', lostData.path));
+      case 'lostData': {
+        const refusal = { by: stop.by, reason: `it has lost data: ${LOST_DATA_REMEDY}`, door: '' };
+        return this.#stop(new LostDataError(this.#member.core, refusal, lostData.path));
+      }
       case 'removed':
         return this.#stop(new RemovedError(node));
       case 'foreignCluster': {
@@ -164,10 +166,11 @@ export class Admission {
     }
   }
 
-  #onRefused({ verdict, by, reason, door }: Refusal): void {
+  #onRefused(refusal: Refusal): void {
+    const { verdict, by } = refusal;
     const { node, names } = this.#own;
     const { clusterId } = names;
-    const error = verdict === 'lostData' ? new LostDataError(node, by, reason, door) : new RemovedError(node);
+    const error = verdict === 'lostData' ? new LostDataError(this.#member.core, refusal) : new RemovedError(node);
     this.#stop(error, async () => {
       if (verdict === 'lostData' || clusterId !== '') await this.#files[verdict].save({ clusterId, by });
     });

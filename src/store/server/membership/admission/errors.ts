@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../../kernel/address.ts';
+import type { Refusal } from '../../../../runtimes/host/net/handshake.ts';
 import { shellLine } from '../../../../runtimes/host/shell/words.ts';
 import { quarantinedGroups } from '../../../sharding/core/corrupt-alarms.ts';
 import type { CoreReplica } from '../../../sharding/core/replica.ts';
@@ -11,19 +12,35 @@ export class LostDataError extends Error {
   readonly code = 'lostData';
   /** Client address of the peer, through which a replacement can join. Empty if the peer serves no clients. */
   readonly joinAddress: string;
-  /** For a refusal at an earlier start, the end of the message, which says how to lift it. Otherwise empty. */
+  /** The end of the message: how to lift a refusal of an earlier start, and what to do without a quorum. */
   readonly note: string;
 
   /** @param file  the file that remembers the refusal, if it happened at an earlier start */
-  constructor(member: NodeId, peer: NodeId, reason: string, joinAddress: string, file: string | null = null) {
-    const note =
+  constructor(core: CoreReplica, { by, reason, door }: Omit<Refusal, 'verdict'>, file: string | null = null) {
+    const earlier =
       file === null
         ? ''
-        : `. "${peer}" found the loss at an earlier start: if you have put the current data back since, remove the file "${file}"`;
-    super(`member "${member}" has stopped because peer "${peer}" refuses it: ${reason}${note}`);
+        : `. "${by}" found the loss at an earlier start: if you have put the current data back since, remove the file "${file}"`;
+    const note = `${earlier}. ${refusedMajorityAdvice(core)}`;
+    super(`member "${core.node}" has stopped because peer "${by}" refuses it: ${reason}${note}`);
     this.note = note;
-    this.joinAddress = joinAddress;
+    this.joinAddress = door;
   }
+}
+
+/** The steps of "Restore volume snapshots" in docs/operations/restore.md. */
+function refusedMajorityAdvice(core: CoreReplica): string {
+  const steps = isSharded(core)
+    ? "leave the refused members stopped, start the others, and run 'coterie recover'"
+    : "stop all members, run 'coterie member force-new-cluster DIR' on the directory with the newest data, and start that member";
+  return (
+    'Replacing a member needs a quorum. If a majority is refused, as after a restore of volume snapshots from ' +
+    `different moments, keep all directories, ${steps}. Then let the rest join on new, empty directories`
+  );
+}
+
+function isSharded({ machine }: CoreReplica): boolean {
+  return machine.state.map.groups.size > 0;
 }
 
 const JOIN_AGAIN = "To add this machine again, run 'coterie serve --join HOST:PORT' with a new data directory";
@@ -74,9 +91,8 @@ export function explainRemoval(error: Error, core: CoreReplica, directory: strin
 export function removalError(core: CoreReplica, directory: string | null): Error {
   const quarantined = quarantinedGroups(core.machine.corruptAlarms, core.learner.membership.cluster, core.node);
   if (quarantined.length > 0) return new RemovedAsCorruptError(core.node);
-  const isSharded = core.machine.state.map.groups.size > 0;
-  if (isSharded && wasDrained(core)) return new DrainedError(core.node);
-  if (!isSharded && core.learner.membership.removed.includes(core.node)) return new RemovedError(core.node);
+  if (isSharded(core) && wasDrained(core)) return new DrainedError(core.node);
+  if (!isSharded(core) && core.learner.membership.removed.includes(core.node)) return new RemovedError(core.node);
   return new RemovedAsLostError(core.node, directory);
 }
 
