@@ -126,6 +126,20 @@ test("root opens another user's store only with backup --from and copy", { skip 
   assert.match((await runRecorded(['copy', data, `${data}.copy`])).stdout, /copied 20 keys/);
 });
 
+test("the log segments that root's copy adds belong to the store's user", { skip }, async (t) => {
+  const source = await newStore(t);
+  const target = `${source}.copy`;
+  {
+    await using store = await open(source);
+    for (let at = 0; at < 4; at += 1) await store.put(`filler/${at}`, Buffer.alloc(1_000_000));
+  }
+  await (await open(target)).close();
+  execFileSync('chown', ['-R', String(OTHER_UID), target]);
+  assert.match((await runRecorded(['copy', source, target])).stdout, /copied 24 keys/);
+  assert.notDeepEqual(await readdir(join(target, 'wal')), ['0000000001.wal']);
+  assert.equal(execFileSync('find', [join(target, 'wal'), '-uid', '0'], { encoding: 'utf8' }), '');
+});
+
 test('backup --from works where sharing is refused', async (t) => {
   const data = await newStore(t);
   await writeFile(join(data, 'sockets'), '');

@@ -65,7 +65,11 @@ export const localDisk: Disk = {
   },
   lengthOf: async (path) => (await stat(path)).size,
   roomIn: async (directory) => spaceOf(await statfs(directory)).freeBytes,
-  create: (path) => openDurable(path, constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC),
+  create: async (path) => {
+    const file = await openDurable(path, constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC);
+    await copyOwner(dirname(path), path);
+    return file;
+  },
   open: (path) => openDurable(path, constants.O_RDWR),
   rename,
   remove: unlink,
