@@ -57,6 +57,13 @@ test('Extended JSON becomes plain JSON with all its digits', async () => {
   assert.match(stderr, /^coterie: warning: integers beyond 2\^53, such as 9007199254740993 in '13'.*\n$/);
 });
 
+test('a date is never stored as another day', async () => {
+  const dates = ['2023-02-29T00:00:00Z', '2024-04-31T00:00:00Z', '2024-02-29T23:30:00-01:00', '0001-01-01 00:00:00Z'];
+  const { stderr } = await cli(IMPORT, stdin(dates.map(($date) => JSON.stringify({ _id: { $date } })).join('\n')));
+  assert.deepEqual(await stored('keyText'), ['users/0001-01-01T00:00:00.000Z', 'users/2024-03-01T00:30:00.000Z']);
+  assert.match(stderr, /line 1 .*"\$date" must be.*\n.*line 2 /);
+});
+
 test('a key is a string or an integer, and may be nested', async () => {
   const ids = ['7.0E+06', '{"$numberLong":"9007199254740993"}', '{"$oid":"ab"}', '1.5', 'null', '""', '{"a":1}'];
   const input = stdin(ids.map((id) => `{"user":{"id":${id}}}\n`).join(''));
