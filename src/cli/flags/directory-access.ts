@@ -1,5 +1,6 @@
 /** Opens a data directory for a command. Client commands import this lazily, because it loads the storage engine. */
 import { dialPrivateSocket, findPrivateSocket } from '../../runtimes/host/directory/private-socket.ts';
+import { findOtherUser, requireStore } from '../../store/client/shared/directory-checks.ts';
 import { openForCommand } from '../../store/client/shared/open-shared.ts';
 import type { SharedBackend } from '../../store/client/shared/shared-backend.ts';
 import type { Arguments } from '../arguments.ts';
@@ -40,8 +41,13 @@ export async function openDirectory(
   }
 }
 
-/** Whether the directory has an owner that is not a command. */
+/**
+ * Whether the directory has an owner that is not a command.
+ * @throws DirectoryError if it has no store that this user may use
+ */
 export async function isSharedByProgram(directory: string): Promise<boolean> {
+  await findOtherUser(directory);
+  await requireStore(directory);
   const at = await findPrivateSocket(directory);
   if (at === null || at.isCommand) return false;
   const socket = await dialPrivateSocket(at);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { after, describe, test } from 'node:test';
 import { open } from '../../exports/coterie.ts';
 import { shellWord } from '../../runtimes/host/shell/words.ts';
@@ -101,6 +102,13 @@ describe('--data', () => {
     for (const directory of [empty, join(empty, 'missing')])
       assert.match((await runRecorded(['put', 'a', 'b', '--data', directory])).stderr, /no store found/);
     assert.deepEqual(await readdir(empty), []);
+  });
+
+  test('is checked before an import consumes its pipe', async () => {
+    const pipe = Readable.from([Buffer.from('{"key":"a","value":1}')]);
+    const words = ['collection', 'import', 'notes/', '--data', join(root, 'misspelled')];
+    assert.match((await runRecorded(words, { inputChunks: () => pipe })).stderr, /no store found/);
+    assert.equal(pipe.readableDidRead, false);
   });
 
   test('is not mixed up with the flags for a server', async () => {
