@@ -111,6 +111,11 @@ describe('--data', () => {
     assert.equal(pipe.readableDidRead, false);
   });
 
+  test('does not report success for a single renewal that Ctrl-C has prevented', async () => {
+    const { code, stderr } = await cli('lease keep-alive 1 --once --data DIR', { interrupted: async () => {} });
+    assert.deepEqual([code, stderr], [1, 'coterie: interrupted: the lease was not renewed\n']);
+  });
+
   test('is not mixed up with the flags for a server', async () => {
     for (const [line, expected] of [
       ['get a --data DIR --endpoints invalid', /cannot be combined with --endpoints/],

@@ -94,7 +94,8 @@ Example:
   async run(given, terminal) {
     const request = LeaseKeepAliveRequest.of({ id: parseLeaseId(given.at(0)) });
     const interrupted = new AbortController();
-    void terminal.interrupted().then(() => interrupted.abort());
+    const notRenewed = new CommandFailure('interrupted: the lease was not renewed');
+    void terminal.interrupted().then(() => interrupted.abort(notRenewed));
     const { signal } = interrupted;
     const renew = async (backend: Backend): Promise<void> => {
       while (!signal.aborted) {
@@ -109,7 +110,7 @@ Example:
     try {
       await withLeases(given, terminal, renew, { needsOwner: !given.has('once'), signal });
     } catch (error) {
-      if (!signal.aborted) throw error;
+      if (!signal.aborted || given.has('once')) throw error;
     }
     return EXIT.ok;
   },
