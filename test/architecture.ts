@@ -233,7 +233,7 @@ const inServer = (...paths: string[]): string[] => paths.map((path) => SERVER + 
 const ASSEMBLY = inServer('start.ts', 'etcd.ts', 'client-server.ts', 'shared-server.ts', 'request-reply.ts');
 /** The files that connect the console to a member. Its pages know only `Store`. */
 const CONSOLE_AT_MEMBER = ['src/store/client/console/member.ts', 'src/store/client/console/listener.ts'];
-const CLUSTER_INSTANCE = ['instance', 'readiness', 'advice'].map((name) => `src/store/client/embedded/${name}.ts`);
+const CLUSTER_INSTANCE = ['instance', 'join', 'advice'].map((name) => `src/store/client/embedded/${name}.ts`);
 const SERVER_ORDER = 'imports in the server run start → services → member → keyspace';
 
 const CLIENT = 'src/store/client/';
@@ -262,7 +262,7 @@ const IMPORT_RULES: readonly ImportRule[] = [
     reason: 'a transport handles bytes and connections only; anything else plugs in as a handler or an interceptor',
   },
   {
-    from: inServer('services/', 'member/', 'keyspace/', 'maintenance/', 'monitoring/'),
+    from: inServer('services/', 'member/', 'membership/', 'keyspace/', 'maintenance/', 'monitoring/'),
     to: inServer('transport/'),
     exceptTo: inServer('transport/call.ts', 'transport/http/site.ts', 'transport/native/link.ts'),
     reason: 'only the assembly may use a transport; other code sees the interfaces in call.ts, site.ts and link.ts',
@@ -279,7 +279,11 @@ const IMPORT_RULES: readonly ImportRule[] = [
     reason: "it changes V8's settings, which only the owner of the process may do",
   },
   { from: inServer('services/', 'monitoring/'), to: ASSEMBLY, reason: SERVER_ORDER },
-  { from: inServer('member/', 'maintenance/'), to: [...ASSEMBLY, ...inServer('services/')], reason: SERVER_ORDER },
+  {
+    from: inServer('member/', 'membership/', 'maintenance/'),
+    to: [...ASSEMBLY, ...inServer('services/')],
+    reason: SERVER_ORDER,
+  },
   { from: inServer('keyspace/'), to: [...ASSEMBLY, ...inServer('services/', 'member/')], reason: SERVER_ORDER },
   {
     from: ['src/'],
@@ -321,8 +325,9 @@ const IMPORT_RULES: readonly ImportRule[] = [
   {
     from: [...CLUSTER_INSTANCE, ...CONSOLE_AT_MEMBER],
     to: [SERVER],
-    exceptTo: inServer('index.ts', 'etcd.ts', 'security.ts'),
-    reason: "a cluster instance may import only the server's entry point, its client listener and its security checks",
+    exceptTo: inServer('index.ts', 'etcd.ts', 'security.ts', 'membership/'),
+    reason:
+      "a cluster instance may import only the server's entry point, client listener, security checks and membership",
   },
 ];
 

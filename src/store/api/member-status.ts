@@ -140,3 +140,8 @@ export interface MemberDescription {
 }
 
 export type Reachability = NonNullable<MemberDescription['reachability']>;
+
+/** Returns whether `nameOrId` is the member's name or its hexadecimal ID. */
+export function hasNameOrId({ name, id }: Pick<MemberDescription, 'name' | 'id'>, nameOrId: string | null): boolean {
+  return name === nameOrId || id.toString(16) === nameOrId;
+}

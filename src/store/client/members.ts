@@ -7,6 +7,7 @@ import {
   MemberListRequest,
   type MemberListResponse,
 } from '../api/cluster_pb.ts';
+import { hasNameOrId } from '../api/member-status.ts';
 import { checkNewName } from '../machine/member-checks.ts';
 import type { StoreStatus } from './backends/backend.ts';
 import { RejectedError, type RemoteBackend } from './backends/remote.ts';
@@ -17,9 +18,14 @@ export class Members implements AsyncDisposable {
   readonly #backend: RemoteBackend;
   readonly #scheme: string;
 
-  constructor(endpoints: readonly string[], options: ConnectOptions = {}) {
+  /** @param connect  replaces the real network in a simulation */
+  constructor(
+    endpoints: readonly string[],
+    options: ConnectOptions = {},
+    connect: typeof connectBackend = connectBackend,
+  ) {
     const credentials = credentialsFor(endpoints, options);
-    this.#backend = connectBackend(endpoints, options, credentials);
+    this.#backend = connect(endpoints, options, credentials);
     this.#scheme = credentials === null ? 'http' : 'https';
   }
 
@@ -88,9 +94,4 @@ export class Members implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.#backend.close();
   }
-}
-
-/** Returns whether `nameOrId` is the member's name or its hexadecimal ID. */
-export function hasNameOrId({ name, id }: Pick<Member, 'name' | 'id'>, nameOrId: string | null): boolean {
-  return name === nameOrId || id.toString(16) === nameOrId;
 }

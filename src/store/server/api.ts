@@ -65,6 +65,8 @@ export interface Member {
   readonly isReceivingState: boolean;
   /** True while a new cluster has no id yet, but enough of its members are connected to choose one. */
   readonly isFounding: boolean;
+  /** True until the `open()` of this member's instance has resolved. Always false for a server. */
+  readonly isOpening: boolean;
   /** How long an auth token stays valid after its last use at this member, or undefined for the default. */
   readonly tokenTtlMs?: number | undefined;
   /** Limits on the requests that this member accepts, or undefined for the defaults. */

@@ -7,10 +7,8 @@ export { watchParts } from './keyspace/watch-parts.ts';
 export { prepareLocation, saveBackupAt } from './maintenance/backup-directory.ts';
 export { BackupError, saveBackup, streamBackup } from './maintenance/backup-file.ts';
 export { verifyStream } from './maintenance/backup-stream.ts';
-export { handOver } from './member/handover.ts';
 export type { RunningMember } from './member/member.ts';
 export type { MemberOptions } from './member/options.ts';
-export { needsInstanceRecord, recordInstance } from './member/record-instance.ts';
 export { startMember } from './member/start-member.ts';
 export {
   LostDataError,

@@ -1,12 +1,13 @@
 /** Says what to do with an instance's data directory, when the cluster rejects it or still needs it. */
 import { LostDataError, RemovedAsCorruptError, RemovedAsLostError, salvageAdvice } from '../../server/index.ts';
-import { MemberError } from '../kv/errors.ts';
+import { QuarantinedError } from '../../server/membership/readiness.ts';
+import { MemberError, UnavailableError } from '../kv/errors.ts';
 
 function rejoinAdvice(directory: string): string {
   return `move "${directory}" aside and start again, with a "cluster" that lists a running member: this instance then rejoins and copies its data`;
 }
 
-export function describeDifferingData(directory: string): string {
+function describeDifferingData(directory: string): string {
   return (
     `the data in "${directory}" differs from that of the other instances. First save a copy of that directory, ` +
     `which may hold the only correct data. Then ${rejoinAdvice(directory)}`
@@ -26,6 +27,7 @@ export function describeUnfinishedHandover(directory: string): string {
  */
 export function withInstanceAdvice(error: Error, directory: string): Error {
   const remedy = rejoinAdvice(directory);
+  if (error instanceof QuarantinedError) return new UnavailableError(describeDifferingData(directory));
   if (error instanceof RemovedAsCorruptError) return new MemberError('removed', describeDifferingData(directory));
   if (error instanceof RemovedAsLostError) {
     const what = `the member in "${directory}" was replaced or removed while it was unreachable`;

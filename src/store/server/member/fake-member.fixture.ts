@@ -20,6 +20,7 @@ export class FakeMember implements Member {
   readonly name = 'fake';
   readonly isReceivingState = false;
   readonly isFounding = false;
+  isOpening = false;
   isInGroup = (): boolean => true;
   findLaggingGroup = async (): Promise<number | null> => null;
   readonly calls: { readonly request: StoreRequest; readonly options: CallOptions }[] = [];

@@ -32,14 +32,14 @@ import type { AdminHost } from '../maintenance/admin-host.ts';
 import type { DataDisk, DiskSpaceMonitor } from '../maintenance/disk-space.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
 import { Peers } from '../membership/admission/peers.ts';
+import { MembershipChanges } from '../membership/membership-changes.ts';
+import { type ChangeResult, MEMBERSHIP_CLIENT } from '../membership/membership-client.ts';
 import { planMemory } from '../memory/plan.ts';
 import type { MemberNode } from '../node.ts';
 import { LocalClientConnection } from './client-connection.ts';
 import { logCoreEvent, logGroupEvent, logTransferEvent } from './describe-event.ts';
 import { FirstCatchUp } from './first-catch-up.ts';
 import { waitForFounding } from './founding.ts';
-import { MembershipChanges } from './membership-changes.ts';
-import { type ChangeResult, MEMBERSHIP_CLIENT } from './membership-client.ts';
 import type { MemberObserver } from './observer.ts';
 import type { MemberOptions } from './options.ts';
 import { Replicas } from './replicas.ts';
@@ -110,6 +110,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly #clients = new Map<string, ClientListener>();
   readonly #observers: Partial<MemberObserver>[] = [];
   readonly #stopUpgrade: () => void;
+  isOpening: boolean;
   leaderLostAtMs: number = Number.NEGATIVE_INFINITY;
   #isAuthLoaded = false;
   /** Whether the next `trimmed` event starts a new file of the flight recording. */
@@ -129,6 +130,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.memoryBytes = options.memoryBytes ?? MEMORY_BYTES_DEFAULT;
     this.hasDefaultMemory = options.hasDefaultMemory ?? options.memoryBytes === undefined;
     this.onLog = options.onLog;
+    this.isOpening = options.isOpening ?? false;
     this.node = node;
     this.core = core;
     this.environment = environment;

@@ -4,8 +4,8 @@ import { membershipOf } from '../../../replication/membership.ts';
 import { FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { type ShardableNodeOptions, shardableNode } from '../../sharding/node.ts';
+import { MEMBERSHIP_CLIENT, MembershipClient } from '../membership/membership-client.ts';
 import { planMemory } from '../memory/plan.ts';
-import { MEMBERSHIP_CLIENT, MembershipClient } from './membership-client.ts';
 import type { MemberOptions } from './options.ts';
 
 /** @throws RangeError  if `cluster` does not include this member */

@@ -71,6 +71,8 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly recording?: { readonly directory: string; readonly bytesMax: number };
   /** Whether the member keeps the process alive until it stops. An open peer port always does. Default: true. */
   readonly keepProcess?: boolean;
+  /** Whether readiness probes fail until the caller clears the member's `isOpening`. Default: false. */
+  readonly isOpening?: boolean;
   readonly sideChannel?: SideChannel;
   /** Receives the client connections that arrive at the peer port. */
   readonly onClient?: (socket: Socket) => void;

@@ -97,13 +97,14 @@ export function createServices(
 }
 
 /**
- * The services of an instance that has no cluster yet. They report an empty member list. Other calls fail at once, so
- * that the client tries another endpoint.
+ * The services of an instance that has no cluster yet. They report an empty member list, and NOT_SERVING. Other calls
+ * fail at once, so that the client tries another endpoint.
  */
 export function createPlaceholderServices(environment: Environment): Services {
   const methods = new MethodTable();
   const registry = new ServiceRegistry(methods, () => false);
   registry.reject(authService.authenticate.path, refusalFailure(refuse('authOff')));
   registry.unary(clusterService.memberList, () => MemberListResponse.of());
-  return { methods, native: null, stop: () => undefined, drain: () => registry.inFlight.drain(environment) };
+  const health = new HealthService(registry, { hasLeader: false, isOpening: true, environment });
+  return { methods, native: null, stop: () => health.close(), drain: () => registry.inFlight.drain(environment) };
 }

@@ -13,7 +13,7 @@ import { status } from '../../api/status-codes.ts';
 import { checkAdvertised, checkNewName } from '../../machine/member-checks.ts';
 import { range } from '../../machine/requests.ts';
 import type { Member } from '../api.ts';
-import { isTimeout } from '../member/membership-client.ts';
+import { refusalCode } from '../membership/change-refusal.ts';
 import { Failure, UncertainFailure } from './failure.ts';
 import { memberHeader } from './header.ts';
 import { appearsAsLearner, runsAsEtcd, waitForPromotions } from './joining.ts';
@@ -68,7 +68,7 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
     const text = `etcdserver: ${REFUSAL_TEXTS[what.type]}`;
     // Clients match the promotion error by its exact text, so no reason is appended to it.
     const details = what.type === 'promote' ? text : `${text}: ${refused}`;
-    return new (isTimeout(refused) ? UncertainFailure : Failure)(status.FAILED_PRECONDITION, details);
+    return new (refusalCode(refused) === 'rejected' ? Failure : UncertainFailure)(status.FAILED_PRECONDITION, details);
   };
 
   registry.unary(clusterService.memberList, async ({ linearizable }, { signal }) => {

@@ -17,12 +17,14 @@ const SERVICES: ReadonlySet<string> = new Set([
   'grpc.health.v1.Health',
 ]);
 
+type ProbedMember = Pick<Member, 'hasLeader' | 'isOpening' | 'environment'>;
+
 /**
  * Serves the standard gRPC health protocol (`grpc.health.v1`). A member is SERVING while it knows a leader and is not
- * shutting down.
+ * opening or shutting down.
  */
 export class HealthService {
-  readonly #member: Member;
+  readonly #member: ProbedMember;
   /** One callback per open `Watch` call. Calling it makes that call check whether the serving status has changed. */
   readonly #watchers = new Set<() => void>();
   /** Stops the timer that polls the leader status. Null while there are no watchers, and so no timer. */
@@ -30,7 +32,7 @@ export class HealthService {
   #polledStatus: ServingStatus = 'unknown';
   #isClosing = false;
 
-  constructor(registry: ServiceRegistry, member: Member) {
+  constructor(registry: ServiceRegistry, member: ProbedMember) {
     this.#member = member;
     registry.unary(healthService.check, ({ service }) => {
       if (SERVICES.has(service)) return { status: this.#status() };
@@ -50,7 +52,7 @@ export class HealthService {
   }
 
   #status(): ServingStatus {
-    return !this.#isClosing && this.#member.hasLeader ? 'serving' : 'notServing';
+    return !this.#isClosing && !this.#member.isOpening && this.#member.hasLeader ? 'serving' : 'notServing';
   }
 
   async *#watch(service: string, signal: AbortSignalLike): AsyncGenerator<HealthResponse> {

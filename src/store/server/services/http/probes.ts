@@ -14,6 +14,8 @@ type Check = (member: Member | null) => Promise<string | null> | string | null;
 const READ_TIMEOUT_MS = 2_000;
 const NO_LEADER = 'etcdserver: no leader';
 const JSON_TYPE = { 'content-type': 'application/json' };
+/** etcd lacks these checks, so a response lists them only if they fail. */
+const OWN_CHECKS: ReadonlySet<string> = new Set(['revocation_list', 'open']);
 
 const PROBES = new Map<string, Readonly<Record<string, Check>>>([
   ['livez', { serializable_read: checkLiveness }],
@@ -29,6 +31,7 @@ const PROBES = new Map<string, Readonly<Record<string, Check>>>([
         return isLearner && !member?.isSharded ? 'not supported for learner' : null; // most nodes of a sharded store are learners in the core group
       },
       revocation_list: checkRevocationList,
+      open: checkOpen,
     },
   ],
 ]);
@@ -42,8 +45,7 @@ export async function probe(member: Member | null, { pathname, searchParams }: U
   if (checks.length === 0) return null;
   const wanted = checks.filter(([check]) => !searchParams.has('exclude', check));
   const found = await Promise.all(wanted.map(async ([check, run]) => ({ check, problem: await run(member) })));
-  // etcd lacks the check of the revocation list, so a healthy member's response omits it.
-  const shown = found.filter(({ check, problem }) => check !== 'revocation_list' || problem !== null);
+  const shown = found.filter(({ check, problem }) => !OWN_CHECKS.has(check) || problem !== null);
   const lines = shown.map(({ check, problem }) =>
     problem === null ? `[+]${check} ok\n` : `[-]${check} failed: ${problem}\n`,
   );
@@ -73,7 +75,7 @@ async function unhealthyReason(member: Member | null, query: URLSearchParams): P
   const problem = await (query.has('serializable', 'true') ? checkLiveness(member) : read(member, false));
   if (problem !== null) return problem === NO_LEADER ? 'RAFT NO LEADER' : `RANGE ERROR:${problem}`;
   if (query.has('serializable', 'true')) return '';
-  return checkRevocationList(member) ?? unwritableReason(member, query);
+  return checkOpen(member) ?? checkRevocationList(member) ?? unwritableReason(member, query);
 }
 
 export async function checkCaughtUp(member: Member | null): Promise<string | null> {
@@ -81,6 +83,11 @@ export async function checkCaughtUp(member: Member | null): Promise<string | nul
   if (problem !== null) return problem;
   const group = (await member?.findLaggingGroup()) ?? null;
   return group === null ? null : `the replica of group ${group} has not caught up since this member started`;
+}
+
+/** A deploy may stop the next host as soon as an instance is ready, which is safe only once its `open()` has resolved. */
+function checkOpen(member: Member | null): string | null {
+  return member === null || member.isOpening ? 'the instance is still opening' : null;
 }
 
 /** An expired list rejects every certificate of its authority. A restart would not help, so liveness ignores it. */

@@ -1,7 +1,8 @@
 import { isAddition, type Membership, type MembershipChange } from '../../../replication/membership.ts';
 import { storesUrls } from '../keyspace/cluster-format.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
-import { type ChangeResult, MEMBERSHIP_CLIENT, UNCONFIRMED_REMOVAL } from './membership-client.ts';
+import { UNCONFIRMED_REMOVAL } from './change-refusal.ts';
+import { type ChangeResult, MEMBERSHIP_CLIENT } from './membership-client.ts';
 
 /** Wraps `MembershipClient`, the message-driven process that submits membership changes, in promises. */
 export class MembershipChanges {

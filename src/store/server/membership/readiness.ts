@@ -1,38 +1,37 @@
 /** Decides when the `open` of an instance resolves, after which a rolling deploy may stop the next host. */
-import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
-import { UnavailableError } from '../../api/calls/errors.ts';
+import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { isQuarantinedMember } from '../../api/calls/member-warnings.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
-import { needsInstanceRecord, type RunningMember } from '../../server/index.ts';
-import { localClock } from '../kv/clock.ts';
-import { describeDifferingData } from './advice.ts';
-import type { Replacement } from './predecessors.ts';
+import type { RunningMember } from '../member/member.ts';
+import type { Identity } from './identity.ts';
+import type { InstanceSettings } from './instance-settings.ts';
+import { describeNoLeader } from './leader-status.ts';
+import { mayStop, viewFrom } from './may-stop.ts';
+import { needsInstanceRecord } from './record-instance.ts';
 import { WaitReporter } from './wait-reporter.ts';
 
 const POLL_INTERVAL_MS = 50;
 const CATCHING_UP = 'it is catching up with the other members';
 
-interface StartingInstance extends Replacement {
-  readonly name: string;
-  readonly directory: string;
-  readonly cluster: ReadonlyMap<string, Endpoint>;
-  readonly address: string;
-  /** The voters must number more than half of this. */
-  readonly instanceCount: number;
-  readonly onWaiting: (reason: string) => void;
-}
+type StartingInstance = InstanceSettings & Identity;
 
-/** @throws UnavailableError  if the member is quarantined or has stopped, and so will never be ready */
+/** The member's data differs from that of the others, so it will never be ready. */
+export class QuarantinedError extends Error {}
+
+/**
+ * @throws QuarantinedError
+ * @throws UnavailableError  if the member has stopped
+ */
 export async function waitUntilReady(member: RunningMember, instance: StartingInstance): Promise<void> {
-  const reporter = new WaitReporter(instance.onWaiting);
+  const reporter = new WaitReporter(member.environment, instance.onWaiting);
   for (;;) {
     const status = member.status();
-    if (isQuarantinedMember(status)) throw new UnavailableError(describeDifferingData(instance.directory));
+    if (isQuarantinedMember(status)) throw new QuarantinedError(`member ${member.name} is quarantined`);
     member.lifecycle.throwIfStopped();
     const reason = await findReasonToWait(member, status, instance);
     if (reason === null) return;
     reporter.report(reason);
-    await localClock.wait(POLL_INTERVAL_MS);
+    await member.environment.sleep(POLL_INTERVAL_MS);
   }
 }
 
@@ -41,25 +40,37 @@ async function findReasonToWait(
   status: MemberStatus,
   instance: StartingInstance,
 ): Promise<string | null> {
-  if (status.leader === null) return status.members.length === 0 ? CATCHING_UP : describeNoLeader(status, instance);
+  if (status.leader === null) return status.members.length === 0 ? CATCHING_UP : explainNoLeader(status, instance);
   if (!isRecorded(member, status, instance) || !(await hasJoined(member, status, instance))) return CATCHING_UP;
-  if (!instance.isSuccessor && !member.core.learner.membership.successors?.has(member.name)) return null;
-  // The deploy will now stop this member's predecessor, so the host that it stopped before must have been replaced.
+  const paired = member.core.learner.membership.successors?.get(member.name)?.predecessor;
+  const predecessor = paired ?? (instance.isSuccessor ? instance.replaces : null);
+  return predecessor === null ? null : findReasonToKeep(predecessor, member);
+}
+
+/**
+ * The deploy will now close or kill this member's predecessor, so the host that it stopped before must have been
+ * replaced. This member may not have noticed that stop yet, so the leader confirms the decision with a barrier.
+ */
+async function findReasonToKeep(predecessor: string, member: RunningMember): Promise<string | null> {
   if (!(await member.catchUp())) return CATCHING_UP;
+  const decision = mayStop(predecessor, viewFrom(member));
+  if (decision.type === 'wait' && decision.unfinished !== null) return decision.unfinished;
   return member.changeMembers({ type: 'barrier', node: member.name });
 }
 
-function describeNoLeader({ name, members }: MemberStatus, { cluster, address }: StartingInstance): string {
-  const reason = `there is no leader: a majority of ${members.map((each) => each.name).join(', ')} must be running`;
+function explainNoLeader(status: MemberStatus, { cluster, advertised }: StartingInstance): string {
+  const { name, members } = status;
+  const reason = describeNoLeader(status);
   const listed = Array.from(cluster.values(), formatEndpoint);
   const isUnlisted = members.some((each) => each.name !== name && !listed.includes(each.peerAddress));
   if (!isUnlisted) return reason;
-  return `${reason}. Members at addresses outside "cluster" may take this one for a copy, until their own "cluster" has ${address}`;
+  return `${reason}. Members at addresses outside "cluster" may take this one for a copy, until their own "cluster" has ${formatEndpoint(advertised)}`;
 }
 
 /** Whether the membership has this member's address and instance, and no longer has a member that this one replaces. */
 function isRecorded(member: RunningMember, { clusterId, members }: MemberStatus, instance: StartingInstance): boolean {
-  const here = members.filter(({ peerAddress }) => peerAddress === instance.address).map(({ name }) => name);
+  const address = formatEndpoint(instance.advertised);
+  const here = members.filter(({ peerAddress }) => peerAddress === address).map(({ name }) => name);
   // Any other member that is recorded here has moved, and may start much later.
   const ownsAddress = here.includes(member.name) && !here.some((other) => isBeingReplaced(other, member));
   const isReplacing = !instance.isSuccessor && members.some(({ name }) => name === instance.replaces);
@@ -76,7 +87,9 @@ async function hasJoined(
   if (member.isSharded) return areGroupsRepaired(member);
   if (member.core.learner.membership.successors?.has(member.name)) return true;
   const voters = members.filter(({ learner }) => !learner);
-  return voters.some(({ name }) => name === member.name) && 2 * voters.length > instance.instanceCount;
+  // A new cluster grows from its founder, and opens once most instances vote.
+  const isGrowing = instance.isNew && !instance.isSuccessor && 2 * voters.length <= instance.cluster.size;
+  return voters.some(({ name }) => name === member.name) && !isGrowing;
 }
 
 /** Whether the cluster is about to remove `other` in favour of this member. A sharded store first drains it. */

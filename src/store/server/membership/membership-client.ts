@@ -3,6 +3,7 @@ import { Process } from '../../../kernel/process.ts';
 import type { MembershipChange } from '../../../replication/membership.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { requestIdBase } from '../../../replication/request-ids.ts';
+import { NO_ANSWER, refusalCode } from './change-refusal.ts';
 
 /** Process name of the membership client. Peers send their replies to it, so it cannot change. */
 export const MEMBERSHIP_CLIENT = 'operator';
@@ -14,18 +15,6 @@ const RETRY_MS_MAX = 1_000;
  * retried without a timeout.
  */
 const ANNOUNCEMENT_ID = 0;
-/**
- * A refusal that contains this text is temporary, and the change is retried. The text is matched because leaders that
- * run already released versions send no error code.
- */
-const RETRYABLE = 'ask again';
-const NO_ANSWER = 'no leader answered in time';
-export const UNCONFIRMED_REMOVAL = 'was removed, but too few of the remaining members have confirmed it';
-
-/** Returns whether a change was given up after its timeout, so that it may have taken effect, or still may. */
-export function isTimeout(refusal: string): boolean {
-  return [RETRYABLE, NO_ANSWER, UNCONFIRMED_REMOVAL].some((text) => refusal.includes(text));
-}
 
 export interface ChangeRequest {
   readonly type: 'ask';
@@ -113,7 +102,8 @@ export class MembershipClient extends Process<Input, 'retry', never, ChangeResul
   private onReply(id: number, refused: string | null): void {
     const pending = this.pending.get(id);
     if (pending === undefined) return;
-    if (refused !== null && (id === ANNOUNCEMENT_ID || refused.includes(RETRYABLE))) pending.lastRefusal = refused;
+    if (refused !== null && (id === ANNOUNCEMENT_ID || refusalCode(refused) === 'retryable'))
+      pending.lastRefusal = refused;
     else this.finish({ id, refused, attempts: pending.attempts, isTimedOut: false });
   }
 

@@ -1,7 +1,7 @@
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import { backgroundDelay } from '../environment.ts';
 import { clusterFormat } from '../keyspace/cluster-format.ts';
-import type { RunningMember } from './member.ts';
+import type { RunningMember } from '../member/member.ts';
 
 const RETRY_MS = 200;
 

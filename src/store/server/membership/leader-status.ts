@@ -1,0 +1,18 @@
+import type { MemberStatus } from '../../api/member-status.ts';
+import type { JoinRuntime } from './cluster-client.ts';
+
+/** Fetches the status of the leader that `known` names. Throws if that member does not lead. */
+export async function leaderStatus(known: MemberStatus, runtime: JoinRuntime): Promise<MemberStatus> {
+  if (known.leader === known.name) return known;
+  const address = known.members.find(({ name }) => name === known.leader)?.clientAddress;
+  if (address) {
+    await using leader = runtime.connect([address]);
+    const status = await leader.status();
+    if (status.clusterId === known.clusterId && status.leader === status.name) return status;
+  }
+  throw new Error(describeNoLeader(known));
+}
+
+export function describeNoLeader({ members }: MemberStatus): string {
+  return `there is no leader: a majority of ${members.map(({ name }) => name).join(', ')} must be running`;
+}

@@ -1,0 +1,85 @@
+/** Decides which member an instance replaces or succeeds when it starts with an empty directory. */
+import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
+import type { MemberDescription, MemberStatus } from '../../api/member-status.ts';
+import type { JoinRuntime } from './cluster-client.ts';
+import { instanceOf } from './differences.ts';
+import { DETECTION_MS_MAX, prepareExtraVoter } from './earlier-releases/extra-voters.ts';
+import type { InstanceSettings } from './instance-settings.ts';
+import { leaderStatus } from './leader-status.ts';
+
+const POLL_INTERVAL_MS = 250;
+
+export interface Replacement {
+  /** This instance's member at another address, or null if it has none to replace. */
+  readonly replaces: string | null;
+  /** Whether that member keeps its vote for as long as it runs. */
+  readonly isSuccessor: boolean;
+}
+
+export const NO_REPLACEMENT: Replacement = { replaces: null, isSuccessor: false };
+
+/** The members that belong to the newcomer's instance. */
+interface OwnMembers {
+  /** The member at the newcomer's address, whose data is gone. */
+  readonly here: MemberDescription | undefined;
+  /** The members at other addresses that cannot be reached. */
+  readonly lost: readonly MemberDescription[];
+  /** The remaining members at other addresses. */
+  readonly running: readonly MemberDescription[];
+  /** The newest running member that can have a successor. */
+  readonly predecessor: MemberDescription | undefined;
+}
+
+/**
+ * Finds this instance's member at another address. The newcomer succeeds it if it answers, and replaces it if the
+ * leader cannot reach it. Removes the unreachable learners that interrupted replacements and rollbacks have left.
+ * @throws ExtraVoterError
+ * @throws any other error if the caller should try again
+ */
+export async function prepareReplacement(
+  instance: InstanceSettings,
+  through: readonly string[],
+  runtime: JoinRuntime,
+): Promise<Replacement & { readonly isExtraVoter?: true }> {
+  const { clock } = runtime;
+  await using client = runtime.connect(through);
+  for (const deadlineMs = clock.now() + DETECTION_MS_MAX; ; await clock.sleep(POLL_INTERVAL_MS)) {
+    const known = await client.status();
+    const { lost, running } = findOwnMembers(known, instance);
+    if (lost.length + running.length === 0) return NO_REPLACEMENT;
+    const status = await leaderStatus(known, runtime);
+    const own = findOwnMembers(status, instance);
+    const mayBeExtraVoter = own.running.length > 0 && own.predecessor === undefined;
+    if (mayBeExtraVoter && clock.now() < deadlineMs) continue;
+
+    for (const member of own.lost) if (!isFullMember(member, status)) await client.remove(member.id);
+    const replacement = chooseReplacement(own, status);
+    if (replacement !== null) return replacement;
+    await prepareExtraVoter(status, own, instance.cluster, client);
+    return { ...NO_REPLACEMENT, isExtraVoter: true };
+  }
+}
+
+function findOwnMembers({ members }: MemberStatus, { name, cluster, advertised }: InstanceSettings): OwnMembers {
+  const own = members.filter((member) => member.peerAddress !== '' && instanceOf(member, members, cluster) === name);
+  const isHere = ({ peerAddress }: MemberDescription): boolean => peerAddress === formatEndpoint(advertised);
+  const lost = own.filter((member) => !isHere(member) && member.reachability === 'unreachable');
+  const running = own.filter((member) => !isHere(member) && !lost.includes(member));
+  // Instances are recorded only from format 10, which has successors.
+  return { here: own.find(isHere), lost, running, predecessor: running.findLast(({ instance }) => instance === name) };
+}
+
+/** Returns null if the instance's member is running, and cannot have a successor. */
+function chooseReplacement({ here, lost, running, predecessor }: OwnMembers, status: MemberStatus): Replacement | null {
+  if (here !== undefined && running.some((member) => member.predecessor === here.name))
+    throw new Error(`member "${here.name}" has this address until its successor has replaced it`);
+  if (here !== undefined && !here.learner) return NO_REPLACEMENT; // `joinCluster` replaces that voter
+  if (predecessor !== undefined) return { replaces: predecessor.name, isSuccessor: true };
+  const replaces = lost.find((member) => isFullMember(member, status))?.name ?? null;
+  return replaces !== null || running.length === 0 ? { replaces, isSuccessor: false } : null;
+}
+
+/** In a sharded store, a learner of the core is a full member, unless it is a successor. */
+function isFullMember({ learner, predecessor }: MemberDescription, { groups }: MemberStatus): boolean {
+  return !learner || (groups !== undefined && predecessor === undefined);
+}
