@@ -5,6 +5,9 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { parseEndpoint } from '../../src/runtimes/host/net/endpoint.ts';
+import { join as joinCluster } from '../../src/store/client/embedded/join.ts';
+import { startMember } from '../../src/store/server/index.ts';
 import { IS_WIDE } from '../seeds.ts';
 import { hosts, newAddresses } from './hosts.ts';
 import { until } from './until.ts';
@@ -155,4 +158,23 @@ test('a single instance gets a new host, which knows the old one under a spare n
   await service.write('a-new', 'after');
   assert.deepEqual(await service.voters('a-new'), ['a.2']);
   assert.deepEqual(await service.keys('a-new'), ['after', 'before']);
+});
+
+test('a new host that stopped before it had any data resumes its join, unless it was removed', async (t) => {
+  const service = await hosts(t);
+  const [old, next] = [await newAddresses(), await newAddresses()];
+  await service.start(old, ...NAMES);
+  const [directory, peer] = [service.path('c-new'), parseEndpoint(next.c)];
+  const request = { through: [old.a], name: 'c', instance: 'c', replaces: 'c', isSuccessor: true, isReserved: false };
+  const { name, clusterId } = await joinCluster({ ...request, directory, peer, access: {}, onLost: assert.fail });
+  const interrupted = await startMember({ name, directory, joins: clusterId, cluster: new Map([[name, peer]]) });
+  await interrupted.close();
+
+  const cluster = { ...old, c: next.c };
+  await service.start(cluster, 'c-new');
+  await service.write('c-new', 'key');
+
+  await service.stop('c-new');
+  await runRecorded(['member', 'remove', name, '--endpoints', old.a]);
+  await assert.rejects(service.start(cluster, 'c-new'), { code: 'removed' });
 });

@@ -37,8 +37,8 @@ export class Members implements AsyncDisposable {
     return this.#backend.proxyFailure;
   }
 
-  list(): Promise<MemberListResponse> {
-    return this.#backend.request(clusterService.memberList, MemberListRequest.of(), true);
+  list(request: Partial<MemberListRequest> = {}): Promise<MemberListResponse> {
+    return this.#backend.request(clusterService.memberList, MemberListRequest.of(request), true);
   }
 
   status(): Promise<StoreStatus> {

@@ -35,8 +35,8 @@ export function clusterClient(members: Members): ClusterClient {
     get connectionFailure() {
       return members.tlsFailure ?? members.proxyFailure;
     },
-    list: async () => {
-      const list = await members.list();
+    list: async (request) => {
+      const list = await members.list(request);
       return { clusterId: list.clusterId ?? 0n, members: list.members.map(describeMember) };
     },
     status: () => members.status(),

@@ -5,6 +5,7 @@ import { isMember, isPrepareQuorum, type MembershipChange } from '../../../repli
 import type { PaxosMessage, ReplicaOutput } from '../../../replication/messages.ts';
 import { PULSE } from '../../../replication/node-heartbeat.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
+import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { withLeaseId } from '../../api/calls/pending-calls.ts';
 import type { StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../../api/kv_pb.ts';
@@ -228,6 +229,10 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   /** Ends the effect of `holdsPeers`. */
   connectPeers(): void {
     this.#peers.release();
+  }
+
+  addPeers(members: ReadonlyMap<NodeId, Endpoint>): void {
+    this.#peers.add(members);
   }
 
   subscribe(observer: Partial<MemberObserver>): void {

@@ -1,5 +1,5 @@
 /** What a machine needs in order to join a cluster. `client/embedded/` supplies real sockets, and a simulation its own. */
-import type { MemberAddRequest } from '../../api/cluster_pb.ts';
+import type { MemberAddRequest, MemberListRequest } from '../../api/cluster_pb.ts';
 import type { MemberDescription, MemberStatus } from '../../api/member-status.ts';
 import type { Environment } from '../environment.ts';
 
@@ -14,7 +14,7 @@ export interface MemberList {
 export interface ClusterClient extends AsyncDisposable {
   /** The last TLS or proxy error, or null. */
   readonly connectionFailure: string | null;
-  list(): Promise<MemberList>;
+  list(request?: Partial<MemberListRequest>): Promise<MemberList>;
   status(): Promise<MemberStatus>;
   /**
    * Adds a member, and returns the name that the cluster gave it.

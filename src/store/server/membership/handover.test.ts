@@ -4,17 +4,15 @@ import { test } from 'node:test';
 import { membershipOf } from '../../../replication/membership.ts';
 import { handOver } from './handover.ts';
 
-async function close({ predecessor = 'c', down = [] as string[], replicas = ['a', 'b', 'c'], hasLeader = true }) {
+async function close({ predecessor = 'c', down = [] as string[], replicas = ['a', 'b', 'c'], leader = 'a' }) {
   let nowMs = 0;
   const successors = new Map([['next', { predecessor, isTakingOver: true }]]);
   const membership = { ...membershipOf(['a', 'b', 'c']), learners: ['next'], successors };
   const map = { groups: new Map([[1, { replicas, move: null }]]) };
   const member = {
     name: 'c',
-    hasLeader,
-    leaderLostAtMs: 0,
     lifecycle: { isStopped: false },
-    core: { learner: { membership }, machine: { state: { map } } },
+    core: { election: { leader }, learner: { membership }, machine: { state: { map } } },
     environment: { now: () => nowMs, sleep: async (ms: number) => (nowMs += ms) },
     changeMembers: async () => (down.includes(predecessor) ? 'not responding' : null),
     // A silent host is noticed only after three seconds.
@@ -25,9 +23,8 @@ async function close({ predecessor = 'c', down = [] as string[], replicas = ['a'
   return { isSafe, seconds: Math.floor(nowMs / 1_000) };
 }
 
-test('a close waits briefly if the others have a quorum, or if there is no leader', async () => {
+test('a close waits briefly if the others have a quorum', async () => {
   assert.deepEqual(await close({}), { isSafe: true, seconds: 5 });
-  assert.equal((await close({ hasLeader: false })).seconds, 3);
 });
 
 test('a close does not wait for a successor that is down, or for a pair that runs', async () => {
@@ -36,6 +33,12 @@ test('a close does not wait for a successor that is down, or for a pair that run
 });
 
 test('a close waits for a minute while a quorum needs the member, and then reports that', async () => {
-  for (const cause of [{ down: ['b'] }, { replicas: ['a', 'c'] }, { predecessor: 'b', down: ['b'] }])
+  for (const cause of [
+    { down: ['b'] },
+    { down: ['a', 'b'], leader: null },
+    { down: ['next'], replicas: ['c'] },
+    { replicas: ['a', 'c'] },
+    { predecessor: 'b', down: ['b'] },
+  ])
     assert.deepEqual(await close(cause), { isSafe: false, seconds: 60 }, JSON.stringify(cause));
 });

@@ -10,6 +10,7 @@ import type { InstanceSettings } from './instance-settings.ts';
 import { OtherInstances, requireOneCluster, unreachableIn } from './other-instances.ts';
 import { waitUntilReady } from './readiness.ts';
 import { recordInstance } from './record-instance.ts';
+import { resumeJoin } from './resume-join.ts';
 
 export interface Instance extends InstanceSettings {
   /** Null if the instance's directory has no data. */
@@ -104,6 +105,7 @@ async function completeJoin(
   const moves = identity.isNew ? [] : describeMoves(member.status().members, cluster);
   for (const move of moves) onDifference(move);
 
+  void resumeJoin(member, others);
   await waitUntilReady(member, { ...instance, ...identity });
 
   // If two instances hold data from different clusters, the one that starts last detects it here.

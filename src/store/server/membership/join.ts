@@ -56,17 +56,22 @@ export async function joinCluster(
     const after = await pollMemberList(client, runtime, ({ clusterId }) => clusterId !== 0n);
     if (after === null)
       throw new JoinError(`the cluster at ${through.join(', ')} is still starting and has no id yet: try again`);
-    const peers = after.members.flatMap((member) => {
-      const endpoint = parseEndpoint(member.peerAddress);
-      return endpoint === null ? [] : [[member.name, endpoint] as const];
-    });
-    return { name, clusterId: after.clusterId.toString(16), cluster: new Map([...peers, [name, peer]]) };
+    return { name, clusterId: after.clusterId.toString(16), cluster: peerAddressesIn(after).set(name, peer) };
   } catch (error) {
     // If the directory already belongs to a member, ignore the failure. That member has its peers' addresses on disk,
     // so it can start even if the members in `through` are down.
     if (stored === null || stored.clusterId === '') throw error;
     return { name: stored.node, clusterId: stored.clusterId, cluster: new Map([[stored.node, peer]]) };
   }
+}
+
+export function peerAddressesIn({ members }: MemberList): Map<string, Endpoint> {
+  const addresses = new Map<string, Endpoint>();
+  for (const { name, peerAddress } of members) {
+    const endpoint = parseEndpoint(peerAddress);
+    if (endpoint !== null) addresses.set(name, endpoint);
+  }
+  return addresses;
 }
 
 /** Returns the member list once at least one member has advertised a peer address. */

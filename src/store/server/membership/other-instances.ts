@@ -1,7 +1,7 @@
 /** Asks the other instances of a service which cluster their data belongs to. */
 import { printable } from '../../../kernel/text/printable.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
-import type { ClusterClient, JoinRuntime } from './cluster-client.ts';
+import type { ClusterClient, JoinRuntime, MemberList } from './cluster-client.ts';
 import type { InstanceSettings } from './instance-settings.ts';
 
 /** Generous, because a busy instance may be slow to respond. An instance that is down refuses the connection at once. */
@@ -45,6 +45,16 @@ export class OtherInstances implements AsyncDisposable {
         return [name, id === 0n && list?.members.length !== 0 ? null : id];
       }),
     );
+  }
+
+  /** Returns a linearizable member list of this cluster, or null if no instance gives one. */
+  fetchCurrentMembers(clusterId: bigint): Promise<MemberList | null> {
+    const lists = Array.from(this.#clients.values(), async (client) => {
+      const list = await client.list({ linearizable: true });
+      if (list.clusterId === 0n || list.clusterId !== clusterId) throw new Error('the instance is not in this cluster');
+      return list;
+    });
+    return Promise.any(lists).catch(() => null);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

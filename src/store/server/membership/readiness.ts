@@ -3,6 +3,7 @@ import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { isQuarantinedMember } from '../../api/calls/member-warnings.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import type { RunningMember } from '../member/member.ts';
+import { instanceOf } from './differences.ts';
 import type { Identity } from './identity.ts';
 import type { InstanceSettings } from './instance-settings.ts';
 import { describeNoLeader } from './leader-status.ts';
@@ -41,7 +42,8 @@ async function findReasonToWait(
   instance: StartingInstance,
 ): Promise<string | null> {
   if (status.leader === null) return status.members.length === 0 ? CATCHING_UP : explainNoLeader(status, instance);
-  if (!isRecorded(member, status, instance) || !(await hasJoined(member, status, instance))) return CATCHING_UP;
+  if (!isRecorded(member, status, instance) || isReplacing(member, status, instance)) return CATCHING_UP;
+  if (!(await hasJoined(member, status, instance))) return CATCHING_UP;
   const paired = member.core.learner.membership.successors?.get(member.name)?.predecessor;
   const predecessor = paired ?? (instance.isSuccessor ? instance.replaces : null);
   return predecessor === null ? null : findReasonToKeep(predecessor, member);
@@ -67,14 +69,27 @@ function explainNoLeader(status: MemberStatus, { cluster, advertised }: Starting
   return `${reason}. Members at addresses outside "cluster" may take this one for a copy, until their own "cluster" has ${formatEndpoint(advertised)}`;
 }
 
-/** Whether the membership has this member's address and instance, and no longer has a member that this one replaces. */
+/** Whether the membership has this member's address and instance. */
 function isRecorded(member: RunningMember, { clusterId, members }: MemberStatus, instance: StartingInstance): boolean {
   const address = formatEndpoint(instance.advertised);
-  const here = members.filter(({ peerAddress }) => peerAddress === address).map(({ name }) => name);
-  // Any other member that is recorded here has moved, and may start much later.
-  const ownsAddress = here.includes(member.name) && !here.some((other) => isBeingReplaced(other, member));
-  const isReplacing = !instance.isSuccessor && members.some(({ name }) => name === instance.replaces);
-  return clusterId !== 0n && ownsAddress && !isReplacing && !needsInstanceRecord(member, instance.name);
+  const hasAddress = members.some(({ name, peerAddress }) => name === member.name && peerAddress === address);
+  return clusterId !== 0n && hasAddress && !needsInstanceRecord(member, instance.name);
+}
+
+/**
+ * Whether the membership still has a stopped member that this one replaces. After a restart, only the replicated state
+ * shows which member that is. A sharded store records just that it is draining.
+ */
+function isReplacing({ name, core }: RunningMember, { members }: MemberStatus, instance: StartingInstance): boolean {
+  const { joining, successors } = core.learner.membership;
+  const replaced = instance.isSuccessor ? null : instance.replaces;
+  const others = members.filter((other) => other.name !== name && other.name !== successors?.get(name)?.predecessor);
+  return others.some((other) => {
+    if (other.name === replaced || other.name === joining.get(name)) return true;
+    const isHere = other.peerAddress === formatEndpoint(instance.advertised);
+    const isOwn = isHere || instanceOf(other, members, instance.cluster) === instance.name;
+    return isOwn && core.machine.state.map.draining.includes(other.name);
+  });
 }
 
 async function hasJoined(
@@ -90,12 +105,6 @@ async function hasJoined(
   // A new cluster grows from its founder, and opens once most instances vote.
   const isGrowing = instance.isNew && !instance.isSuccessor && 2 * voters.length <= instance.cluster.size;
   return voters.some(({ name }) => name === member.name) && !isGrowing;
-}
-
-/** Whether the cluster is about to remove `other` in favour of this member. A sharded store first drains it. */
-function isBeingReplaced(other: string, { name, core }: RunningMember): boolean {
-  if (other === name) return false;
-  return core.learner.membership.joining.get(name) === other || core.machine.state.map.draining.includes(other);
 }
 
 /** Whether every Paxos group of a sharded store has replaced its replicas on removed members. */

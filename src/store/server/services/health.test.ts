@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { type ClientReadableStream, status } from '@grpc/grpc-js';
 import { HealthRequest, type HealthResponse, healthService, type ServingStatus } from '../../api/health_pb.ts';
-import { type EtcdServer, serveEtcd } from '../etcd.ts';
+import { type EtcdServer, serveEtcd, servePlaceholder } from '../etcd.ts';
 import { FakeMember } from '../member/fake-member.fixture.ts';
 import { TestClient } from '../transport/grpc/test-client.fixture.ts';
 
@@ -23,6 +23,16 @@ function watch(client: TestClient, service: string): ClientReadableStream<Health
   const body = Buffer.from(request.encode({ service }));
   return client.grpc.makeServerStreamRequest(path, (bytes: Buffer) => bytes, response.decode, body);
 }
+
+test('an instance does not serve until it has opened, with or without a member', async (t) => {
+  const { member, client } = await start(t);
+  member.isOpening = true;
+  const placeholder = await servePlaceholder({ host: '127.0.0.1', port: 0 });
+  t.after(() => placeholder.close());
+  using early = new TestClient(placeholder.address);
+  for (const each of [early, client])
+    assert.deepEqual(await each.call(healthService.check, HealthRequest.of()), { status: 'notServing' });
+});
 
 test('a member serves while it knows a leader', async (t) => {
   const { member, client } = await start(t);

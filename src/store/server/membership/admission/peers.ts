@@ -43,6 +43,12 @@ export class Peers {
     this.sync();
   }
 
+  /** Adds members that this member's own copy of the membership may lack. */
+  add(members: ReadonlyMap<NodeId, Endpoint>): void {
+    for (const [name, at] of members) if (!this.#addresses.has(name)) this.#addresses.set(name, [at]);
+    this.sync();
+  }
+
   disconnect(lost: readonly NodeId[]): void {
     for (const name of lost) this.#lost.add(name);
     this.sync();

@@ -30,6 +30,15 @@ test("a member that is well answers probes in etcd's words", async () => {
   assert.equal((await fetch(`http://${listener.address}/health`, { method: 'POST' })).status, 405);
 });
 
+test('an instance is alive, and neither ready nor healthy, until it has opened', async () => {
+  member.isOpening = true;
+  assert.match(await get('/readyz?exclude=non_learner'), /^503 .*\[-\]open failed: the instance is still opening\n/s);
+  assert.equal(await get('/health'), '503 {"health":"false","reason":"the instance is still opening"}');
+  for (const path of ['/livez', '/health?serializable=true']) assert.match(await get(path), /^200/);
+  member.isOpening = false;
+  assert.doesNotMatch(await get('/readyz?verbose'), /open|503/);
+});
+
 test('without a leader a member is alive and not ready, and a full one is ready and not healthy', async () => {
   member.standing = { leader: null };
   assert.equal(await get('/livez'), '200 ok\n');

@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { membershipOf } from '../../../replication/membership.ts';
+import { withPairs } from '../../../replication/succession.ts';
+import { mayStop } from './may-stop.ts';
+
+/** Each member in `paired` has a successor, whose name is its own in upper case. */
+function decide(node: string, { voters = 'abc', paired = '', silent = '', groups = [], leader = 'b' }) {
+  const learners = [...paired.toUpperCase()];
+  const pairs = learners.map((successor) => ({ successor, predecessor: successor.toLowerCase(), isTakingOver: false }));
+  const membership = withPairs({ ...membershipOf([...voters]), learners }, pairs);
+  const reachabilityOf = (other: string) => (silent.includes(other) ? 'unreachable' : 'reachable');
+  return mayStop(node, { membership, groups, leader, reachabilityOf });
+}
+
+test('without a deploy, every member may stop, even the last', () => {
+  assert.equal(decide('a', { silent: 'bc' }).type, 'stop');
+});
+
+test('a predecessor asks for a handover, and is needed if too many others are paired', () => {
+  const request = { type: 'handOver', node: 'A' };
+  assert.partialDeepStrictEqual(decide('a', { paired: 'a' }), { isNeeded: false, request });
+  assert.partialDeepStrictEqual(decide('a', { paired: 'ab' }), { isNeeded: true, request });
+  assert.partialDeepStrictEqual(decide('a', { paired: 'ab', voters: 'abcde' }), { isNeeded: false, request });
+});
+
+test('a silent successor lets its predecessor stop only if no quorum needs it', () => {
+  assert.equal(decide('a', { paired: 'a', silent: 'A' }).type, 'stop');
+  for (const view of [
+    { paired: 'abc', silent: 'ABC' },
+    { paired: 'a', silent: 'Ab' },
+    { paired: 'a', silent: 'A', voters: 'a' },
+  ])
+    assert.partialDeepStrictEqual(decide('a', view), { isNeeded: true, request: null });
+});
+
+test('a member without a successor needs a barrier, and a successor may be rolled back', () => {
+  assert.equal(decide('c', { paired: 'a' }).request.type, 'barrier');
+  assert.equal(decide('A', { paired: 'abc' }).type, 'stop');
+});
+
+test('a shard needs a replica that it is moving away from', () => {
+  const groups = [{ replicas: [...'adeA'], move: { from: [...'ade'], to: [...'Ade'] } }];
+  assert.equal(decide('a', { paired: 'a', groups }).isNeeded, false);
+  assert.equal(decide('a', { paired: 'a', groups, silent: 'd' }).isNeeded, true);
+});
+
+test('a silent predecessor is an unfinished handover', () => {
+  assert.equal(decide('b', { paired: 'ab' }).unfinished, null);
+  assert.match(decide('b', { paired: 'ab', silent: 'a' }).unfinished, /a is not responding/);
+});
+
+test('a removed member may stop unless it still leads', () => {
+  assert.equal(decide('d', {}).type, 'stop');
+  assert.equal(decide('d', { leader: 'd' }).type, 'wait');
+});
