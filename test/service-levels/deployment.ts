@@ -3,7 +3,6 @@
  * bandwidths are scaled down unless `isFullSize`, and times are not.
  */
 import assert from 'node:assert/strict';
-import { setImmediate } from 'node:timers/promises';
 import { type Address, address, type NodeId, nodeOf } from '../../src/kernel/address.ts';
 import type { Message } from '../../src/kernel/process.ts';
 import { Simulation } from '../../src/runtimes/sim/simulation.ts';
@@ -21,6 +20,7 @@ import { SimulatedEndpoint } from '../../src/store/simulated/grpc-transport.ts';
 import { Incarnation } from '../../src/store/simulated/incarnation.ts';
 import { HostingMachine, hostingNode, IO } from '../../src/store/simulated/machine.ts';
 import { clientAddress, simulatedMember } from '../../src/store/simulated/member.ts';
+import { VirtualTime } from '../simulation/virtual-time.ts';
 import { Meter } from './meter.ts';
 
 export const TOPOLOGIES = ['single group', 'sharded'] as const;
@@ -66,13 +66,13 @@ export class Deployment {
   readonly topology: Topology;
   readonly simulation: Simulation;
   readonly meter = new Meter(NAMES, (at) => this.simulation.process(at));
+  readonly #time: VirtualTime;
   readonly #options: DeploymentOptions;
   readonly #running = new Map<NodeId, { member: RunningMember; incarnation: Incarnation }>();
   readonly #unusedNames = NAMES.slice(FOUNDERS.length);
   /** Null until `startHashChecks`. */
   #checks: ConsistencyCheck[] | null = null;
   #instanceCount = 0;
-  #isWoken = false;
 
   /** Starts a store of three members, and advances virtual time until `body` has ended. */
   static async run<R>(
@@ -83,17 +83,7 @@ export class Deployment {
   ): Promise<R> {
     const deployment = new Deployment(topology, seed, options);
     const result = deployment.#start().then(() => body(deployment));
-    let isOver = false;
-    void Promise.allSettled([result]).then(() => {
-      isOver = true;
-    });
-    while (!isOver) {
-      deployment.#isWoken = false;
-      const end = deployment.simulation.run({ until: () => deployment.#isWoken, untilMs: 10 * WAIT_MS_MAX });
-      assert.equal(end, 'condition', 'the run must end');
-      await setImmediate();
-    }
-    return result;
+    return deployment.#time.run(result, 10 * WAIT_MS_MAX);
   }
 
   private constructor(topology: Topology, seed: number, options: DeploymentOptions) {
@@ -108,6 +98,7 @@ export class Deployment {
       paranoid: false,
       checkDeterminism: false, // members and clients run outside the handlers
     });
+    this.#time = new VirtualTime(this.simulation);
   }
 
   async #start(): Promise<void> {
@@ -135,7 +126,7 @@ export class Deployment {
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.simulation.after(ms, () => resolve(this.#wake())));
+    return this.#time.sleep(ms);
   }
 
   async until(what: string, holds: () => boolean): Promise<void> {
@@ -237,9 +228,7 @@ export class Deployment {
     refuseConnections(this.#running.get(name).incarnation);
   }
 
-  readonly #wake = (): void => {
-    this.#isWoken = true;
-  };
+  readonly #wake = (): void => this.#time.wake();
 
   #defineMember(name: NodeId) {
     const joins = !FOUNDERS.includes(name);

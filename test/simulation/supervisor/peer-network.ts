@@ -1,0 +1,119 @@
+/**
+ * Stands for the TCP transport between members, and for the monitor's pings. Two members are connected once one has the
+ * other's address, and the real check of a handshake accepts both. There are no relays, and no copied directories.
+ */
+import type { NodeId } from '../../../src/kernel/address.ts';
+import {
+  continuesFrom,
+  type IncarnationHistory,
+  type LastSeen,
+} from '../../../src/runtimes/host/directory/incarnations.ts';
+import type { Endpoint } from '../../../src/runtimes/host/net/endpoint.ts';
+import { checkGreeting, helloTo } from '../../../src/runtimes/host/net/handshake.ts';
+import type { Reachability } from '../../../src/store/api/member-status.ts';
+import type { VirtualTime } from '../virtual-time.ts';
+
+const CONNECT_MS = 5;
+/** The third unanswered ping is sent two to three seconds into a stall. */
+const MISSED_PINGS_MS = 2_500;
+/** For this long after its start, a member does not know whether a peer without a connection is down. */
+const CONNECTING_MS = 3_000;
+
+/** What a data directory stores for handshakes. */
+export interface Credentials {
+  readonly node: NodeId;
+  clusterId: string;
+  readonly history: IncarnationHistory;
+  readonly lastSeen: Map<NodeId, LastSeen>;
+}
+
+/** The peer port of a running member. */
+export interface PeerPort {
+  readonly host: { readonly name: string; readonly stalledAtMs: number | null };
+  readonly stored: Credentials;
+  readonly startedAtMs: number;
+  readonly connections: Map<NodeId, PeerPort>;
+  /** When this member notices the end of each former connection. */
+  readonly lostAtMs: Map<NodeId, number>;
+  peers: ReadonlyMap<NodeId, readonly Endpoint[]>;
+  removed: ReadonlySet<NodeId>;
+  onRefused(code: string, reason: string): void;
+}
+
+export class PeerNetwork {
+  readonly #time: VirtualTime;
+  readonly #ports = new Set<PeerPort>();
+
+  constructor(time: VirtualTime) {
+    this.#time = time;
+  }
+
+  listen(port: PeerPort): void {
+    this.#ports.add(port);
+    this.redial();
+  }
+
+  /** @param isSilent  whether the peers get no notice, as after a power cut */
+  close(port: PeerPort, isSilent: boolean): void {
+    this.#ports.delete(port);
+    const silentSinceMs = port.host.stalledAtMs ?? this.#time.simulation.nowMs;
+    for (const peer of port.connections.values()) {
+      peer.connections.delete(port.stored.node);
+      peer.lostAtMs.set(port.stored.node, silentSinceMs + (isSilent ? MISSED_PINGS_MS : 0));
+    }
+    port.connections.clear();
+  }
+
+  /** Call it after any change that may allow a new connection. */
+  redial(): void {
+    this.#time.simulation.after(CONNECT_MS, () => {
+      const awake = [...this.#ports].filter(({ host }) => host.stalledAtMs === null);
+      for (const caller of awake) for (const callee of awake) if (caller !== callee) dial(caller, callee);
+      this.#time.wake();
+    });
+  }
+
+  reachability(from: PeerPort, node: NodeId): Reachability {
+    const { nowMs } = this.#time.simulation;
+    const peer = from.connections.get(node);
+    const lostAtMs = peer === undefined ? from.lostAtMs.get(node) : (peer.host.stalledAtMs ?? nowMs) + MISSED_PINGS_MS;
+    if (lostAtMs === undefined) return nowMs - from.startedAtMs < CONNECTING_MS ? 'unknown' : 'unreachable';
+    return nowMs < lostAtMs ? 'reachable' : 'unreachable';
+  }
+}
+
+function dial(caller: PeerPort, callee: PeerPort): void {
+  const { node } = callee.stored;
+  if (caller.connections.has(node) || !caller.peers.get(node)?.some(({ host }) => host === callee.host.name)) return;
+  if (!accepts(callee, caller) || !accepts(caller, callee)) return;
+  connect(caller, callee);
+  connect(callee, caller);
+}
+
+function accepts(receiver: PeerPort, sender: PeerPort): boolean {
+  const rejection = checkGreeting(helloTo(receiver.stored.node, contextOf(sender)), contextOf(receiver));
+  if (rejection?.isOwnLoss) receiver.onRefused('lostData', rejection.reason);
+  else if (rejection?.verdict) sender.onRefused(rejection.verdict, rejection.reason);
+  return rejection === null;
+}
+
+function connect(port: PeerPort, peer: PeerPort): void {
+  const { node, history } = peer.stored;
+  port.connections.set(node, peer);
+  port.stored.lastSeen.set(node, { starts: history.starts, incarnation: history.incarnations[0].name, walBatches: 0 });
+}
+
+function contextOf({ stored: { node, clusterId, history, lastSeen }, peers, removed }: PeerPort) {
+  return {
+    node,
+    history,
+    expected: null,
+    names: { cluster: 'service', clusterId },
+    peers: { has: (peer: NodeId) => peers.has(peer), removed },
+    knownPeers: {
+      lastSeen: (peer: NodeId) => lastSeen.get(peer) ?? null,
+      checkHistory: (peer: NodeId, claimed: IncarnationHistory) =>
+        lastSeen.has(peer) && !continuesFrom(claimed, lastSeen.get(peer)) ? `${peer} has lost data` : null,
+    },
+  };
+}
