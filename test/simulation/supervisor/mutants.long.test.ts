@@ -49,7 +49,7 @@ const MUTANTS = [
     file: 'membership/other-instances.ts',
     change: ['const others = [...cluster].filter(', "const others = [...cluster].filter(() => name !== 'a').filter("],
     caughtBy: 'lost write',
-    likelySeed: 1,
+    likelySeed: 61,
   },
 ];
 
