@@ -1,16 +1,18 @@
 /**
  * Stands for the TCP transport between members, and for the monitor's pings. Two members are connected once one has the
- * other's address, and the real check of a handshake accepts both. There are no relays, and no copied directories.
+ * other's address, and the real `admit` accepts both. There are no relays, and no copied directories.
  */
 import type { NodeId } from '../../../src/kernel/address.ts';
 import {
-  continuesFrom,
+  currentIncarnation,
   type IncarnationHistory,
   type LastSeen,
 } from '../../../src/runtimes/host/directory/incarnations.ts';
 import type { Endpoint } from '../../../src/runtimes/host/net/endpoint.ts';
-import { checkGreeting, helloTo } from '../../../src/runtimes/host/net/handshake.ts';
+import { helloTo } from '../../../src/runtimes/host/net/handshake.ts';
 import type { Reachability } from '../../../src/store/api/member-status.ts';
+import type { MemberOptions } from '../../../src/store/server/member/options.ts';
+import { admit, unlistedCallerAt } from '../../../src/store/server/membership/admission/admit.ts';
 import type { VirtualTime } from '../virtual-time.ts';
 
 const CONNECT_MS = 5;
@@ -23,7 +25,7 @@ const CONNECTING_MS = 3_000;
 export interface Credentials {
   readonly node: NodeId;
   clusterId: string;
-  readonly history: IncarnationHistory;
+  history: IncarnationHistory;
   readonly lastSeen: Map<NodeId, LastSeen>;
 }
 
@@ -31,6 +33,7 @@ export interface Credentials {
 export interface PeerPort {
   readonly host: { readonly name: string; readonly stalledAtMs: number | null };
   readonly stored: Credentials;
+  readonly options: MemberOptions;
   readonly startedAtMs: number;
   readonly connections: Map<NodeId, PeerPort>;
   /** When this member notices the end of each former connection. */
@@ -85,35 +88,42 @@ export class PeerNetwork {
 function dial(caller: PeerPort, callee: PeerPort): void {
   const { node } = callee.stored;
   if (caller.connections.has(node) || !caller.peers.get(node)?.some(({ host }) => host === callee.host.name)) return;
-  if (!accepts(callee, caller) || !accepts(caller, callee)) return;
+  const unlistedCaller = unlistedCallerAt(callee.options.peerAddress, caller.options);
+  if (!accepts(callee, caller, { expected: null, unlistedCaller })) return;
+  if (!accepts(caller, callee, { expected: node })) return;
   connect(caller, callee);
   connect(callee, caller);
 }
 
-function accepts(receiver: PeerPort, sender: PeerPort): boolean {
-  const rejection = checkGreeting(helloTo(receiver.stored.node, contextOf(sender)), contextOf(receiver));
-  if (rejection?.isOwnLoss) receiver.onRefused('lostData', rejection.reason);
-  else if (rejection?.verdict) sender.onRefused(rejection.verdict, rejection.reason);
-  return rejection === null;
+function accepts(receiver: PeerPort, sender: PeerPort, { expected, unlistedCaller = undefined }): boolean {
+  const { node } = receiver.stored;
+  const greeting = { ...helloTo(node, describeSelf(sender), recordOf(node, sender).lastSeen), unlistedCaller };
+  const handshake = { type: 'handshake', greeting, expected, needsProof: false } as const;
+  const decision = admit(describeSelf(receiver), handshake, { recordOf: (peer) => recordOf(peer, receiver) });
+  if (decision.type !== 'refuse') return true;
+  if (decision.ownRefusal) receiver.onRefused(decision.ownRefusal.verdict, decision.reason);
+  else if (decision.verdict) sender.onRefused(decision.verdict, decision.reason);
+  return false;
 }
 
 function connect(port: PeerPort, peer: PeerPort): void {
   const { node, history } = peer.stored;
   port.connections.set(node, peer);
-  port.stored.lastSeen.set(node, { starts: history.starts, incarnation: history.incarnations[0].name, walBatches: 0 });
+  port.stored.lastSeen.set(node, { starts: history.starts, incarnation: currentIncarnation(history), walBatches: 0 });
 }
 
-function contextOf({ stored: { node, clusterId, history, lastSeen }, peers, removed }: PeerPort) {
+function describeSelf({ stored: { node, clusterId, history }, options }: PeerPort) {
+  return { node, history, names: { cluster: 'service', clusterId }, options, isNew: history.starts === 1 };
+}
+
+function recordOf(peer: NodeId, { stored, peers, removed, connections, lostAtMs }: PeerPort) {
+  const lastSeen = stored.lastSeen.get(peer) ?? null;
   return {
-    node,
-    history,
-    expected: null,
-    names: { cluster: 'service', clusterId },
-    peers: { has: (peer: NodeId) => peers.has(peer), removed },
-    knownPeers: {
-      lastSeen: (peer: NodeId) => lastSeen.get(peer) ?? null,
-      checkHistory: (peer: NodeId, claimed: IncarnationHistory) =>
-        lastSeen.has(peer) && !continuesFrom(claimed, lastSeen.get(peer)) ? `${peer} has lost data` : null,
-    },
+    isPeer: peers.has(peer),
+    isRemoved: removed.has(peer),
+    endpoints: peers.get(peer) ?? [],
+    lastSeen,
+    incarnation: connections.has(peer) || lostAtMs.has(peer) ? lastSeen.incarnation : null,
+    isConnected: connections.has(peer),
   };
 }

@@ -1,5 +1,6 @@
 /** The real member and its services on a simulated directory. `server/start.ts` does the same on a real machine. */
 import { type Address, address, nodeOf, processOf } from '../../../src/kernel/address.ts';
+import { EMPTY_HISTORY, withNewIncarnation } from '../../../src/runtimes/host/directory/incarnations.ts';
 import { Lifecycle } from '../../../src/store/server/lifecycle.ts';
 import { RunningMember } from '../../../src/store/server/member/member.ts';
 import { defineMemberNode } from '../../../src/store/server/member/node-definition.ts';
@@ -30,10 +31,11 @@ export class SimulatedServer {
     host.data ??= {
       node: name,
       clusterId: joins ?? '',
-      history: { starts: 1, incarnations: [{ name: environment.randomBytes(6).toString('hex'), walBatches: 0 }] },
+      history: EMPTY_HISTORY,
       lastSeen: new Map(),
       directory: new SimulatedDirectory(name, definition, host.machine, false),
     };
+    host.data.history = withNewIncarnation(host.data.history, 0); // its random name is only compared
     const lifecycle = new Lifecycle(name, (error) => {
       this.member.onFailure(error);
       options.onFailed(error);
@@ -42,6 +44,7 @@ export class SimulatedServer {
     this.#directory = host.data.directory;
     this.#port = {
       host,
+      options,
       stored: host.data,
       startedAtMs: time.simulation.nowMs,
       connections: new Map(),

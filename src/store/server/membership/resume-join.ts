@@ -5,8 +5,8 @@
  */
 import { isVoter } from '../../../replication/membership.ts';
 import { backgroundDelay } from '../environment.ts';
-import { RemovedError } from '../member/errors.ts';
 import type { RunningMember } from '../member/member.ts';
+import { RemovedError } from './admission/errors.ts';
 import { peerAddressesIn } from './join.ts';
 import type { OtherInstances } from './other-instances.ts';
 
