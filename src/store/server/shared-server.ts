@@ -1,7 +1,6 @@
 /** Runs the member of a shared directory, and serves it on the directory's private socket. */
 import { DirectoryError } from '../../runtimes/host/directory/directory.ts';
 import { listenPrivately } from '../../runtimes/host/directory/private-socket.ts';
-import { createMemberServer } from './etcd.ts';
 import { acceptsNativeClients } from './keyspace/cluster-format.ts';
 import { upgradeClusterWhenReady } from './member/upgrade.ts';
 import { type Listener, type Server, type ServerOptions, type ServerParts, startServer } from './start.ts';
@@ -30,7 +29,8 @@ async function serveSocket(
   { directory, raisesFormat, isCommand }: SharedServerOptions,
 ): Promise<Listener> {
   requireSingleMember(member, directory);
-  await member.catchUp();
+  // A restarted member waits for its last leader lease to expire. The services load meanwhile.
+  const [{ createMemberServer }] = await Promise.all([import('./etcd.ts'), member.catchUp()]);
   // No process can be the client of a store without the native protocol, so an upgrade locks none out.
   const needsUpgrade = !acceptsNativeClients(member.core.learner.membership);
   const server = createMemberServer(member, undefined, undefined, monitor, { servesGateway: false });
