@@ -66,10 +66,12 @@ export class Admission {
    * @throws DuplicateMemberError
    */
   async probeForOriginal(): Promise<void> {
+    // A group's only voter commits its new address while it probes, which would hide the stored one.
+    const { membership } = this.#remembered;
     await this.#loadRefusals();
     const found = new Map<NodeId, Presence>();
     for (;;) {
-      const decision = this.#decide({ type: 'probes', found });
+      const decision = this.#decide({ type: 'probes', found }, { ...this.#remembered, membership });
       if (decision.type !== 'probe') return this.#throwIfStopped();
       found.set(decision.node, await probeMember(decision, this.#own.names, this.#options.tls?.credentials ?? null));
     }
@@ -139,8 +141,8 @@ export class Admission {
   }
 
   /** Asks `admit`, and stops the member if that is the decision. */
-  #decide(evidence: Evidence): Decision {
-    const decision = admit(this.#own, evidence, this.#remembered);
+  #decide(evidence: Evidence, remembered: Remembered = this.#remembered): Decision {
+    const decision = admit(this.#own, evidence, remembered);
     if (decision.type === 'stop') this.#onStop(decision);
     return decision;
   }

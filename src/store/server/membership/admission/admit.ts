@@ -99,8 +99,8 @@ export interface Probe {
   readonly watchMs: number;
 }
 
-/** The member must stop with the error of this code. */
-export type Stop = { readonly type: 'stop' } /** `record` is null if the refusal is already stored. */ & (
+/** The member must stop with the error of this code. `record` is null if the refusal is already stored. */
+export type Stop = { readonly type: 'stop' } & (
   | { readonly code: 'duplicateMember'; readonly reason: string; readonly record: Duplicate | null }
   | { readonly code: 'lostData'; readonly by: NodeId }
   | { readonly code: 'removed' }

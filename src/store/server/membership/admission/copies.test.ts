@@ -1,6 +1,7 @@
 /** What a supervisor's restarts make of a copied data directory. */
 import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
 import { basename, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { until } from '../../../../../test/e2e/until.ts';
@@ -98,6 +99,34 @@ describe('copied directories', { concurrency: true }, () => {
     await listenAs('c', () => {});
     await start('a', { tls });
     await write(await start('c', pod));
+  });
+
+  test('a copy of the only voter is refused, although it commits its own address while it probes', async (t) => {
+    const { root, cluster, start, listenAs } = await stoppedCluster(t);
+    const [behindProxy, elsewhere] = (await newAddresses()).values();
+    const options = { cluster: null, peerAddress: cluster.get('c'), listen: behindProxy };
+    const original = await start('voter', options);
+    const to = { peer: cluster.get('b'), client: '' };
+    await listenAs('b', (socket) => socket.destroy());
+    assert.equal(await original.changeMembers({ type: 'addLearner', node: 'learner', to }, PATIENT), null);
+    await write(original);
+    await original.close();
+    const directory = copyOf(root, 'voter');
+    await start('voter', options);
+    // The copy commits after about a second, and watches its old address for three.
+    const reachableAtMs = performance.now() + 2_000;
+    await listenAs('c', (socket) => {
+      if (performance.now() < reachableAtMs) socket.destroy();
+      else socket.pipe(connect(behindProxy).on('error', () => socket.destroy())).pipe(socket);
+    });
+    await assert.rejects(start('voter', { directory, cluster: null, listen: elsewhere }), DUPLICATE);
+  });
+
+  test("a member that has moved does not take a new cluster's namesake for its original", async (t) => {
+    const { root, start } = await stoppedCluster(t);
+    await start('c', { directory: join(root, 'of-a-new-cluster') });
+    const listen = (await newAddresses()).get('c');
+    await assert.doesNotReject(start('c', { cluster: null, listen }));
   });
 
   test('an old copy stays refused through a restart loop, also once its only witness is down', async (t) => {

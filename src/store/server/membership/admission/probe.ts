@@ -35,9 +35,11 @@ export async function probeMember(
  */
 async function probeOnce(
   { node, at, timeoutMs }: Probe,
-  names: ClusterNames,
+  { cluster, clusterId }: ClusterNames,
   credentials: Credentials | null,
 ): Promise<Presence> {
+  // A receiver without a cluster id compares names. It has started empty, so it is not the original, and must not match.
+  const names = { cluster: clusterId === '' ? cluster : '', clusterId };
   const hello = { ...names, protocol: PROTOCOL, from: node, to: node, history: EMPTY_HISTORY, lastSeen: null };
   const socket = dial(at, credentials);
   let isSilent = false;
