@@ -271,6 +271,11 @@ export class Host {
     this.#transport.setPeers(peers, removed);
   }
 
+  /** Whether the data directory remembers a connection to this peer. @internal */
+  hasMet(peer: NodeId): boolean {
+    return this.#transport.records.recordOf(peer).lastSeen !== null;
+  }
+
   /** What this node knows in a handshake, and the policy that decides on it. @internal */
   get handshakes(): Pick<Transport, 'own' | 'records' | 'policy'> {
     return this.#transport;

@@ -109,6 +109,9 @@ export interface Member {
   /** Whether this member is among a group's replicas, by its copy of the shard map. Every member is in the core. */
   isInGroup(group: number): boolean;
 
+  /** Whether this member has ever been connected to a member of this name. */
+  hasMet(name: string): boolean;
+
   /**
    * Executes a request, forwarding it to the leader if necessary. Stale reads do not need a leader.
    * @throws UnavailableError  not executed, and safe to retry: no leader was reached in time, or the member has stopped

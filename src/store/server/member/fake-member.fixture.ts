@@ -21,6 +21,7 @@ export class FakeMember implements Member {
   readonly isReceivingState = false;
   readonly isFounding = false;
   isOpening = false;
+  hasMet = (): boolean => false;
   isInGroup = (): boolean => true;
   findLaggingGroup = async (): Promise<number | null> => null;
   readonly calls: { readonly request: StoreRequest; readonly options: CallOptions }[] = [];

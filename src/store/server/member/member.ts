@@ -275,6 +275,10 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     return this.#firstCatchUp.findLaggingGroup();
   }
 
+  hasMet(name: NodeId): boolean {
+    return this.node.hasMet?.(name) ?? false;
+  }
+
   isInGroup(group: number): boolean {
     return group === CORE || this.core.machine.state.map.groups.get(group)?.replicas.includes(this.name) === true;
   }

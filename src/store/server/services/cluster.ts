@@ -1,6 +1,5 @@
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
 import type { MembershipChange, NodeAddresses } from '../../../replication/membership.ts';
-import { REMOVED_MAX } from '../../../replication/membership.ts';
 import { type Endpoint, parseEndpoint, splitScheme } from '../../../runtimes/host/net/endpoint.ts';
 import {
   clusterService,
@@ -13,6 +12,7 @@ import { status } from '../../api/status-codes.ts';
 import { checkAdvertised, checkNewName } from '../../machine/member-checks.ts';
 import { range } from '../../machine/requests.ts';
 import type { Member } from '../api.ts';
+import { baseName, chooseName } from '../membership/admission/member-names.ts';
 import { refusalCode } from '../membership/change-refusal.ts';
 import { Failure, UncertainFailure } from './failure.ts';
 import { memberHeader } from './header.ts';
@@ -78,7 +78,6 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
   });
   registry.unary(clusterService.memberAdd, async (request) => {
     const { peerUrls, learner, name, replaces, instance, isSuccessor } = request;
-    const { members, removed = [] } = member.status();
     const peer = parsePeerUrl(peerUrls);
     if (peer === null) return BAD_URLS;
     const replaced = replaces === 0n ? null : find(replaces);
@@ -86,13 +85,8 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
     if (isTaken(peerUrls, isSuccessor ? null : replaced)) return URLS_TAKEN;
     const hasSuccessors = member.clusterFormat >= FIRST_FORMAT.successors;
     if (isSuccessor && !hasSuccessors) return SUCCESSORS_NEED_UPGRADE;
-    const used = new Set([
-      ...members.flatMap((listed) => [listed.name, listed.advertised?.name || []].flat()),
-      ...removed,
-    ]);
     const wanted = name || baseName(replaced?.name ?? '');
-    const isListComplete = removed.length < REMOVED_MAX;
-    const node = isListComplete ? firstUnusedName(wanted, used) : newestName(wanted || 'm', used);
+    const node = chooseName(wanted, instance !== '', member);
     const problem = checkNewName(wanted || node) ?? checkNewName(node);
     if (problem !== null) return new Failure(status.INVALID_ARGUMENT, `coterie: ${problem}`);
     const to = { ...addressesOf(peer, peerUrls, null), ...(hasSuccessors && instance !== '' && { instance }) };
@@ -150,39 +144,6 @@ function withScheme(url: string, fallback: string): string {
 function peerScheme({ name, members }: MemberStatus, clientScheme: string): string {
   const own = members.find((listed) => listed.name === name)?.advertised?.peerUrls[0];
   return splitScheme(own ?? '').scheme ?? clientScheme;
-}
-
-/** Returns the first letter never used as a member name. After `z` come `m.2`, `m.3` and so on. */
-function unusedLetter(used: ReadonlySet<string>): string {
-  return [...'abcdefghijklmnopqrstuvwxyz'].find((each) => !used.has(each)) ?? unusedName('m', used);
-}
-
-function firstUnusedName(wanted: string, used: ReadonlySet<string>): string {
-  return wanted === '' ? unusedLetter(used) : unusedName(wanted, used);
-}
-
-/**
- * Returns `name` with a suffix above all those in `used`. Once the membership has dropped old removed members, a name
- * with a lower suffix, or with none, may belong to one of them. Peers that knew that member would refuse the new one.
- */
-function newestName(name: string, used: ReadonlySet<string>): string {
-  const suffixes = Array.from(used, (each) => Number(/\.(\d{1,9})$/.exec(each)?.[1] ?? 0));
-  return `${name}.${Math.max(used.size, ...suffixes) + 1}`;
-}
-
-/** Strips the replacement suffix: `a.2` becomes `a`. */
-function baseName(name: string): string {
-  return name.replace(/\.\d+$/, '');
-}
-
-/**
- * Returns `name` if it was never used, otherwise the first unused of `name.2`, `name.3` and so on. A replacement's name
- * thus shows which member it replaces.
- */
-function unusedName(name: string, used: ReadonlySet<string>): string {
-  let free = name;
-  for (let number = 2; used.has(free); number += 1) free = `${name}.${number}`;
-  return free;
 }
 
 function listResponse(of: MemberStatus, scheme: string): MemberListResponse {
