@@ -243,6 +243,8 @@ describe('copied directories', { concurrency: true }, () => {
     const cluster = await newAddresses();
     const [copy] = await Promise.all([...'ab'].map((name) => start(name, { directory: copyOf(root, name), cluster })));
     await write(copy);
+    assert(await copy.catchUp(PATIENT.timeoutMs));
+    const { revision } = copy.status();
     const lines: string[] = [];
     const c = await start('c', { onLog: (line) => lines.push(line) });
     await until(
@@ -252,8 +254,13 @@ describe('copied directories', { concurrency: true }, () => {
     assert.ok(!c.node.isConnected('a') && !c.node.isConnected('b'));
     await start('a');
     await write(c);
-    for (const member of [c, copy]) assert(await member.catchUp(PATIENT.timeoutMs));
-    assert.equal(c.status().revision, copy.status().revision, 'each store has one write');
+    assert(await c.catchUp(PATIENT.timeoutMs));
+    assert.equal(c.status().revision, revision, 'each store has one write');
+    const failure = await until(
+      () => copy.lifecycle.failure ?? undefined,
+      () => 'the copy still runs, although c has met its original',
+    );
+    assert.match(failure.message, /has lost data/);
   });
 
   test('all addresses change, one member at a time', async (t) => {
