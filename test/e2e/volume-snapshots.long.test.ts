@@ -21,7 +21,7 @@ async function takeSnapshots(cluster: Machine[]): Promise<void> {
   const newest = cluster[2];
   for (const machine of cluster) {
     await using store = clientOf(machine);
-    await store.put(machine.name, '');
+    await store.put(machine.name, 'x'.repeat(500_000)); // enough for a flush, so that joiners need a snapshot
     // A close makes every peer a witness at once, whichever member leads, and saves what c has seen.
     if (machine === newest) await machine.stop();
     machine.signal('SIGSTOP');

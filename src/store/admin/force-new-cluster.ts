@@ -47,6 +47,8 @@ export async function forceNewCluster(directory: string, connectOptions: Connect
   await requireOthersStopped(old, connectOptions);
   const member = await startMember({ ...options, forceNewCluster: true });
   const { name, clusterId, revision } = member.status();
+  // Without a flush, a joiner would first receive state of the old cluster, and refuse its id.
+  await member.trim();
   await member.close();
   return { name, clusterId, revision, lost: old.members.map((other) => other.name).filter((other) => other !== name) };
 }

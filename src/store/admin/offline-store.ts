@@ -29,7 +29,7 @@ export function withOfflineStore<T>(directory: string, use: (member: Member) => 
     if (member.status().members.every(({ name }) => name === member.name)) return use(member);
     throw new AdminError(
       `"${directory}" holds only one member of a larger cluster, so it cannot be used offline: start the cluster, and ${USE_ADDRESS}. ` +
-        "If the member was removed or its cluster is lost, see 'coterie member salvage --help'",
+        "If this is a copy, the member was removed or its cluster is lost, see 'coterie member salvage --help'",
     );
   });
 }

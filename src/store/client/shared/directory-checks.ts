@@ -43,7 +43,9 @@ export async function requireStore(directory: string): Promise<Identity> {
 export function refuseClusterMember(directory: string): void {
   if (!existsSync(join(directory, 'peers.json'))) return;
   const problem = `"${directory}" holds a member of a cluster, which a command does not start`;
-  throw new DirectoryError('directoryForeign', `${problem}: start the cluster, and give its addresses in --endpoints`);
+  const remedy =
+    "give the cluster's addresses in --endpoints. To read a copy of a member, see 'coterie member salvage --help'";
+  throw new DirectoryError('directoryForeign', `${problem}: ${remedy}`);
 }
 
 /** Sharing needs the native protocol, and a command does not raise the format to get it. */

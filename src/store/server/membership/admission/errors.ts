@@ -32,7 +32,7 @@ export class LostDataError extends Error {
 function refusedMajorityAdvice(core: CoreReplica): string {
   const steps = isSharded(core)
     ? "leave the refused members stopped, start the others, and run 'coterie recover'"
-    : "stop all members, run 'coterie member force-new-cluster DIR' on the directory with the newest data, and start that member";
+    : "stop all members, run 'coterie member force-new-cluster DIR' on the directory with the newest data ('coterie member salvage' prints each one's revision), and start that member";
   return (
     'Replacing a member needs a quorum. If a majority is refused, as after a restore of volume snapshots from ' +
     `different moments, keep all directories, ${steps}. Then let the rest join on new, empty directories`
