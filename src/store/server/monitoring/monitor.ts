@@ -134,6 +134,8 @@ interface PeerHealth {
   state: PeerState;
   missedPings: number;
   hasAnswered: boolean;
+  /** Whether there was a direct connection when the last ping was sent. */
+  wasConnected: boolean;
 }
 
 export interface MonitorSources extends RequestLogOptions {
@@ -156,7 +158,7 @@ export interface MonitorSources extends RequestLogOptions {
 
 /**
  * Collects the data for `/metrics` and the status page, and pings the other members once a second. It runs outside the
- * replicated processes, and the store's behavior never depends on it.
+ * replicated processes, which never depend on it. Joining and closing instances use its `reachabilityOf`.
  */
 export class Monitor implements Monitoring {
   readonly sources: MonitorSources;
@@ -225,7 +227,8 @@ export class Monitor implements Monitoring {
       const isConnecting = this.#seconds < MISSED_PINGS_MAX && !peer?.hasAnswered;
       return isConnecting ? 'unknown' : 'unreachable';
     }
-    const isSilent = peer !== undefined && peer.state !== 'connected' && peer.missedPings >= MISSED_PINGS_MAX;
+    if (peer === undefined || this.#hasReconnected(node, peer)) return 'reachable';
+    const isSilent = peer.state !== 'connected' && peer.missedPings >= MISSED_PINGS_MAX;
     return isSilent ? 'unreachable' : 'reachable';
   }
 
@@ -314,13 +317,21 @@ export class Monitor implements Monitoring {
       state: 'down',
       missedPings: 0,
       hasAnswered: false,
+      wasConnected: false,
     };
     this.peers.set(node, peer);
+    if (this.#hasReconnected(node, peer)) peer.missedPings = 0;
+    peer.wasConnected = host.isConnected(node);
     peer.missedPings += 1;
     if (peer.missedPings >= MISSED_PINGS_MAX || !this.#isReachable(node)) peer.state = 'down';
     const format = host.formatOf(node); // 0 if not connected
     if (format > 0 && format < FIRST_FORMAT.monitorPings) peer.state = 'connected';
     else this.#send(node, { type: 'ping', sentAtMs: performance.now() }); // pinging a disconnected peer counts as a failed send in the metrics
+  }
+
+  /** A handshake shows that the peer runs, so the pings that it missed before no longer count. */
+  #hasReconnected(node: NodeId, { wasConnected }: PeerHealth): boolean {
+    return !wasConnected && this.sources.host.isConnected(node);
   }
 
   #isReachable(node: NodeId): boolean {
