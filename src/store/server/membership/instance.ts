@@ -1,4 +1,22 @@
-/** Opens and closes the member of an instance. docs/internals/membership.md is the overview of this folder. */
+/**
+ * Opens and closes the member of an instance, which is one running copy of a service. It takes the steps that etcd
+ * leaves to an operator. The instance keeps its name, `c`, and each empty directory gets a new member: `c.2`, `c.3`.
+ *
+ *   1. Resume the stored member, found a cluster, or join one (identity.ts).
+ *   2. To join, find the instance's previous member (predecessors.ts), and add the new one as a learner (join.ts).
+ *   3. Start the member. It may be refused as a copy, as removed or foreign, or for lost data (admission/admit.ts).
+ *   4. Wait until a deploy may stop the next host (readiness.ts).
+ *   5. On close, wait until this member may stop (handover.ts, may-stop.ts).
+ *
+ * The leader completes the change by itself (`replication/reconfiguration.ts`, `sharding/core/successors.ts`):
+ *
+ *   previous member  change        the leader
+ *   none             join          promotes the learner once it has caught up
+ *   stopped          join          does the same, and then removes the previous member
+ *   running          addSuccessor  does both once the previous member closes, or has been silent for three seconds
+ *
+ * A sharded store first moves the previous member's replicas. See also docs/internals/membership.md.
+ */
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { RunningMember } from '../member/member.ts';
 import type { MemberOptions } from '../member/options.ts';

@@ -2,6 +2,10 @@
  * Resumes a join that a crash or a stall has interrupted. A learner only listens to the leader, so it would wait forever
  * if it stopped before it had stored the members' addresses, or if it was removed meanwhile. The cluster's member list
  * settles both cases.
+ *
+ * A handshake cannot report this removal: peers accept a recently removed member, so that it can read its log. Absence
+ * from the list proves it, because the addition committed before the member had a directory, and the list is a later
+ * linearizable read of the same cluster.
  */
 import { isVoter } from '../../../replication/membership.ts';
 import { backgroundDelay } from '../environment.ts';
