@@ -19,15 +19,18 @@ const REFUSAL: Record<string, (refusal: Refusal) => boolean> = {
     error.code === 'removed' && isOutdated && stallMs > PREDECESSOR_SILENCE_MS,
   'An old host was restarting': ({ error, isOutdated, hasCrashed }) =>
     error.code === 'removed' && isOutdated && hasCrashed,
-  'A new host was silent for a minute': ({ error, stallMs }) => error.code === 'removed' && stallMs > 60_000,
+  'A new host was silent for a minute': ({ error, stallMs, isSuccessor }) =>
+    error.code === 'removed' && isSuccessor && stallMs > 60_000,
 };
 
 const NONE_LISTED = 'No host in `cluster` is open';
 
 export const EXCEPTIONS: readonly string[] = [...Object.keys({ ...LOST_QUORUM, ...REFUSAL }), NONE_LISTED];
 
-export function excuseStuckDeploy({ listed }: Supervisor): string | null {
-  return listed.values().some(({ state }) => state === 'open') ? null : NONE_LISTED;
+/** Excuses only a `cluster` whose hosts are all empty or removed. A host that runs a current member must open. */
+export function excuseStuckDeploy({ listed, running }: Supervisor): string | null {
+  const removed = running.flatMap(({ member }) => member?.core.learner.membership.removed ?? []);
+  return listed.values().every(({ data }) => data === null || removed.includes(data.node)) ? NONE_LISTED : null;
 }
 
 export function excuseRefusal(refusal: Refusal): string | null {

@@ -53,11 +53,13 @@ export interface Departure {
 
 export interface Refusal {
   readonly error: Error & { readonly code?: string };
-  /** The host's longest stall. */
+  /** The host's longest stall. Like `hasCrashed`, it omits faults that were over before a newer host started. */
   readonly stallMs: number;
   readonly hasCrashed: boolean;
   /** Whether a newer host had been started for the instance. */
   readonly isOutdated: boolean;
+  /** Whether it is the instance's newest host, and was started beside a running one. */
+  readonly isSuccessor: boolean;
 }
 
 export class StuckError extends Error {}
@@ -164,15 +166,26 @@ export class Supervisor {
 
   async #addHost(instance: string): Promise<Host> {
     const host = new Host(`host-${instance}${this.hosts.length}`, instance, this.#world);
+    const older = this.running.filter((other) => other.instance === instance);
+    for (const other of older) this.#forgetPastFaults(other);
     host.onFailed = (error) => {
       const isOutdated = this.hosts.findLast((other) => other.instance === instance) !== host;
-      this.refusals.push({ error, stallMs: host.longestStallMs, isOutdated, hasCrashed: this.#crashed.has(host) });
+      const isSuccessor = older.length > 0 && !isOutdated;
+      const hasCrashed = this.#crashed.has(host);
+      this.refusals.push({ error, stallMs: host.longestStallMs, isOutdated, isSuccessor, hasCrashed });
       void this.#world.time.sleep(0).then(() => this.#eraseAndRestart(host, 'refused')); // as the error advises
     };
     this.hosts.push(host);
     await this.#world.time.sleep(1);
     this.listed.set(instance, host);
     return host;
+  }
+
+  /** A fault from which a host has recovered does not excuse its eviction by a later host. */
+  #forgetPastFaults(host: Host): void {
+    if (host.state !== 'open' || host.stalledAtMs !== null) return;
+    host.longestStallMs = 0;
+    this.#crashed.delete(host);
   }
 
   async #stop(hosts: readonly Host[]): Promise<void> {
