@@ -15,6 +15,8 @@
  *   removed           a peer's membership, or its own, lists it as removed        removed.json
  *   foreignCluster    a majority of its voters has another cluster id             -
  *
+ * A learner that was removed while it was down hears from no leader, and finds out in ../resume-join.ts instead.
+ *
  * Any other refused handshake is retried. No probe can distinguish every copy from a move: copies.check.test.ts lists
  * the cases that remain.
  */
