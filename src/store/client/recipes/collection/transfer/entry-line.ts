@@ -125,7 +125,11 @@ function parseBase64Key(encoded: unknown): Uint8Array {
 
 /** Returns milliseconds since 1970, or NaN. */
 export function parseTimeWithZone(time: unknown): number {
-  return typeof time === 'string' && TIME_WITH_ZONE.test(time) ? Date.parse(time) : Number.NaN;
+  if (typeof time !== 'string' || !TIME_WITH_ZONE.test(time)) return Number.NaN;
+  // `Date.parse` alone takes February 30 for a day in March, and the year 0001 for 2001 if a space precedes the time.
+  const [day = ''] = time.split(/[T ]/i);
+  const isRealDay = new Date(day).getUTCDate() === Number(day.slice(-2));
+  return isRealDay ? Date.parse(time.replace(' ', 'T')) : Number.NaN;
 }
 
 function parseTime(time: unknown): number {

@@ -86,17 +86,10 @@ function convertDate(content: unknown): string | null {
 
 function millisecondsOf(content: unknown): number {
   if (typeof content === 'number') return content;
-  if (typeof content === 'string') return parseDate(content);
+  if (typeof content === 'string') return parseTimeWithZone(content);
   if (!isFields(content)) return Number.NaN;
   const { $numberLong } = content;
   return matches($numberLong, INTEGER) ? Number($numberLong) : Number.NaN;
-}
-
-/** `Date.parse` alone takes February 30 for a day in March, and the year 0001 for 2001 if a space precedes the time. */
-function parseDate(text: string): number {
-  const day = text.slice(0, 'YYYY-MM-DD'.length);
-  const isRealDay = new Date(day).getUTCDate() === Number(day.slice(-2));
-  return isRealDay ? parseTimeWithZone(text.replace(' ', 'T')) : Number.NaN;
 }
 
 function convertBinary(content: unknown): string | null {
