@@ -6,6 +6,7 @@ import type { MemberStatus } from '../api/member-status.ts';
 import type { ConnectOptions } from '../client/connect.ts';
 import { Members } from '../client/members.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
+import type { RunningMember } from '../server/index.ts';
 import { AdminError } from './errors.ts';
 import { isListening } from './local-address.ts';
 
@@ -47,10 +48,18 @@ export async function forceNewCluster(directory: string, connectOptions: Connect
   await requireOthersStopped(old, connectOptions);
   const member = await startMember({ ...options, forceNewCluster: true });
   const { name, clusterId, revision } = member.status();
-  // Without a flush, a joiner would first receive state of the old cluster, and refuse its id.
-  await member.trim();
-  await member.close();
+  await flushState(member).finally(() => member.close());
   return { name, clusterId, revision, lost: old.members.map((other) => other.name).filter((other) => other !== name) };
+}
+
+/** Without a flush, a joiner would first receive state of the old cluster, and refuse its id. */
+async function flushState(member: RunningMember): Promise<void> {
+  const { learner } = member.core;
+  const { chosen } = learner;
+  while (learner.lowWater < chosen) {
+    if (member.lifecycle.failure !== null) throw member.lifecycle.failure;
+    await member.trim();
+  }
 }
 
 /**
