@@ -37,6 +37,16 @@ async function opener(directory, source = KEEP_RUNNING) {
   return program;
 }
 
+/** Sends SIGSTOP, and waits until every thread has stopped. */
+async function suspend({ pid }) {
+  process.kill(pid, 'SIGSTOP');
+  const isStopped = (thread) => /^State:\s+T/m.test(readFileSync(`/proc/${pid}/task/${thread}/status`, 'utf8'));
+  await until(
+    () => readdirSync(`/proc/${pid}/task`).every(isStopped) || undefined,
+    () => `process ${pid} still runs`,
+  );
+}
+
 const identityOf = (directory) => JSON.parse(readFileSync(join(directory, 'identity.json'), 'utf8'));
 
 test('four shops lose no order and pay none twice, while their owner is closed or killed', async (t) => {
@@ -98,15 +108,7 @@ test('a busy owner serves the others, and a stopped one keeps the lock and is na
   await store.increment('count');
   await store.status();
 
-  process.kill(owner.pid, 'SIGSTOP');
-  await until(
-    () =>
-      store.get('count', { signal: AbortSignal.timeout(200) }).then(
-        () => undefined,
-        () => true,
-      ),
-    () => 'it runs',
-  );
+  await suspend(owner);
   const calls = [store.get('count'), store.put('key', ''), store.status(), store.backup(join(directory, 'backup'))];
   const message = new RegExp(`process ${owner.pid} `);
   await Promise.all([...calls, open(directory, SHARED)].map((call) => assert.rejects(call, { message })));
@@ -120,7 +122,7 @@ test('after a stopped owner is killed, every kind of call waits for the takeover
   const directory = await temporaryDirectory(t);
   const owner = await opener(directory);
   await using store = await open(directory, SHARED);
-  process.kill(owner.pid, 'SIGSTOP');
+  await suspend(owner);
   await assert.rejects(store.status(), { code: 'unavailable' });
   await owner.kill();
   const [status, backup] = await Promise.all([store.status(), store.backup(join(directory, 'backup'))]);
@@ -140,7 +142,7 @@ test('calls wait for a takeover that outlasts their usual timeout, unless their 
      console.log('waiting');`,
   );
   await client.line(/^waiting/);
-  process.kill(client.pid, 'SIGSTOP');
+  await suspend(client);
   await owner.close();
   const slowOwner = await DirectoryLock.take(directory, true);
   process.kill(client.pid, 'SIGCONT');

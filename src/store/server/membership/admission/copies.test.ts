@@ -11,6 +11,7 @@ import { addIncarnations } from '../../../../runtimes/host/test-host.fixture.ts'
 import { Credentials } from '../../../../runtimes/host/tls/credentials.ts';
 import type { MemberOptions } from '../../member/options.ts';
 import type { HostedMember } from '../../member/start-member.ts';
+import { Admission } from './admission.ts';
 import { newAddresses, PATIENT, stoppedCluster, write } from './stopped-cluster.fixture.ts';
 
 /** More than a handshake's history holds. */
@@ -113,13 +114,15 @@ describe('copied directories', { concurrency: true }, () => {
     await original.close();
     const directory = copyOf(root, 'voter');
     await start('voter', options);
-    // The copy commits after about a second, and watches its old address for three.
-    const reachableAtMs = performance.now() + 2_000;
+    const copy = await start('voter', { directory, cluster: null, isOffline: true });
     await listenAs('c', (socket) => {
-      if (performance.now() < reachableAtMs) socket.destroy();
-      else socket.pipe(connect(behindProxy).on('error', () => socket.destroy())).pipe(socket);
+      const { learner } = copy.core;
+      const addresses = new Map(learner.membership.addresses).set('voter', { peer: elsewhere, client: '' });
+      learner.membership = { ...learner.membership, addresses };
+      socket.pipe(connect(behindProxy).on('error', () => socket.destroy())).pipe(socket);
     });
-    await assert.rejects(start('voter', { directory, cluster: null, listen: elsewhere }), DUPLICATE);
+    const admission = new Admission(copy, { name: 'voter', directory, cluster: null, listen: elsewhere }, false);
+    await assert.rejects(admission.probeForOriginal(), DUPLICATE);
   });
 
   test("a member that has moved does not take a new cluster's namesake for its original", async (t) => {
