@@ -1,5 +1,5 @@
 /** Opens a data directory for a command. Client commands import this lazily, because it loads the storage engine. */
-import { dialPrivateSocket, findPrivateSocket } from '../../runtimes/host/directory/private-socket.ts';
+import { acceptsConnections, findPrivateSocket } from '../../runtimes/host/directory/private-socket.ts';
 import { findOtherUser, requireStore } from '../../store/client/shared/directory-checks.ts';
 import { openForCommand } from '../../store/client/shared/open-shared.ts';
 import type { SharedBackend } from '../../store/client/shared/shared-backend.ts';
@@ -49,8 +49,5 @@ export async function isSharedByProgram(directory: string): Promise<boolean> {
   await findOtherUser(directory);
   await requireStore(directory);
   const at = await findPrivateSocket(directory);
-  if (at === null || at.isCommand) return false;
-  const socket = await dialPrivateSocket(at);
-  socket?.destroy();
-  return socket !== null;
+  return at !== null && !at.isCommand && (await acceptsConnections(at));
 }

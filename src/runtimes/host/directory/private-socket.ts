@@ -95,6 +95,12 @@ export function dialPrivateSocket(at: PrivateSocket): Promise<Socket | null> {
   }).catch(() => null);
 }
 
+export async function acceptsConnections(at: PrivateSocket): Promise<boolean> {
+  const socket = await dialPrivateSocket(at);
+  socket?.destroy();
+  return socket !== null;
+}
+
 /** Calls `use` with a path to the socket, which is valid until `use` has finished. */
 export function withSocketPath<T>(
   { folder, name }: Pick<PrivateSocket, 'folder' | 'name'>,

@@ -11,7 +11,7 @@
 import { realpath } from 'node:fs/promises';
 import { ensureWritable, ownerOf } from '../../../runtimes/host/directory/directory.ts';
 import {
-  dialPrivateSocket,
+  acceptsConnections,
   findPrivateSocket,
   type PrivateSocket,
 } from '../../../runtimes/host/directory/private-socket.ts';
@@ -100,10 +100,9 @@ async function waitForOwner(
 
 async function canJoin(at: PrivateSocket, isCommand: boolean): Promise<boolean> {
   const turnMs = isCommand && at.isCommand ? COMMAND_TURN_MS : 0;
-  for (let waitedMs = 0; ; waitedMs += REDIAL_MS) {
-    const socket = await dialPrivateSocket(at);
-    socket?.destroy();
-    if (socket === null || waitedMs >= turnMs) return socket !== null;
+  for (let waitedMs = 0; await acceptsConnections(at); waitedMs += REDIAL_MS) {
+    if (waitedMs >= turnMs) return true;
     await pause();
   }
+  return false;
 }
