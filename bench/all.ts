@@ -42,6 +42,7 @@ interface Part {
 /** The most important parts come first. */
 const PARTS: readonly Part[] = [
   { title: 'Checkout', command: ['checkout'], share: 0.2 },
+  { title: 'SQLite', command: ['sqlite'], share: 0.2 },
   { title: "etcd's benchmark loads", command: ['etcd', '--loads', STANDARD_LOADS], share: 0.6 },
   { title: 'Kubernetes-like mix', command: ['etcd', '--loads', 'kubernetes'], share: 0.25 },
   { title: 'A million keys', command: ['etcd', '--loads', 'million'], share: 0.3 },

@@ -12,6 +12,8 @@ interface Benchmark {
 export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
   Object.entries<Benchmark>({
     checkout: { question: 'How fast is a checkout with its job, compared with PostgreSQL?', peer: 'postgres' },
+    sqlite: { question: 'How does the embedded store compare with SQLite?' },
+    cost: { question: 'Does the working tree cost more than a commit, in CPU time, calls and allocation?' },
     etcd: { question: "How do speed and memory compare with etcd's?", peer: 'etcd' },
     client: { question: 'How fast are puts and gets from Node, embedded and connected?', peer: 'etcd' },
     failover: { question: 'How long do writes pause when the leader fails?', peer: 'etcd' },

@@ -1,0 +1,144 @@
+/** Compares the embedded store with SQLite, on disk. Each has a process of its own, and they take turns. */
+import { mkdtempDisposableSync, readdirSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { builtPackage } from './built-package.ts';
+import type { Turn } from './embedded/database-process.ts';
+import { type DatabaseProcess, parseEntries, parseRows, startDatabaseProcess } from './embedded/setup.ts';
+import { BATCH_ORDERS, WORKLOADS, type WorkloadName } from './embedded/workloads.ts';
+import { median } from './etcd/quantile.ts';
+import { parseFlags, positiveInteger, positiveNumber } from './flags.ts';
+import { figure, printTable } from './markdown.ts';
+
+const flags = parseFlags({
+  usage: `sqlite [flags]
+
+  --entries 100000   orders in the collection. A million take several minutes to load
+  --rows NAMES       some of ${Object.keys(WORKLOADS).join()}
+  --turns 5          measured turns of each row
+  --scale 1          length of a turn
+  --package DIR      a built package to measure, in place of this checkout`,
+  quick: '--entries 1000 --turns 1 --scale 0.02',
+  options: {
+    entries: { type: 'string', default: '100000' },
+    rows: { type: 'string' },
+    turns: { type: 'string', default: '5' },
+    scale: { type: 'string', default: '1' },
+    package: { type: 'string' },
+  },
+});
+const entries = parseEntries(flags.entries);
+const rows = parseRows(flags.rows);
+const turns = positiveInteger('--turns', flags.turns);
+const scale = positiveNumber('--scale', flags.scale);
+
+const WARM_UP_TURNS = 2;
+const LOAD_TURN_BATCHES = 40;
+const MIB = 2 ** 20;
+
+/** One of the two systems, with its directory. */
+class System implements AsyncDisposable {
+  process: DatabaseProcess = startDatabaseProcess();
+  readonly #directory = mkdtempDisposableSync(join(tmpdir(), 'coterie-bench-'));
+  readonly #library: string | null;
+
+  constructor(library: string | null) {
+    this.#library = library;
+  }
+
+  open(written: number): Promise<Turn> {
+    return this.process.call('open', this.#library, this.#directory.path, entries, written);
+  }
+
+  /** Kills the process. Resolves with the milliseconds in which a new one imports, opens and reads an entry. */
+  async restart(): Promise<number> {
+    await this.process[Symbol.asyncDispose]();
+    this.process = startDatabaseProcess();
+    return (await this.open(entries)).elapsedMs;
+  }
+
+  diskBytes(): number {
+    const { path } = this.#directory;
+    const files = readdirSync(path, { recursive: true, encoding: 'utf8' });
+    return files.reduce((bytes, file) => bytes + 512 * statSync(join(path, file)).blocks, 0);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.process[Symbol.asyncDispose]();
+    this.#directory.remove();
+  }
+}
+
+type Pair<T> = readonly [sqlite: T, coterie: T];
+
+const library = pathToFileURL(resolve(flags.package ?? builtPackage(), 'dist/exports/coterie.js')).href;
+await using sqlite = new System(null);
+await using coterie = new System(library);
+
+await inTurns((system) => system.open(0));
+const rates = [row(WORKLOADS.load.title, await measureLoad())];
+await inTurns((system) => system.process.call('close'));
+const costs = [
+  row('On disk after the load, MiB', await inTurns(async (system) => system.diskBytes() / MIB)),
+  row('Import, open and one get, ms', await inTurns((system) => system.restart())),
+  row('Memory after that, MiB', await measureMemory()),
+];
+for (const name of rows.filter((each) => each !== 'load')) rates.push(...(await measureWorkload(name)));
+costs.push(row('Memory at the end, MiB', await measureMemory()));
+await inTurns((system) => system.process.call('audit'));
+costs.push(row('Import, open and one get after a kill, ms', await inTurns((system) => system.restart())));
+
+console.log(`Node ${process.versions.node}, SQLite ${process.versions['sqlite']}, ${figure(entries)} orders\n`);
+printTable(['Per second', 'SQLite', 'Coterie', 'Ratio'], rates);
+printTable(['Less is better', 'SQLite', 'Coterie', 'Ratio'], costs);
+
+async function inTurns<T>(work: (system: System) => Promise<T>): Promise<Pair<T>> {
+  return [await work(sqlite), await work(coterie)];
+}
+
+function row(title: string, [theirs, ours]: Pair<number>): string[] {
+  const ratio = ours / theirs;
+  return [title, figure(theirs), figure(ours), ratio < 0.05 ? ratio.toFixed(3) : figure(ratio)];
+}
+
+function measureMemory(): Promise<Pair<number>> {
+  return inTurns(async (system) => (await system.process.call('memoryBytes')) / MIB);
+}
+
+async function measureLoad(): Promise<Pair<number>> {
+  console.error(`${WORKLOADS.load.title} ...`);
+  let theirMs = 0;
+  let ourMs = 0;
+  for (let left = entries / BATCH_ORDERS; left > 0; left -= LOAD_TURN_BATCHES) {
+    const batches = Math.min(left, LOAD_TURN_BATCHES);
+    const [theirs, ours] = await inTurns((system) => system.process.call('run', 'load', batches));
+    theirMs += theirs.elapsedMs;
+    ourMs += ours.elapsedMs;
+  }
+  return [(1_000 * entries) / theirMs, (1_000 * entries) / ourMs];
+}
+
+/** With concurrent callers there is a second row, in which SQLite's transactions share commits. */
+async function measureWorkload(name: WorkloadName): Promise<string[][]> {
+  const { title, calls, callers } = WORKLOADS[name];
+  console.error(`${title} ...`);
+  const rateOf = async (system: System): Promise<number> => {
+    const { operations, elapsedMs } = await system.process.call('run', name, Math.ceil(calls * scale));
+    return (1_000 * operations) / elapsedMs;
+  };
+  for (let turn = 0; turn < WARM_UP_TURNS; turn += 1) await inTurns(rateOf);
+  const theirs: number[] = [];
+  const ours: number[] = [];
+  const grouped: number[] = [];
+  for (let turn = 0; turn < turns; turn += 1) {
+    theirs.push(await rateOf(sqlite));
+    ours.push(await rateOf(coterie));
+    if (callers === 1) continue;
+    await sqlite.process.call('groupCommits', true);
+    grouped.push(await rateOf(sqlite));
+    await sqlite.process.call('groupCommits', false);
+  }
+  const usual = row(title, [median(theirs), median(ours)]);
+  return callers === 1 ? [usual] : [usual, row('The same, if SQLite groups commits', [median(grouped), median(ours)])];
+}
