@@ -386,9 +386,8 @@ export class Attempt implements OpenTransaction {
     const span = spanOf(range);
     this.#spans.push(span);
     if (this.#updates.size > 0) await Promise.all(this.#updates.values());
-    const writes = [...visible]
-      .filter(([name]) => includes(span, name))
-      .map(([name, write]): OwnWrite => ({ name, apply: (stored) => afterWrite(stored, write, keysOnly) }));
+    const buffered = [...visible].filter(([name]) => includes(span, name));
+    const writes = await this.#ownWrites(buffered, keysOnly);
     const revision = await this.#snapshotRevision(range);
     if (this.#compacted !== null) throw this.#compacted;
     const read = new RangeRead(range, revision, order === 'descend');
@@ -406,6 +405,17 @@ export class Attempt implements OpenTransaction {
       count += 1;
       if (count === limit) return;
     }
+  }
+
+  /** A conditional delete depends on the stored value, which a range of keys only does not read. */
+  async #ownWrites(buffered: readonly [string, BufferedWrite][], keysOnly: boolean): Promise<OwnWrite[]> {
+    const needsValue = ({ type }: BufferedWrite): boolean => keysOnly && type === 'deleteIf';
+    await this.#stored(buffered.filter(([, write]) => needsValue(write)).map(([, { key }]) => key));
+    return buffered.map(([name, write]): OwnWrite => {
+      if (!needsValue(write)) return { name, apply: (stored) => afterWrite(stored, write, keysOnly) };
+      const isDeleted = afterWrite(this.#reads.get(name)?.kv ?? null, write) === null;
+      return { name, apply: (stored) => (isDeleted ? null : stored) };
+    });
   }
 
   #snapshotRevision({ key }: KeyRange): Promise<number> {
