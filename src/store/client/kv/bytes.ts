@@ -1,3 +1,4 @@
+import { concatBytes } from '../../../kernel/data/concat-bytes.ts';
 import { isBytes } from '../../../kernel/realms.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { InvalidArgumentError } from './errors.ts';
@@ -39,15 +40,26 @@ function allocateShort(length: number): Uint8Array {
   return new Uint8Array(pool, poolBytesLeft, length);
 }
 
-function shortAscii(text: string): Uint8Array | null {
+/** @param spareBytes  number of bytes to allocate after the text */
+function shortAscii(text: string, spareBytes = 0): Uint8Array | null {
   const { length } = text;
-  if (length > SHORT_BYTES_MAX) return null;
-  const bytes = allocateShort(length);
+  if (length + spareBytes > SHORT_BYTES_MAX) return null;
+  const bytes = allocateShort(length + spareBytes);
   for (let at = 0; at < length; at += 1) {
     const unit = text.charCodeAt(at);
     if (unit >= 0x80) return null;
     bytes[at] = unit;
   }
+  return bytes;
+}
+
+/** Returns well-formed text as UTF-8, followed by a copy of `rest` from the offset `from`. */
+export function joinBytes(text: string, rest: Uint8Array, from: number): Uint8Array {
+  const restBytes = rest.length - from;
+  const bytes = shortAscii(text, restBytes);
+  if (bytes === null) return concatBytes([encoder.encode(text), rest.subarray(from)]);
+  // `subarray` would first move a short array off the heap.
+  for (let at = 0; at < restBytes; at += 1) bytes[text.length + at] = rest[from + at] as number;
   return bytes;
 }
 

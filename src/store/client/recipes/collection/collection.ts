@@ -99,6 +99,7 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
   readonly #writer: EntryWriter;
   readonly #byKey: Queries<Output>;
   readonly #order = new KeyWriteOrder();
+  readonly #indexes = new Map<string, unknown>();
 
   constructor(
     store: KeyValueStore,
@@ -174,6 +175,11 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
   }
 
   index<Name extends keyof Indexes & string>(name: Name): CollectionIndex<Output, Indexes[Name], Input> {
+    if (!this.#indexes.has(name)) this.#indexes.set(name, this.#openIndex(name));
+    return this.#indexes.get(name) as CollectionIndex<Output, Indexes[Name], Input>;
+  }
+
+  #openIndex<Name extends keyof Indexes & string>(name: Name): CollectionIndex<Output, Indexes[Name], Input> {
     const bulk = this.#bulk(indexTarget(this.#store, this.#definitions, this.#definitions.named(name)));
     return {
       ...indexReader<Output, Indexes[Name]>(snapshotsOf(this.#store), this.#codec, this.#definitions, name),

@@ -30,6 +30,32 @@ export class AdoptedIndexes {
 /** What was read from `definitionKeys`. */
 export type StoredDefinitions = readonly (KeyValue | null)[];
 
+/** One state of the stored definitions, parsed once. Every call still reads their keys, and compares the bytes. */
+class ParsedDefinitions {
+  readonly stored: readonly StoredIndex[];
+  /** The indexes that are not dropped. */
+  readonly live: readonly IndexLayout[];
+  readonly #values: readonly (Buffer | null)[];
+  readonly #byDeclared = new Map<IndexLayout, StoredIndex | undefined>();
+
+  constructor(collection: string, kvs: StoredDefinitions) {
+    this.stored = parseDefinitions(kvs);
+    this.live = liveLayouts(collection, this.stored);
+    this.#values = kvs.map((kv) => kv && Buffer.from(kv.value));
+  }
+
+  /** Revisions cannot tell, because every uncommitted write has revision 0. */
+  isParsedFrom(kvs: StoredDefinitions): boolean {
+    return kvs.every((kv, at) => (kv === null ? this.#values[at] === null : this.#values[at]?.equals(kv.value)));
+  }
+
+  /** @throws IndexError `indexMismatch` */
+  find(declared: IndexLayout): StoredIndex | undefined {
+    if (!this.#byDeclared.has(declared)) this.#byDeclared.set(declared, findStored(this.stored, declared));
+    return this.#byDeclared.get(declared);
+  }
+}
+
 export class IndexDefinitions {
   readonly keys: readonly string[];
   readonly declared: ReadonlyMap<string, IndexLayout>;
@@ -37,6 +63,7 @@ export class IndexDefinitions {
   readonly isAdopted: boolean;
   readonly warnings: IndexWarnings;
   readonly #codec: EntryCodec<unknown, unknown>;
+  #latest: ParsedDefinitions | null = null;
 
   constructor(codec: EntryCodec<unknown, unknown>, option: unknown) {
     this.keys = definitionKeys(codec.prefix);
@@ -61,29 +88,37 @@ export class IndexDefinitions {
   }
 
   /**
-   * Returns the indexes that a write must maintain. The transaction stores the declared ones that are new, except for a
-   * delete, which must work on a full store.
+   * Returns the stored indexes that are not dropped: the same array for as long as the definitions stay the same.
+   * @throws IndexError `indexMismatch`
    */
-  async register(transaction: OpenTransaction, isDelete = false): Promise<IndexLayout[]> {
-    const kvs = await transaction.getMany(this.keys);
-    let stored = this.#parse(kvs);
-    const added = [...this.declared.values()].filter((index) => findStored(stored, index) === undefined);
-    if (!isDelete && !this.isAdopted) {
-      const state = added.length > 0 && (await this.#isEmptyAtCommit(transaction)) ? 'ready' : 'building';
-      const all = [...stored, ...added.map(({ definition }): StoredIndex => ({ ...definition, state }))];
-      const after = all.map((each) => this.warnings.withDefaulted(each));
-      if (after.some((each, at) => each !== stored[at])) {
-        transaction.initializes = definitionsKey(this.#codec.prefix, 1);
-        this.#save(transaction, kvs, after);
-        stored = after;
-      }
-    }
-    return stored.filter(({ state }) => state !== 'dropped').map((each) => new IndexLayout(this.#codec.prefix, each));
+  live(kvs: StoredDefinitions): readonly IndexLayout[] {
+    const parsed = this.#parse(kvs);
+    for (const index of this.declared.values()) parsed.find(index);
+    return parsed.live;
+  }
+
+  /**
+   * Returns the indexes that a put must maintain. The transaction stores the declared ones that are new.
+   * @param read  what the transaction has read from `keys`, if it has
+   */
+  async register(transaction: OpenTransaction, read?: StoredDefinitions): Promise<readonly IndexLayout[]> {
+    const kvs = read ?? (await transaction.getMany(this.keys));
+    if (this.isAdopted) return this.live(kvs);
+    const parsed = this.#parse(kvs);
+    const { stored } = parsed;
+    const added = [...this.declared.values()].filter((index) => parsed.find(index) === undefined);
+    if (added.length === 0 && stored.every((each) => this.warnings.withDefaulted(each) === each)) return parsed.live;
+    const state = added.length > 0 && (await this.#isEmptyAtCommit(transaction)) ? 'ready' : 'building';
+    const all = [...stored, ...added.map(({ definition }): StoredIndex => ({ ...definition, state }))];
+    const after = all.map((each) => this.warnings.withDefaulted(each));
+    transaction.initializes = definitionsKey(this.#codec.prefix, 1);
+    this.#save(transaction, kvs, after);
+    return liveLayouts(this.#codec.prefix, after);
   }
 
   async markReady(transaction: OpenTransaction, index: IndexLayout): Promise<void> {
     const kvs = await transaction.getMany(this.keys);
-    const stored = this.#parse(kvs);
+    const { stored } = this.#parse(kvs);
     const found = findStored(stored, index);
     const after = stored.map((each) =>
       each === found ? this.warnings.withDefaulted({ ...each, state: 'ready' }) : each,
@@ -94,7 +129,7 @@ export class IndexDefinitions {
   /** Resolves with the indexes of this name as they were before: none if the name is neither stored nor declared. */
   async markDropped(transaction: OpenTransaction, name: string): Promise<IndexLayout[]> {
     const kvs = await transaction.getMany(this.keys);
-    const stored = this.#parse(kvs);
+    const { stored } = this.#parse(kvs);
     const declared = this.declared.get(name)?.definition;
     const all = declared === undefined || stored.some((each) => each.name === name) ? stored : [...stored, declared];
     const after = all.map((each): StoredIndex => (each.name === name ? { ...each, state: 'dropped' } : each));
@@ -103,7 +138,7 @@ export class IndexDefinitions {
   }
 
   stateOf(index: IndexLayout, kvs: StoredDefinitions): 'unregistered' | 'building' | 'ready' {
-    const state = findStored(this.#parse(kvs), index)?.state ?? 'unregistered';
+    const state = this.#parse(kvs).find(index)?.state ?? 'unregistered';
     if (state !== 'dropped') return state;
     throw index.error('indexDropped', 'was dropped: remove its declaration, or declare it under a new name');
   }
@@ -130,11 +165,11 @@ export class IndexDefinitions {
     return true;
   }
 
-  #parse(kvs: StoredDefinitions): StoredIndex[] {
-    const stored = parseDefinitions(kvs);
+  #parse(kvs: StoredDefinitions): ParsedDefinitions {
+    if (!this.#latest?.isParsedFrom(kvs)) this.#latest = new ParsedDefinitions(this.#codec.prefix, kvs);
     // A transaction's own write has revision 0, and may never commit.
-    if (kvs.every((kv) => kv?.modRevision !== 0)) this.warnings.onDefinitions(stored, revisionOf(kvs));
-    return stored;
+    if (kvs.every((kv) => kv?.modRevision !== 0)) this.warnings.onDefinitions(this.#latest.stored, revisionOf(kvs));
+    return this.#latest;
   }
 
   /** Writes the keys whose definitions have changed. */
@@ -165,8 +200,12 @@ export function parseDefinitions(kvs: StoredDefinitions): StoredIndex[] {
   });
 }
 
+function liveLayouts(collection: string, stored: readonly StoredIndex[]): IndexLayout[] {
+  return stored.filter(({ state }) => state !== 'dropped').map((each) => new IndexLayout(collection, each));
+}
+
 function revisionOf(kvs: StoredDefinitions): number {
-  return Math.max(...kvs.map((kv) => kv?.modRevision ?? 0));
+  return kvs.reduce((latest, kv) => Math.max(latest, kv?.modRevision ?? 0), 0);
 }
 
 function findStored(stored: readonly StoredIndex[], declared: IndexLayout): StoredIndex | undefined {

@@ -11,13 +11,19 @@ export type IndexValue = string | number | boolean;
 
 /** Keeps a cursor short enough for a URL. */
 const STRING_BYTES_MAX = 2_048;
-const SIGN_BIT = 1n << 63n;
+/** UTF-8 takes at most three bytes for a UTF-16 code unit, so a string of this length need not be measured. */
+const ALWAYS_FITTING_LENGTH = STRING_BYTES_MAX / 3;
+const SIGN_BIT = 0x80;
+const HEX_BYTES = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 const float = new DataView(new ArrayBuffer(8));
 
 export const INDEXABLE: string = `a number, a boolean or a well-formed string of at most ${STRING_BYTES_MAX} bytes`;
 
 export function isIndexable(value: unknown): value is IndexValue {
-  if (typeof value === 'string') return value.isWellFormed() && Buffer.byteLength(value) <= STRING_BYTES_MAX;
+  if (typeof value === 'string')
+    return (
+      value.isWellFormed() && (value.length <= ALWAYS_FITTING_LENGTH || Buffer.byteLength(value) <= STRING_BYTES_MAX)
+    );
   return typeof value === 'boolean' || (typeof value === 'number' && !Number.isNaN(value));
 }
 
@@ -26,18 +32,22 @@ export function encodeValue(value: IndexValue | null): string {
   if (typeof value === 'string') return `${encodePrefix(value)}\0`;
   if (typeof value === 'boolean') return `b${Number(value)}\0`;
   float.setFloat64(0, value);
-  const bits = float.getBigUint64(0);
-  const sortable = value < 0 ? BigInt.asUintN(64, ~bits) : bits | SIGN_BIT;
-  return `n${sortable.toString(16).padStart(16, '0')}\0`;
+  if (value >= 0) float.setUint8(0, float.getUint8(0) | SIGN_BIT);
+  const inversion = value < 0 ? 0xff : 0;
+  let digits = '';
+  for (let at = 0; at < Float64Array.BYTES_PER_ELEMENT; at += 1) digits += HEX_BYTES[float.getUint8(at) ^ inversion];
+  return `n${digits}\0`;
 }
 
 /** Returns what the encodings of all strings with this prefix start with. */
 export function encodePrefix(prefix: string): string {
+  if (!prefix.includes('\0') && !prefix.includes('\x01')) return `s${prefix}`;
   return `s${prefix.replaceAll('\x01', '\x01\x02').replaceAll('\0', '\x01\x01')}`;
 }
 
 /** Returns a value as JSON has it: a `Date` becomes a string. */
 export function asStored(value: unknown): unknown {
+  if (typeof value === 'string' || typeof value === 'number') return value;
   const { toJSON } = Object(value);
   return typeof toJSON === 'function' ? toJSON.call(value) : value;
 }

@@ -5,7 +5,7 @@ import { plainName } from '../../../kv/options/unknown-options.ts';
 import type { EncodedValue, ParsedValue } from '../entry-codec.ts';
 import { isFields, type Parse, tryParse } from '../merge-update.ts';
 import { anotherValue, fieldsRead, parsesTo } from '../stored-form.ts';
-import { type FieldProblem, fieldOf, type IndexLayout } from './layout.ts';
+import { type FieldProblem, fieldOf, type IndexLayout, ownField } from './layout.ts';
 
 type Path = readonly string[];
 
@@ -132,7 +132,7 @@ function withAnotherValue(json: unknown, path: Path): unknown {
 }
 
 function partAt(value: unknown, path: Path): unknown {
-  return path.reduce((part, name) => (isFields(part) && Object.hasOwn(part, name) ? part[name] : undefined), value);
+  return path.reduce(ownField, value);
 }
 
 function hasPart(value: unknown, path: Path): boolean {

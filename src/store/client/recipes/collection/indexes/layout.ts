@@ -17,7 +17,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { concatBytes } from '../../../../../kernel/data/concat-bytes.ts';
 import { compareBytes } from '../../../../api/byte-string.ts';
 import { INDEXES_PREFIX } from '../../../../api/index-keys.ts';
-import { toBytes } from '../../../kv/bytes.ts';
+import { joinBytes, toBytes } from '../../../kv/bytes.ts';
 import { IndexError, type IndexErrorCode } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import { jsonOrText } from '../entry-codec.ts';
@@ -101,19 +101,27 @@ export class IndexLayout {
    */
   rowKeys(entryKey: Uint8Array, json: unknown): Uint8Array[] {
     if (json === undefined) return [];
-    let starts = [this.rowPrefix];
-    for (const field of this.definition.fields) {
-      const values = this.encodedValues(json, field) ?? [];
-      starts = starts.flatMap((start) => values.map((value) => start + value));
+    const { fields, unique, arrayField } = this.definition;
+    // The rows differ only in the element of the array, which lies between `start` and `end`.
+    let start = this.rowPrefix;
+    let elements: string[] | null = null;
+    let end = '';
+    for (const field of fields) {
+      const values = this.encodedValues(json, field);
+      if (values === null || values.length === 0) return [];
+      if (field === arrayField) elements = values;
+      else if (elements === null) start += values[0];
+      else end += values[0];
     }
-    const keys = starts.map((start) => toBytes(start, 'an indexed value'));
-    return this.definition.unique ? keys : keys.map((key) => concatBytes([key, this.rowValue(entryKey)]));
+    const keyFrom = unique ? entryKey.length : this.#collection.length;
+    return (elements ?? ['']).map((element) => joinBytes(start + element + end, entryKey, keyFrom));
   }
 
   /** Returns the distinct values under which one field is indexed, in order, or null if it cannot be indexed. */
   encodedValues(entry: unknown, field: string): string[] | null {
     const { arrayField, includeMissing } = this.definition;
     const value = fieldOf(entry, field);
+    if (isIndexable(value)) return [encodeValue(value)];
     const elements = field === arrayField && Array.isArray(value) ? value : [value];
     const encoded = new Set<string>();
     for (const element of elements) {
@@ -134,7 +142,7 @@ export class IndexLayout {
   }
 
   rowValue(entryKey: Uint8Array): Uint8Array {
-    return entryKey.subarray(this.#collection.length);
+    return joinBytes('', entryKey, this.#collection.length);
   }
 
   entryKeyOf(row: KeyValue): Uint8Array {
@@ -154,13 +162,19 @@ export class IndexLayout {
 
   /** Returns the fields by which a reader, who sees the schema's `output`, could not find the stored `json`. */
   fieldProblems(json: unknown, output: unknown): FieldProblem[] {
-    return this.definition.fields.flatMap((field): FieldProblem[] => {
+    const problems: FieldProblem[] = [];
+    for (const field of this.definition.fields) {
+      const value = fieldOf(json, field);
+      if (isIndexable(value) && value === fieldOf(output, field)) continue;
       const stored = this.encodedValues(json, field);
-      if (stored === null) return [{ type: 'notIndexable', field, message: this.#requirement(json, field) }];
-      if (isDeepStrictEqual(stored, this.encodedValues(output, field))) return [];
-      const message = `the schema ${fieldOf(json, field) === undefined ? 'fills in' : 'changes'} this field, but ${this.title} uses what is stored`;
-      return [{ type: 'changedBySchema', field, message }];
-    });
+      if (stored === null) {
+        problems.push({ type: 'notIndexable', field, message: this.#requirement(json, field) });
+      } else if (!isDeepStrictEqual(stored, this.encodedValues(output, field))) {
+        const message = `the schema ${value === undefined ? 'fills in' : 'changes'} this field, but ${this.title} uses what is stored`;
+        problems.push({ type: 'changedBySchema', field, message });
+      }
+    }
+    return problems;
   }
 
   error(code: IndexErrorCode, what: string, otherKey?: string): IndexError {
@@ -177,9 +191,11 @@ export class IndexLayout {
 
 /** Returns undefined if the field is missing or null. */
 export function fieldOf(value: unknown, path: string): unknown {
-  let part = value;
-  for (const name of path.split('.')) part = isFields(part) && Object.hasOwn(part, name) ? part[name] : undefined;
-  return part ?? undefined;
+  return (path.includes('.') ? path.split('.').reduce(ownField, value) : ownField(value, path)) ?? undefined;
+}
+
+export function ownField(value: unknown, name: string): unknown {
+  return isFields(value) && Object.hasOwn(value, name) ? value[name] : undefined;
 }
 
 export function isSameKey(a: Uint8Array | null, b: Uint8Array | null): boolean {

@@ -68,13 +68,21 @@ export class IndexedWriter implements EntryWriter {
     const value = { json, output };
     await this.#read(transaction, key, value, this.#expected);
     // The store may have unique indexes that this writer has not seen yet. As for a delete, this call stores nothing.
-    await this.#read(transaction, key, value, await this.#definitions.register(transaction, true));
+    await this.#read(
+      transaction,
+      key,
+      value,
+      this.#definitions.live(await transaction.getMany(this.#definitions.keys)),
+    );
   }
 
   async write(transaction: OpenTransaction, key: Bytes, given: EntryPut | null): Promise<void> {
     const entry = await this.read(transaction, key, given);
     if (given !== null) await this.#definitions.warnings.probeSchema(given);
-    const indexes = await this.#definitions.register(transaction, given === null);
+    const stored = await transaction.getMany(this.#definitions.keys);
+    // A delete stores no definitions, because it must work on a full store.
+    const indexes =
+      given === null ? this.#definitions.live(stored) : await this.#definitions.register(transaction, stored);
     this.#expected = indexes;
     const before = entry === null ? undefined : jsonOrText(entry);
     const put = given && (await this.#avoidRefusals(indexes, before, given));
