@@ -82,6 +82,18 @@ export function isTimeFaked(): boolean {
   return source.isFake;
 }
 
+/** Milliseconds of real time, from the one clock that no library of fake timers replaces. */
+export function realNow(): number {
+  return 1_000 * process.uptime();
+}
+
+/** The time that a test controls, or 0 if it has faked no clock. */
+export function fakeNow(): number {
+  const { clock }: TimerFunction = setImmediate;
+  // node:test marks its fake `Date`.
+  return clock?.now ?? ('isMock' in Date ? Date.now() : 0);
+}
+
 /** Reads the clock, and moves it forward if it shows less than `atLeastMs`. */
 function advanceTo(atLeastMs: number): number {
   const readMs = source.read() + offsetMs;
@@ -244,12 +256,22 @@ async function unfakedSleep(delayMs: number): Promise<void> {
  * advance time, so a microtask takes its place: all work is then done before the next fake timer fires.
  */
 export function defer(call: () => void): void {
-  if (setImmediate !== checked.immediate) checked = { immediate: setImmediate, isFake: isFake(setImmediate) };
-  if (checked.isFake) void Promise.resolve().then(call);
+  if (isDeferFaked()) void Promise.resolve().then(call);
   else setImmediate(call);
 }
 
 let checked = { immediate: setImmediate, isFake: isFake(setImmediate) };
+
+/** Returns whether `defer` takes a microtask, because `setImmediate` is a fake. */
+export function isDeferFaked(): boolean {
+  if (setImmediate !== checked.immediate) checked = { immediate: setImmediate, isFake: isFake(setImmediate) };
+  return checked.isFake;
+}
+
+/** Resolves in a later turn of the event loop, even under fake timers. It may not keep the process alive. */
+export function nextRealTurn(): Promise<void> {
+  return isDeferFaked() ? unfakedSleep(1) : nextTurn();
+}
 
 /** The promise form of `defer`. */
 export function nextTurn(): Promise<void> {

@@ -6,6 +6,7 @@ import type { BackupPart } from '../../api/backup-target.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import { isIdempotent } from '../../machine/validate.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
 import type { Listener, Member, ServerOptions, ServerParts } from '../../server/index.ts';
 import { type Clock, localClock } from '../kv/clock.ts';
@@ -20,6 +21,7 @@ import {
 import { StoppedError, watchStopped } from '../kv/stopped.ts';
 import { isWarningEvent, warn } from '../kv/warnings.ts';
 import type { Backend, BackupOptions, BackupReport, ClientRequest, StoreStatus } from './backend.ts';
+import { ReadPacer } from './read-pacer.ts';
 
 /** Imported on first use, so that `connect()` loads neither the server nor the storage engine. */
 let server: typeof import('../../server/index.ts') | undefined;
@@ -42,6 +44,7 @@ export class EmbeddedBackend implements Backend {
   readonly clock: Clock = localClock;
   readonly #member: Member;
   readonly #failure: Failure;
+  readonly #pacer = new ReadPacer();
   readonly #server: Pick<Member, 'close'>;
 
   constructor(member: Member, failure: Failure = { error: null }, server: Pick<Member, 'close'> = member) {
@@ -98,7 +101,10 @@ export class EmbeddedBackend implements Backend {
   ): Promise<ResponseTo<Request> | StoreRefusal> {
     fireMissedTimeouts();
     if (this.#failure.error !== null) return Promise.reject(new StoppedError(this.#failure.error));
-    return this.#member.call(request, signal === undefined ? {} : { signal });
+    const response = this.#member.call(request, signal === undefined ? {} : { signal });
+    if (isIdempotent(request)) return this.#pacer.pace(response);
+    this.#pacer.onWrite();
+    return response;
   }
 
   async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
@@ -112,7 +118,7 @@ export class EmbeddedBackend implements Backend {
   }
 
   async status(): Promise<StoreStatus> {
-    await this.#member.refresh();
+    await this.#pacer.pace(this.#member.refresh());
     if (this.#failure.error !== null) throw new StoppedError(this.#failure.error);
     return { ...this.#member.status() }; // copying the status evaluates its getters now, so the result is a snapshot
   }

@@ -1,0 +1,65 @@
+/**
+ * An embedded read settles in microtasks, so a loop of awaited reads would keep timers, sockets and writes waiting. Once
+ * reads have held the event loop for a time slice, their responses therefore wait for its next turn.
+ *
+ * Under fake timers, a test relies on all work being done before the next fake timer fires, however slow the machine is.
+ * So there, only a long run of consecutive reads yields: one without a write, in which no fake time passes.
+ */
+import { fakeNow, isDeferFaked, nextRealTurn, realNow } from '../../../runtimes/host/time.ts';
+
+const SLICE_MS = 3;
+export const CONSECUTIVE_READS_MIN = 100;
+
+interface Slice {
+  readonly endMs: number;
+  readonly nextTurn: Promise<void>;
+}
+
+interface ReadRun {
+  readonly fakeTimeMs: number;
+  /** Concurrent reads count as one. */
+  length: number;
+  isReading: boolean;
+}
+
+export class ReadPacer {
+  /** Null before the first read in this turn of the event loop. */
+  #slice: Slice | null = null;
+  /** Only under fake timers. Null after a write. */
+  #run: ReadRun | null = null;
+
+  onWrite(): void {
+    this.#run = null;
+  }
+
+  /** Delays only the response, so that requests are still executed in the order of their calls. */
+  pace<T>(response: Promise<T>): Promise<T> {
+    if (isDeferFaked() && this.#extendRun(response) < CONSECUTIVE_READS_MIN) return response;
+    const nowMs = realNow();
+    this.#slice ??= this.#startSlice(nowMs);
+    const { endMs, nextTurn } = this.#slice;
+    return nowMs < endMs ? response : response.finally(() => nextTurn);
+  }
+
+  #startSlice(nowMs: number): Slice {
+    const nextTurn = nextRealTurn().then(() => {
+      this.#slice = null;
+    });
+    return { endMs: nowMs + SLICE_MS, nextTurn };
+  }
+
+  /** Returns the length of the run. */
+  #extendRun(response: Promise<unknown>): number {
+    const fakeTimeMs = fakeNow();
+    if (this.#run?.fakeTimeMs !== fakeTimeMs) this.#run = { fakeTimeMs, length: 0, isReading: false };
+    const run = this.#run;
+    if (run.isReading) return run.length;
+    const onSettled = (): void => {
+      run.isReading = false;
+    };
+    run.isReading = true;
+    run.length += 1;
+    response.then(onSettled, onSettled);
+    return run.length;
+  }
+}
