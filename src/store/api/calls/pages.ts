@@ -19,9 +19,9 @@ export class PageSize {
   readonly #max: number;
   #keys: number;
 
-  constructor(max: number = KEYS_MAX) {
+  constructor(max: number = KEYS_MAX, first: number = FIRST_PAGE_KEYS) {
     this.#max = max;
-    this.#keys = Math.min(FIRST_PAGE_KEYS, max);
+    this.#keys = Math.min(first, max);
   }
 
   get keys(): number {
@@ -53,16 +53,18 @@ export class PageSize {
  * only the first can include the total count. If the caller named no revision and that of the first page is compacted,
  * the read goes on as long as the remaining keys are unchanged.
  * @param read  reads one page; after an `UnavailableError`, it is retried once with a smaller page
+ * @param outlastsCompaction  false for a caller who would rather start again than pay for the count
  */
 export async function* readPages<Page extends RangeResponse | StoreRefusal>(
   whole: RangeRequest,
   size: PageSize,
   read: (page: RangeRequest) => Promise<Page>,
+  outlastsCompaction = true,
 ): AsyncGenerator<Page> {
   let rest = whole;
   let left = whole.limit === 0 ? Number.POSITIVE_INFINITY : whole.limit;
   /** Whether the read can outlast a compaction. It then needs the count, to notice deletions. */
-  const mayOutlast = whole.revision <= 0 && !isFiltered(whole) && left > size.keys;
+  const mayOutlast = outlastsCompaction && whole.revision <= 0 && !isFiltered(whole) && left > size.keys;
   if (mayOutlast) rest = { ...rest, uncounted: false };
   /** Number of keys that remain at the revision being read, or null if that is unknown. */
   let remaining: number | null = null;

@@ -6,7 +6,7 @@ import { type Html, html } from '../../../kernel/html/template.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { note } from '../../pages/elements.ts';
 import { InvalidArgumentError, RefusedError } from '../kv/errors.ts';
-import type { KeyValue } from '../kv/key-value.ts';
+import { KeyValue } from '../kv/key-value.ts';
 import { encodeValue, INDEXABLE, type IndexValue, isIndexable } from '../recipes/collection/indexes/encoding.ts';
 import type { IndexLayout } from '../recipes/collection/indexes/layout.ts';
 import { mayRead, type PageContext } from './context.ts';
@@ -67,7 +67,7 @@ export async function lookUp(
   const rows = (await context.store.getMany(scan.found.map(({ key }) => key))).filter((row) => row !== null);
   const resolve = (batch: readonly KeyValue[]) => index.resolve(context.store, batch);
   const resolved = await readSome(context, rows, resolve, ({ entry }) => entry);
-  const entries = resolved.flatMap(({ entry, isStale }) => (isStale ? [] : [entry]));
+  const entries = resolved.flatMap(({ entry, isStale }) => (isStale ? [] : [new KeyValue(entry)]));
   const last = resolved.length < rows.length ? resolved.at(-1)?.row : scan.last;
   return { entries, last: last?.key ?? null, staleRows: resolved.length - entries.length };
 }

@@ -88,7 +88,7 @@ export async function readSome<Item, Result>(
   { store }: Viewer,
   items: readonly Item[],
   read: (batch: readonly Item[]) => Promise<Result[]>,
-  keyValueOf: (result: Result) => KeyValue | null,
+  keyValueOf: (result: Result) => Pick<KeyValue, 'key' | 'value'> | null,
 ): Promise<Result[]> {
   const results: Result[] = [];
   for (let bytes = 0; results.length < items.length && bytes < VALUE_BYTES_MAX; ) {

@@ -2,10 +2,16 @@ import { renewed } from '../../../kernel/data/renewed.ts';
 import type { Permission } from '../../api/auth_pb.ts';
 import { compareBytes } from '../../api/byte-string.ts';
 import { onAbort } from '../../api/calls/abort.ts';
-import { PageSize, readPages } from '../../api/calls/pages.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import { withoutIndexedValues } from '../../api/index-keys.ts';
-import type { Compare, Operation, OperationResponse, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import type {
+  Compare,
+  Operation,
+  OperationResponse,
+  RangeRequest,
+  RangeResponse,
+  TxnRequest,
+} from '../../api/kv_pb.ts';
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
@@ -35,11 +41,12 @@ import {
   STORE_PUT_OPTIONS,
   withOutcome,
 } from './conditional-writes.ts';
+import { type ReadSender, rangePages, readKey } from './direct-reads.ts';
 import { ClosedError, InvalidArgumentError, RefusedError, UnknownOutcomeError } from './errors.ts';
 import { getMany } from './get-many.ts';
 import { requireOwnOperations } from './handles.ts';
 import { Counters } from './increment.ts';
-import type { KeyValue } from './key-value.ts';
+import { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 import { ClientLease, LEASE_OPTIONS, type Lease, type LeaseCalls, type LeaseOptions } from './lease.ts';
 import {
@@ -77,7 +84,7 @@ import { warnOnce } from './warnings.ts';
 import { watchChanges } from './watch.ts';
 
 /** Implements all of `Store` but the recipes on top of a `Backend`, which decides where requests are executed. */
-export class BackedKeyValueStore implements KeyValueStore {
+export class BackedKeyValueStore implements KeyValueStore, ReadSender {
   readonly clock: Clock;
   readonly #backend: Backend;
   readonly #sharedLeases: SharedLeases;
@@ -108,27 +115,26 @@ export class BackedKeyValueStore implements KeyValueStore {
   }
 
   async get(key: Bytes, options: GetOptions = {}): Promise<KeyValue | null> {
-    warnOfUnknownOptions('get', options, GET_OPTIONS);
-    const response = await this.#call(
-      op.get({ key }, { revision: wholeNumber(options.revision, 'revision') }),
-      options,
-    );
-    return toKeyValue(response.kvs[0] ?? null);
+    const { kvs } = await readKey(this, key, options);
+    return toKeyValue(kvs[0] ?? null);
   }
 
-  getMany(keys: readonly Bytes[], options: GetOptions = {}): Promise<(KeyValue | null)[]> {
-    warnOfUnknownOptions('getMany', options, GET_OPTIONS);
-    return getMany(this, keys, options);
+  async getMany(keys: readonly Bytes[], options: GetOptions = {}): Promise<(KeyValue | null)[]> {
+    return (await getMany(this, keys, options)).map(toKeyValue);
   }
 
   range(keys: Selection, options: RangeOptions = {}): AsyncIterable<KeyValue> {
     warnOfUnknownOptions('range', options, RANGE_OPTIONS);
-    const whole = rangeRequest(toKeyRange(keys), options, false);
-    const { pageSize } = options;
-    if (pageSize !== undefined) positive(pageSize, 'pageSize');
-    const pages = (): AsyncGenerator<readonly KeyValue[]> =>
-      whole.sortBy === 'key' ? this.#pages(whole, new PageSize(pageSize), options) : this.#onePage(whole, options);
-    return { [Symbol.asyncIterator]: () => flatten(pages()) };
+    const pages = rangePages(this, keys, options);
+    return { [Symbol.asyncIterator]: () => flatten(pages) };
+  }
+
+  /** Sends a read, and does not copy its response. It is not part of `Store`. */
+  sendRead<Request extends RangeRequest | TxnRequest>(
+    request: Request,
+    options: ReadOptions,
+  ): Promise<ResponseTo<Request>> {
+    return this.#call(request, options);
   }
 
   async count(keys: Selection, options: CountOptions = {}): Promise<number> {
@@ -321,18 +327,6 @@ export class BackedKeyValueStore implements KeyValueStore {
     await this.#backend.close().finally(() => this.#allowExit());
   }
 
-  async *#pages(whole: RangeRequest, size: PageSize, options: ReadOptions): AsyncGenerator<readonly KeyValue[]> {
-    // With any explicit order, etcd reads the whole range before it applies the limit.
-    const order = whole.order === 'ascend' ? 'none' : whole.order;
-    const pages = readPages({ ...whole, order, uncounted: true }, size, (page) => this.#call(page, options));
-    for await (const { kvs } of pages) yield toKeyValues(kvs);
-  }
-
-  async *#onePage(whole: RangeRequest, options: ReadOptions): AsyncGenerator<readonly KeyValue[]> {
-    const page = await this.#call(whole, options);
-    yield toKeyValues(page.kvs);
-  }
-
   /** Returns the write's response, or the transaction's if the condition does not hold. */
   async #writeIf(condition: Compare, request: Operation, { signal }: CallOptions): Promise<OperationResponse> {
     const response = await this.#write(op.txn({ compares: [condition], success: [request] }), { signal });
@@ -414,8 +408,8 @@ export class BackedKeyValueStore implements KeyValueStore {
   }
 }
 
-async function* flatten(pages: AsyncIterable<readonly KeyValue[]>): AsyncGenerator<KeyValue> {
-  for await (const page of pages) yield* page;
+async function* flatten(pages: AsyncIterable<RangeResponse>): AsyncGenerator<KeyValue> {
+  for await (const { kvs } of pages) for (const kv of kvs) yield new KeyValue(kv);
 }
 
 function warnOfUnknownConsistency(consistency: unknown): void {

@@ -1,12 +1,12 @@
-import type { Operation } from '../../api/kv_pb.ts';
+import { assert } from '../../../kernel/assert.ts';
+import type { Operation, OperationResponse, TxnRequest } from '../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
 import { type Bytes, describe, toKey } from './bytes.ts';
+import { getRequest, type RawKeyValue, type ReadSender } from './direct-reads.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
-import type { KeyValue } from './key-value.ts';
-import type { KeyValueStore } from './key-value-store.ts';
 import { op, wholeNumber } from './operations.ts';
-import type { GetOptions, ReadOptions } from './options/call-options.ts';
-import { keysRead, type OperationResult } from './results.ts';
+import { GET_OPTIONS, type GetOptions, type ReadOptions } from './options/call-options.ts';
+import { warnOfUnknownOptions } from './options/unknown-options.ts';
 import { inGroups, isTooLarge } from './transact/commit-if.ts';
 
 /** Bytes of keys per request, well below the request size limit. */
@@ -14,12 +14,14 @@ const BATCH_BYTES_MAX = 512 * 1024;
 
 /** Reads keys in as many transactions as they need, all at the revision of the first. */
 export async function getMany(
-  store: Pick<KeyValueStore, 'commit'>,
+  store: ReadSender,
   keys: readonly Bytes[],
-  { revision: given, consistency = 'linearizable', signal }: GetOptions,
-): Promise<(KeyValue | null)[]> {
+  options: GetOptions,
+): Promise<(RawKeyValue | null)[]> {
+  warnOfUnknownOptions('getMany', options, GET_OPTIONS);
+  const { revision: given, consistency = 'linearizable', signal } = options;
   if (!Array.isArray(keys)) throw new InvalidArgumentError(`keys must be an array of keys: got ${describe(keys)}`);
-  const batches = inBatches(Array.from(keys, (key) => toKey(key)));
+  const batches = inBatches(keys);
   const requested = wholeNumber(given, 'revision');
   let hasTriedAtOnce = false;
   for (;;) {
@@ -41,47 +43,56 @@ export async function getMany(
 
 /** Reads all keys in one request of nested transactions. No compaction can come between them, but the response may be large. */
 async function readAtOnce(
-  store: Pick<KeyValueStore, 'commit'>,
+  store: ReadSender,
   keys: readonly Uint8Array[],
   options: ReadOptions,
-): Promise<(KeyValue | null)[]> {
+): Promise<(RawKeyValue | null)[]> {
   const nest = (operations: readonly Operation[]) => inGroups(operations).map((success) => op.txn({ success }));
-  const found = (result: OperationResult): (KeyValue | null)[] =>
-    result.type === 'txn' ? result.results.flatMap(found) : [keysRead(result)[0] ?? null];
+  const found = (response: OperationResponse): (RawKeyValue | null)[] =>
+    response.type === 'txn' ? response.responses.flatMap(found) : [firstKeyOf(response)];
   const success = nest(nest(keys.map((key) => op.get(key))));
-  const { results } = await store.commit({ success }, options);
-  return results.flatMap(found);
+  return found(await store.sendRead(op.txn({ success }), options));
 }
 
 async function readAt(
-  store: Pick<KeyValueStore, 'commit'>,
+  store: ReadSender,
   batches: readonly (readonly Uint8Array[])[],
   requested: number,
   options: ReadOptions,
-): Promise<(KeyValue | null)[]> {
-  const found: (KeyValue | null)[] = [];
+): Promise<(RawKeyValue | null)[]> {
+  const found: (RawKeyValue | null)[] = [];
   let revision = requested;
   for (const batch of batches) {
-    const success = batch.map((key) => op.get(key, { revision }));
-    const result = await store.commit({ success }, options).catch((error: unknown) => {
+    const request = getManyRequest(batch, revision);
+    const result = await store.sendRead(request, options).catch((error: unknown) => {
       // A stale read may reach a member that is behind the one that served the first batch.
       const isBehind =
         options.consistency === 'stale' && error instanceof RefusedError && error.code === 'futureRevision';
-      if (isBehind) return store.commit({ success }, { signal: options.signal });
+      if (isBehind) return store.sendRead(request, { signal: options.signal });
       throw error;
     });
     revision ||= result.revision;
-    for (const read of result.results) found.push(keysRead(read)[0] ?? null);
+    for (const read of result.responses) found.push(firstKeyOf(read));
   }
   return found;
 }
 
+export function getManyRequest(keys: readonly Bytes[], revision: number): TxnRequest {
+  return { type: 'txn', compares: [], success: keys.map((key) => getRequest(toKey(key), revision)), failure: [] };
+}
+
+export function firstKeyOf(response: OperationResponse): RawKeyValue | null {
+  assert(response.type === 'range', 'a read has the response of a read');
+  return response.kvs[0] ?? null;
+}
+
 /** Returns at least one batch, so that a call without keys still notices a closed store or an aborted signal. */
-function inBatches(keys: readonly Uint8Array[]): Uint8Array[][] {
+function inBatches(keys: readonly Bytes[]): Uint8Array[][] {
   let batch: Uint8Array[] = [];
   const batches = [batch];
   let bytes = 0;
-  for (const key of keys) {
+  for (const given of keys) {
+    const key = toKey(given);
     if (batch.length > 0 && !fitsBatch(batch.length, bytes, key)) {
       batch = [];
       batches.push(batch);

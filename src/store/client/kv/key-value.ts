@@ -39,7 +39,7 @@ export class KeyValue {
    * `collection`.
    */
   json<T = unknown>(): T {
-    return JSON.parse(this.valueText.replace(/^\ufeff/, ''));
+    return parseJson(this.value);
   }
 
   /**
@@ -51,4 +51,12 @@ export class KeyValue {
     const numbers = { createRevision, modRevision, version, lease: String(lease) };
     return { ...bytesToJson('key', key), ...bytesToJson('value', value), ...numbers };
   }
+}
+
+const BYTE_ORDER_MARK = 0xfeff;
+
+/** Skips a leading byte order mark. */
+export function parseJson<T = unknown>(bytes: Uint8Array): T {
+  const text = toText(bytes);
+  return JSON.parse(text.charCodeAt(0) === BYTE_ORDER_MARK ? text.slice(1) : text);
 }

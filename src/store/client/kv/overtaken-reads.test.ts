@@ -82,9 +82,9 @@ test('the jobs of a queue are listed through compactions', async (t) => {
 
 test('many keys are read although a compaction follows every request', async (t) => {
   const { store, keys, overtake } = await start(t, 300);
-  const commit = store.commit.bind(store);
-  t.mock.method(store, 'commit', (...given) => commit(...given).finally(overtake));
-  const found = await getMany(store, ['missing', ...names(2_000)], {});
+  const sendRead = store.sendRead.bind(store);
+  t.mock.method(store, 'sendRead', (...given) => sendRead(...given).finally(overtake));
+  const found = await store.getMany(['missing', ...names(2_000)]);
   assert.deepEqual(
     found.map((kv) => kv?.keyText ?? null),
     [null, ...keys, ...Array(1_700).fill(null)],
@@ -95,12 +95,15 @@ test('many keys are read although a compaction follows every request', async (t)
 
 test('keys that are too many for one request are read again in batches', async (t) => {
   const { store, overtake } = await start(t, 1);
-  const commit = store.commit.bind(store);
-  t.mock.method(store, 'commit', (...given) => commit(...given).finally(overtake), { times: 1 });
+  const sendRead = store.sendRead.bind(store);
+  t.mock.method(store, 'sendRead', (...given) => sendRead(...given).finally(overtake), { times: 1 });
   const keys = names(200);
   const refusing = {
-    commit: (txn, options) =>
-      store.commit(txn.success[0].type === 'txn' ? { success: names(129).map((key) => op.get(key)) } : txn, options),
+    sendRead: (txn, options) =>
+      store.sendRead(
+        txn.success[0].type === 'txn' ? { ...txn, success: names(129).map((key) => op.get(key)) } : txn,
+        options,
+      ),
   };
   assert.equal((await getMany(refusing, keys, {})).length, 200);
 });

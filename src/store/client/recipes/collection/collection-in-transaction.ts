@@ -20,7 +20,7 @@ import type { IndexReader } from './indexes/types.ts';
 import { keyOrdering } from './key-ordering.ts';
 import { type EntryCountOptions, keyListCall, type Page, type PageOptions, Queries } from './queries.ts';
 import type { Bounds } from './query-range.ts';
-import { countingByReading, type ReadScope } from './snapshot.ts';
+import { type ReadScope, transactionReader } from './snapshot.ts';
 import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
 
 type ListOptions = Bounds & PageOptions & Pick<TransactionRangeOptions, 'pageSize'>;
@@ -81,8 +81,8 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   readonly #definitions: IndexDefinitions;
   readonly #scope: ReadScope = {
     optionNames: {},
-    open: () => this.#order().last.then(() => this.#transaction.view()),
-    run: (_, query) => this.#read(() => this.#transaction.view().then(countingByReading).then(query)),
+    open: () => this.#order().last.then(() => this.#transaction.view().then(transactionReader)),
+    run: (_, query) => this.#read(() => this.#transaction.view().then(transactionReader).then(query)),
   };
 
   constructor(

@@ -1,7 +1,9 @@
 import { describe } from '../../kv/bytes.ts';
 import { WATCH_OPTIONS, type WatchOptions } from '../../kv/change.ts';
 import { expectedRead } from '../../kv/conditional-writes.ts';
+import { type ReadSender, readKey, readSenderOf } from '../../kv/direct-reads.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
+import { getMany } from '../../kv/get-many.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op, RANGE_OPTIONS, type RangeOptions } from '../../kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, type GetOptions } from '../../kv/options/call-options.ts';
@@ -93,6 +95,7 @@ const WATCH: QueryCall = {
 
 export class StoredCollection<Input, Output, Indexes> implements Collection<Input, Output, Indexes> {
   readonly #store: KeyValueStore;
+  readonly #sender: ReadSender;
   readonly #prefix: string;
   readonly #codec: EntryCodec<Input, Output>;
   readonly #definitions: IndexDefinitions;
@@ -109,6 +112,7 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
   ) {
     warnOfUnknownOptions('collection', options, COLLECTION_OPTIONS);
     this.#store = store;
+    this.#sender = readSenderOf(store);
     this.#prefix = prefix;
     this.#codec = new EntryCodec(prefix, schema);
     this.#definitions = new IndexDefinitions(this.#codec, options?.indexes);
@@ -118,12 +122,12 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
   }
 
   async get(key: string, options: GetOptions = {}): Promise<Entry<Output> | null> {
-    const kv = await this.#store.get(this.#prefix + entryKey(this.#prefix, key, 'read'), options);
-    return kv && this.#codec.read(kv);
+    const { kvs } = await readKey(this.#sender, this.#prefix + entryKey(this.#prefix, key, 'read'), options);
+    return kvs[0] === undefined ? null : await this.#codec.read(kvs[0]);
   }
 
   async getMany(keys: readonly string[], options: GetOptions = {}): Promise<(Entry<Output> | null)[]> {
-    return this.#codec.readMany(await this.#store.getMany(storeKeys(this.#prefix, keys), options));
+    return this.#codec.readMany(await getMany(this.#sender, storeKeys(this.#prefix, keys), options));
   }
 
   async put(given: string, value: Input, options: EntryPutOptions = {}): Promise<boolean> {

@@ -2,10 +2,11 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { isWaiter } from '../../../api/lock-keys.ts';
-import { describe } from '../../kv/bytes.ts';
-import { InvalidArgumentError, InvalidValueError } from '../../kv/errors.ts';
+import { describe, toText } from '../../kv/bytes.ts';
+import type { RawKeyValue } from '../../kv/direct-reads.ts';
+import { InvalidArgumentError, InvalidValueError, type SchemaIssue } from '../../kv/errors.ts';
 import { toJson, toLossyJson } from '../../kv/json-value.ts';
-import type { KeyValue } from '../../kv/key-value.ts';
+import { type KeyValue, parseJson } from '../../kv/key-value.ts';
 import { warnOnce, wouldWarn } from '../../kv/warnings.ts';
 import type { StandardSchema } from '../standard-schema.ts';
 import { checkPrefix } from './entry-key.ts';
@@ -52,7 +53,7 @@ export class EntryCodec<Input, Output> {
   readonly #schema: StandardSchema<Input, Output>;
   readonly parse: Parse = async (json) => this.#schema['~standard'].validate(json);
   /** Called for each stored entry that passes the schema. */
-  onRead: ((entry: Entry<unknown>, json: unknown) => Promise<void>) | null = null;
+  onRead: ((entry: Entry<unknown>, json: unknown) => Promise<void> | undefined) | null = null;
 
   constructor(prefix: string, schema: StandardSchema<Input, Output>) {
     checkPrefix(prefix);
@@ -106,19 +107,23 @@ export class EntryCodec<Input, Output> {
     warnOnce('strippedField', this.prefix, `${problem}. ${remedy}`);
   }
 
-  readMany(kvs: readonly (KeyValue | null)[]): Promise<(Entry<Output> | null)[]> {
+  readMany(kvs: readonly (RawKeyValue | null)[]): Promise<(Entry<Output> | null)[]> {
     return Promise.all(kvs.map((kv) => kv && this.read(kv)));
   }
 
-  async read(kv: KeyValue): Promise<Entry<Output>> {
-    let value: unknown;
-    try {
-      value = kv.json();
-    } catch (cause) {
-      throw new InvalidValueError(kv.keyText, [{ message: `not valid JSON: ${(cause as Error).message}` }]);
-    }
-    const entry = this.#entry(kv, await this.#check(kv.keyText, value));
-    if (this.onRead !== null) await this.onRead(entry, value);
+  /**
+   * Awaits only what is a promise, because a query calls this for each entry.
+   * @param parsed  `jsonOrText(kv)`, if the caller has it and no longer needs it
+   */
+  async read(kv: RawKeyValue, parsed?: unknown): Promise<Entry<Output>> {
+    // A string may be the text of a value that is not JSON.
+    const json = parsed === undefined || typeof parsed === 'string' ? requireJson(kv) : parsed;
+    const validated = this.#schema['~standard'].validate(json);
+    const result = 'then' in validated ? await validated : validated;
+    if (result.issues !== undefined) throw invalidValue(toText(kv.key), result.issues, false);
+    const entry = this.#entry(kv, result.value);
+    const noted = this.onRead?.(entry, json);
+    if (noted !== undefined) await noted;
     return entry;
   }
 
@@ -127,9 +132,9 @@ export class EntryCodec<Input, Output> {
    * A lock's key ends in its lease id, but so may a real entry's, as in a service registry. So such a key counts as a
    * lock only if its value also fails validation.
    */
-  async readListed(kv: KeyValue, onInvalid: OnInvalid): Promise<Entry<Output> | null> {
+  async readListed(kv: RawKeyValue, onInvalid: OnInvalid, parsed?: unknown): Promise<Entry<Output> | null> {
     try {
-      return await this.read(kv);
+      return await this.read(kv, parsed);
     } catch (error) {
       if (!(error instanceof InvalidValueError)) throw error;
       if (isWaiter(kv)) return null;
@@ -139,7 +144,7 @@ export class EntryCodec<Input, Output> {
     }
   }
 
-  async isLock(kv: KeyValue): Promise<boolean> {
+  async isLock(kv: RawKeyValue): Promise<boolean> {
     return isWaiter(kv) && (await this.readListed(kv, undefined)) === null;
   }
 
@@ -185,21 +190,32 @@ export class EntryCodec<Input, Output> {
     const result = await this.#schema['~standard'].validate(value);
     if (result.issues === undefined) return result.value;
     const asGiven = original === undefined ? null : await this.parse(original).catch(() => null);
-    const isDueToJson =
-      (asGiven !== null && asGiven.issues === undefined) ||
-      result.issues.some(({ message }) => EXPECTED_DATE.test(message));
-    throw new InvalidValueError(key, result.issues, isDueToJson ? JSON_ADVICE : undefined);
+    throw invalidValue(key, result.issues, asGiven !== null && asGiven.issues === undefined);
   }
 
-  #entry<T>(kv: KeyValue, value: T): Entry<T> {
-    return { key: kv.keyText.slice(this.prefix.length), value, revision: kv.modRevision };
+  #entry<T>(kv: RawKeyValue, value: T): Entry<T> {
+    return { key: toText(kv.key).slice(this.prefix.length), value, revision: kv.modRevision };
   }
 }
 
-export function jsonOrText(kv: KeyValue): unknown {
+/** @param wasValidAsGiven  whether the value passed the schema before it was converted to JSON */
+function invalidValue(key: string, issues: readonly SchemaIssue[], wasValidAsGiven: boolean): InvalidValueError {
+  const isDueToJson = wasValidAsGiven || issues.some(({ message }) => EXPECTED_DATE.test(message));
+  return new InvalidValueError(key, issues, isDueToJson ? JSON_ADVICE : undefined);
+}
+
+function requireJson({ key, value }: RawKeyValue): unknown {
   try {
-    return kv.json();
+    return parseJson(value);
+  } catch (cause) {
+    throw new InvalidValueError(toText(key), [{ message: `not valid JSON: ${(cause as Error).message}` }]);
+  }
+}
+
+export function jsonOrText({ value }: RawKeyValue): unknown {
+  try {
+    return parseJson(value);
   } catch {
-    return kv.valueText;
+    return toText(value);
   }
 }

@@ -10,10 +10,10 @@
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import { isWaiter } from '../../../api/lock-keys.ts';
 import { includes, spanOf } from '../../../api/span.ts';
-import type { KeyValue } from '../../kv/key-value.ts';
+import type { RawKeyValue } from '../../kv/direct-reads.ts';
 import { type Selection, toKeyRange } from '../../kv/selection.ts';
 import type { EntryCodec } from './entry-codec.ts';
-import { COUNTED_PAGE_SIZE, type CountingReader, type Reader } from './snapshot.ts';
+import { COUNTED_PAGE_SIZE, type QueryReader, type Reader } from './snapshot.ts';
 
 /** Each takes a compare and a read in the request of step 1. */
 const REMEMBERED_KEYS_MAX = 64;
@@ -31,7 +31,7 @@ export class KeyCounter {
     this.#codec = codec;
   }
 
-  async count(reader: CountingReader, keys: Selection): Promise<number> {
+  async count(reader: QueryReader, keys: Selection): Promise<number> {
     const span = spanOf(toKeyRange(keys));
     const known = this.#leased.filter((key) => includes(span, key));
     const counted = await reader.countIfNoLease(keys, known.map(fromByteString));
@@ -50,7 +50,7 @@ export class KeyCounter {
   async #scan(reader: Reader, keys: Selection): Promise<{ count: number; leased: string[] }> {
     let count = 0;
     const leased: string[] = [];
-    const candidates: KeyValue[] = [];
+    const candidates: RawKeyValue[] = [];
     for await (const kv of reader.range(keys, { keysOnly: true, pageSize: COUNTED_PAGE_SIZE })) {
       count += 1;
       if (kv.lease !== 0n && leased.length <= REMEMBERED_KEYS_MAX) leased.push(toByteString(kv.key));
@@ -61,7 +61,7 @@ export class KeyCounter {
   }
 
   /** Reads the values of the keys that are named like a lock's. */
-  async #locksAmong(reader: Reader, kvs: readonly KeyValue[]): Promise<number> {
+  async #locksAmong(reader: Reader, kvs: readonly RawKeyValue[]): Promise<number> {
     let locks = 0;
     for (const kv of await reader.getMany(kvs.filter((each) => isWaiter(each)).map(({ key }) => key)))
       if (kv !== null && (await this.#codec.isLock(kv))) locks += 1;

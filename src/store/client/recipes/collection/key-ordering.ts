@@ -1,8 +1,10 @@
 /** Queries in the order of a collection's keys. They leave out the keys of locks below its prefix. */
+
+import { PageSize } from '../../../api/calls/pages.ts';
 import { isWaiter } from '../../../api/lock-keys.ts';
 import { describe } from '../../kv/bytes.ts';
+import type { RawKeyValue } from '../../kv/direct-reads.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
-import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { scan } from '../../kv/scan.ts';
 import type { Selection } from '../../kv/selection.ts';
@@ -10,12 +12,16 @@ import type { BulkTarget } from './bulk.ts';
 import type { EntryCodec } from './entry-codec.ts';
 import { keyBound } from './entry-key.ts';
 import { KeyCounter } from './key-count.ts';
-import { BOUNDS, type Ordering, type ScanShape } from './queries.ts';
+import { BOUNDS, type Match, type Ordering, type ScanShape } from './queries.ts';
 import { QueryRange } from './query-range.ts';
-import type { Reader } from './snapshot.ts';
+import type { QueryReader, Reader } from './snapshot.ts';
+
+/** A query's first request asks for at most this many entries, even if the last ones were small. */
+const FIRST_PAGE_SIZE_MAX = 128;
 
 export function keyOrdering(codec: EntryCodec<unknown, unknown>): Ordering {
   const counter = new KeyCounter(codec);
+  const firstPageSize = new PageSize(FIRST_PAGE_SIZE_MAX);
   return {
     optionNames: BOUNDS,
     rangeOf(query) {
@@ -24,10 +30,7 @@ export function keyOrdering(codec: EntryCodec<unknown, unknown>): Ordering {
       );
       return new QueryRange(codec.prefix, { from, to, prefix }, query);
     },
-    async *scan(reader, keys, shape) {
-      for await (const kv of await keysToScan(reader, keys, shape))
-        if (!(await codec.isLock(kv))) yield { sortKey: kv.key, kv };
-    },
+    scan: (reader, keys, shape) => scanEntries(codec, firstPageSize, reader, keys, shape),
     async count(reader, keys, verify) {
       return verify ? counter.count(reader, keys) : (await reader.count(keys)).count;
     },
@@ -54,17 +57,36 @@ export function keyTarget(store: KeyValueStore, codec: EntryCodec<unknown, unkno
   };
 }
 
-/** Returns at least `shape.limit` keys that do not belong to locks, if there are that many. */
-async function keysToScan(
-  reader: Reader,
+/** @param firstPageSize  learns the size of the entries, so that later queries of small ones need only one request */
+async function* scanEntries(
+  codec: EntryCodec<unknown, unknown>,
+  firstPageSize: PageSize,
+  reader: QueryReader,
   keys: Selection,
   { limit = 0, ...shape }: ScanShape,
-): Promise<AsyncIterable<KeyValue> | KeyValue[]> {
-  if (limit === 0 || (shape.sortBy ?? 'key') === 'key') return reader.range(keys, shape);
-  // A range read can be paginated only in key order. For other orders, repeat the read with double the limit until it
-  // has enough entries.
+): AsyncGenerator<Match[]> {
+  const isSorted = limit > 0 && (shape.sortBy ?? 'key') !== 'key';
+  const pages = isSorted
+    ? [await readSorted(reader, keys, shape, limit)]
+    : reader.pages(keys, shape, firstPageSize.keys);
+  for await (const kvs of pages) {
+    if (!shape.keysOnly) firstPageSize.adapt(kvs);
+    const matches: Match[] = [];
+    for (const kv of kvs) {
+      const isLock = isWaiter(kv) && (await codec.isLock(kv));
+      if (!isLock) matches.push({ sortKey: kv.key, kv, json: undefined });
+    }
+    yield matches;
+  }
+}
+
+/**
+ * Returns at least `limit` keys that do not belong to locks, if there are that many. A range read can be paginated only
+ * in key order. So this repeats the read with double the limit until it has enough entries.
+ */
+async function readSorted(reader: Reader, keys: Selection, shape: ScanShape, limit: number): Promise<RawKeyValue[]> {
   for (let requested = limit; ; requested *= 2) {
-    const kvs: KeyValue[] = [];
+    const kvs: RawKeyValue[] = [];
     for await (const kv of reader.range(keys, { ...shape, limit: requested })) kvs.push(kv);
     if (kvs.length < requested || kvs.filter((kv) => !isWaiter(kv)).length >= limit) return kvs;
   }

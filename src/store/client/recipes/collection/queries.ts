@@ -1,7 +1,7 @@
 /** Pages, lists and counts, in the order of a collection's keys or of one of its indexes. */
 import { describe } from '../../kv/bytes.ts';
+import type { RawKeyValue } from '../../kv/direct-reads.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
-import type { KeyValue } from '../../kv/key-value.ts';
 import { positive, type RangeOptions, wholeNumber } from '../../kv/operations.ts';
 import type { GetOptions, ReadOptions } from '../../kv/options/call-options.ts';
 import type { OptionNames } from '../../kv/options/unknown-options.ts';
@@ -9,7 +9,7 @@ import type { Selection } from '../../kv/selection.ts';
 import type { Entry, EntryCodec, InvalidEntryOptions } from './entry-codec.ts';
 import { type ParsedQuery, parseQuery, type QueryCall, type QueryTarget } from './parse-query.ts';
 import type { Bounds, CursorOptions, UncheckedQuery } from './query-range.ts';
-import type { CountingReader, Reader, ReadScope } from './snapshot.ts';
+import type { QueryReader, ReadScope } from './snapshot.ts';
 
 export interface PageOptions extends CursorOptions, InvalidEntryOptions {
   /** Maximum number of entries. Default: 100 for a page, and no limit for a list. */
@@ -34,7 +34,9 @@ export interface Page<T> {
 /** A stored entry, and the key by which it is ordered. */
 export interface Match {
   readonly sortKey: Uint8Array;
-  readonly kv: KeyValue;
+  readonly kv: RawKeyValue;
+  /** `jsonOrText(kv)`, or undefined if the value has not been parsed yet. */
+  readonly json: unknown;
 }
 
 /** Only a list in key order has the options of `store.range`. */
@@ -46,8 +48,9 @@ export interface ScanShape extends Omit<RangeOptions, keyof ReadOptions | 'revis
 }
 
 export interface Ordering extends QueryTarget {
-  scan(reader: Reader, keys: Selection, shape: ScanShape): AsyncIterable<Match>;
-  count(reader: CountingReader, keys: Selection, verify: boolean): Promise<number>;
+  /** Yields the matches in batches, which may be empty. */
+  scan(reader: QueryReader, keys: Selection, shape: ScanShape): AsyncIterable<readonly Match[]>;
+  count(reader: QueryReader, keys: Selection, verify: boolean): Promise<number>;
 }
 
 type Query = UncheckedQuery & GetOptions;
@@ -88,11 +91,13 @@ export class Queries<Output> {
       let cursor: string | null = null;
       // One more match shows whether there is a next page.
       const shape = { order, pageSize: Math.min(limit + 1, PAGE_SIZE) };
-      for await (const { sortKey, kv } of range.keys === null ? [] : this.#ordering.scan(reader, range.keys, shape)) {
-        if (cursor !== null) return { entries, cursor };
-        const entry = await this.#codec.readListed(kv, onInvalid);
-        if (entry !== null) entries.push(entry);
-        if (entries.length === limit) cursor = range.cursorAt(sortKey);
+      for await (const matches of range.keys === null ? [] : this.#ordering.scan(reader, range.keys, shape)) {
+        for (const { sortKey, kv, json } of matches) {
+          if (cursor !== null) return { entries, cursor };
+          const entry = await this.#codec.readListed(kv, onInvalid, json);
+          if (entry !== null) entries.push(entry);
+          if (entries.length === limit) cursor = range.cursorAt(sortKey);
+        }
       }
       return { entries, cursor: null };
     });
@@ -118,12 +123,14 @@ export class Queries<Output> {
     const limit = wholeNumber(options.limit, 'limit');
     if (range.keys === null) return;
     let count = 0;
-    for await (const { kv } of this.#ordering.scan(await this.#scope.open(options), range.keys, shape)) {
-      const entry = await this.#codec.readListed(kv, options.onInvalid);
-      if (entry === null) continue;
-      yield entry;
-      count += 1;
-      if (count === limit) return;
+    for await (const matches of this.#ordering.scan(await this.#scope.open(options), range.keys, shape)) {
+      for (const { kv, json } of matches) {
+        const entry = await this.#codec.readListed(kv, options.onInvalid, json);
+        if (entry === null) continue;
+        yield entry;
+        count += 1;
+        if (count === limit) return;
+      }
     }
   }
 

@@ -1,27 +1,37 @@
 /** Reads at one revision, with the calls of a transaction, so that each query is written once for both. */
 import { assert } from '../../../../kernel/assert.ts';
 import { compareBytes } from '../../../api/byte-string.ts';
+import type { OperationResponse } from '../../../api/kv_pb.ts';
 import { isUnbounded, successor } from '../../../api/span.ts';
 import type { Bytes } from '../../kv/bytes.ts';
+import { type RawKeyValue, type ReadSender, rangePages, readSenderOf } from '../../kv/direct-reads.ts';
 import { RefusedError } from '../../kv/errors.ts';
-import type { KeyValue } from '../../kv/key-value.ts';
+import { firstKeyOf, getMany, getManyRequest } from '../../kv/get-many.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op, wholeNumber } from '../../kv/operations.ts';
 import { type CallOptions, GET_OPTIONS, type GetOptions, type ReadOptions } from '../../kv/options/call-options.ts';
-import { keysRead, type OperationResult } from '../../kv/results.ts';
 import { type Selection, toKeyRange } from '../../kv/selection.ts';
-import type { OpenTransaction } from '../../kv/transact/transact.ts';
 import type { TransactionRangeOptions } from '../../kv/transact/transaction.ts';
 
-export type Reader = Pick<OpenTransaction, 'getMany' | 'range'>;
+/** A snapshot, or a transaction. */
+export interface Reader {
+  getMany(keys: readonly Bytes[]): Promise<(RawKeyValue | null)[]>;
+  range(keys: Selection, options?: TransactionRangeOptions): AsyncIterable<RawKeyValue>;
+}
 
 interface CountResult {
   readonly count: number;
   /** The first key of each of `beside`, or null if it has none. */
-  readonly found: readonly (KeyValue | null)[];
+  readonly found: readonly (RawKeyValue | null)[];
 }
 
-export interface CountingReader extends Reader {
+export interface QueryReader extends Reader {
+  /** Like `range`, but yields several keys at a time. */
+  pages(
+    keys: Selection,
+    options: TransactionRangeOptions,
+    firstPageSize?: number,
+  ): AsyncIterable<readonly RawKeyValue[]>;
   /** @param beside  keys or ranges. A snapshot reads the first key of each in the same request */
   count(keys: Selection, beside?: readonly (string | Selection)[]): Promise<CountResult>;
   /**
@@ -39,19 +49,20 @@ export interface ReadScope {
   /** The options that it takes besides those of the query. */
   readonly optionNames: Readonly<Record<string, true>>;
   /** Returns a reader for an iteration. If its first read is a range, that must be its only read. */
-  open(options: GetOptions): Promise<Reader>;
+  open(options: GetOptions): Promise<QueryReader>;
   /** Runs a query, possibly more than once. */
-  run<R>(options: GetOptions, query: (reader: CountingReader) => Promise<R>): Promise<R>;
+  run<R>(options: GetOptions, query: (reader: QueryReader) => Promise<R>): Promise<R>;
 }
 
 export function snapshotsOf(store: KeyValueStore): ReadScope {
+  const sender = readSenderOf(store);
   return {
     optionNames: GET_OPTIONS,
-    open: async (options) => new Snapshot(store, options).forIteration(),
+    open: async (options) => new Snapshot(sender, options, true),
     async run(options, query) {
       for (;;) {
         try {
-          return await query(new Snapshot(store, options));
+          return await query(new Snapshot(sender, options, false));
         } catch (error) {
           if (options.revision || !(error instanceof RefusedError)) throw error;
           const isMemberBehind = error.code === 'futureRevision' && options.consistency === 'stale';
@@ -63,14 +74,15 @@ export function snapshotsOf(store: KeyValueStore): ReadScope {
 }
 
 /** A transaction must read the keys that it counts, to notice a later change. */
-export function countingByReading(reader: Reader): CountingReader {
-  const firstOf = async (keys: string | Selection): Promise<KeyValue | null> => {
+export function transactionReader(reader: Reader): QueryReader {
+  const firstOf = async (keys: string | Selection): Promise<RawKeyValue | null> => {
     if (typeof keys === 'string') return (await reader.getMany([keys]))[0] ?? null;
     for await (const kv of reader.range(keys, { limit: 1 })) return kv;
     return null;
   };
   return {
     ...reader,
+    pages: (keys, options) => oneByOne(reader.range(keys, options)),
     async count(keys, beside = []) {
       const found = await Promise.all(beside.map(firstOf));
       let count = 0;
@@ -79,6 +91,11 @@ export function countingByReading(reader: Reader): CountingReader {
     },
     countIfNoLease: async () => null,
   };
+}
+
+/** A transaction conflicts with changes to the part of a range that it has taken, so it takes no more than it needs. */
+async function* oneByOne(kvs: AsyncIterable<RawKeyValue>): AsyncGenerator<readonly RawKeyValue[]> {
+  for await (const kv of kvs) yield [kv];
 }
 
 /** Returns the last key that a range read yields, or null if it yields none. */
@@ -94,39 +111,58 @@ export function lastKeyRead(
   });
 }
 
-/** The first read chooses the revision. It must fit one request, and end before the next read starts. */
-class Snapshot implements CountingReader {
-  readonly #store: KeyValueStore;
-  readonly #options: ReadOptions;
+/** The first read chooses the revision. Its first request must end before the next read starts, and `getMany` must need only one. */
+class Snapshot implements QueryReader {
+  readonly #sender: ReadSender;
+  readonly #outlastsCompaction: boolean;
+  readonly #options: Required<ReadOptions>;
   /** 0 until it is chosen. */
   #revision: number;
 
-  constructor(store: KeyValueStore, { revision, consistency = 'linearizable', signal }: GetOptions) {
-    this.#store = store;
+  /** @param outlastsCompaction  whether a first read that is a range goes on after a compaction, as `store.range` does */
+  constructor(
+    sender: ReadSender,
+    { revision, consistency = 'linearizable', signal }: GetOptions,
+    outlastsCompaction: boolean,
+  ) {
+    this.#sender = sender;
+    this.#outlastsCompaction = outlastsCompaction;
     this.#options = { consistency, signal };
     this.#revision = wholeNumber(revision, 'revision');
   }
 
-  async getMany(keys: readonly Bytes[]): Promise<(KeyValue | null)[]> {
+  async getMany(keys: readonly Bytes[]): Promise<(RawKeyValue | null)[]> {
     if (keys.length === 0) return [];
-    if (this.#revision > 0) return this.#store.getMany(keys, { ...this.#options, revision: this.#revision });
-    const { revision, results } = await this.#store.commit({ success: keys.map((key) => op.get(key)) }, this.#options);
+    const { consistency, signal } = this.#options;
+    if (this.#revision > 0) return await getMany(this.#sender, keys, { consistency, signal, revision: this.#revision });
+    const { revision, responses } = await this.#sender.sendRead(getManyRequest(keys, 0), this.#options);
     this.#revision = revision;
-    return results.map((result) => keysRead(result)[0] ?? null);
+    return responses.map(firstKeyOf);
   }
 
-  async *range(keys: Selection, options: TransactionRangeOptions = {}): AsyncGenerator<KeyValue> {
-    // Without a revision, `store.range` would count the whole range.
-    if (this.#revision === 0) await this.getMany([toKeyRange(keys).key]);
-    yield* this.#range(keys, options);
+  async *pages(
+    keys: Selection,
+    shape: TransactionRangeOptions,
+    firstPageSize?: number,
+  ): AsyncGenerator<readonly RawKeyValue[]> {
+    const options = { ...shape, ...this.#options, revision: this.#revision };
+    const paging = { firstPageSize, outlastsCompaction: this.#outlastsCompaction };
+    for await (const { kvs, revision } of rangePages(this.#sender, keys, options, paging)) {
+      if (!this.#outlastsCompaction) this.#revision ||= revision;
+      yield kvs;
+    }
+  }
+
+  async *range(keys: Selection, options: TransactionRangeOptions = {}): AsyncGenerator<RawKeyValue> {
+    for await (const kvs of this.pages(keys, options)) yield* kvs;
   }
 
   async count(keys: Selection, beside: readonly (string | Selection)[] = []): Promise<CountResult> {
     const reads = [op.count(keys), ...beside.map((each) => op.get(each, { limit: 1 }))];
     const success = reads.map((read) => ({ ...read, revision: this.#revision }));
-    const { revision, results } = await this.#store.commit({ success }, this.#options);
+    const { revision, responses } = await this.#sender.sendRead(op.txn({ success }), this.#options);
     this.#revision ||= revision;
-    return toCountResult(results);
+    return toCountResult(responses);
   }
 
   async countIfNoLease(keys: Selection, except: readonly Uint8Array[]): Promise<CountResult | null> {
@@ -134,24 +170,18 @@ class Snapshot implements CountingReader {
     if (this.#revision > 0) return null;
     const compares = rangesAround(keys, except).map((range) => compare.lease(range).equals(0n));
     const success = [op.count(keys), ...except.map((key) => op.get(key, { keysOnly: true }))];
-    const { revision, succeeded, results } = await this.#store.commit({ compares, success }, this.#options);
+    const { revision, succeeded, responses } = await this.#sender.sendRead(
+      op.txn({ compares, success }),
+      this.#options,
+    );
     this.#revision = revision;
-    return succeeded ? toCountResult(results) : null;
-  }
-
-  /** Lets `store.range` choose the revision of a first read, because it can then outlast a compaction. */
-  forIteration(): Reader {
-    return { getMany: (keys) => this.getMany(keys), range: (keys, options) => this.#range(keys, options) };
-  }
-
-  #range(keys: Selection, options: TransactionRangeOptions = {}): AsyncIterable<KeyValue> {
-    return this.#store.range(keys, { ...options, ...this.#options, revision: this.#revision });
+    return succeeded ? toCountResult(responses) : null;
   }
 }
 
-function toCountResult([counted, ...others]: readonly OperationResult[]): CountResult {
-  assert(counted?.type === 'get', 'a count has the result of a read');
-  return { count: counted.count, found: others.map((result) => keysRead(result)[0] ?? null) };
+function toCountResult([counted, ...others]: readonly OperationResponse[]): CountResult {
+  assert(counted?.type === 'range', 'a count has the result of a read');
+  return { count: counted.count, found: others.map(firstKeyOf) };
 }
 
 /** Returns the parts of a range that remain without the keys `except`, which are in ascending order. */

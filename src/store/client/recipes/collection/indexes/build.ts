@@ -12,6 +12,7 @@
  */
 
 import { assert } from '../../../../../kernel/assert.ts';
+import { toText } from '../../../kv/bytes.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { op } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
@@ -85,7 +86,7 @@ export class IndexBuild {
     const savesProgress = state === 'building' && this.#problemCount + problems.length === 0;
     if (!(await this.#scan.commit(batch, savesProgress ? [op.put(this.#index.progressKey, next)] : [])))
       return 'failed';
-    for (const { keyText } of kvs) this.#reported.delete(keyText.slice(this.#codec.prefix.length));
+    for (const { key } of kvs) this.#reported.delete(toText(key).slice(this.#codec.prefix.length));
     for (const { type, key, message } of problems) {
       this.#problemCount += 1;
       this.#needsRewrite ||= type === 'changedBySchema';

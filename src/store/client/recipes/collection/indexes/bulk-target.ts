@@ -10,7 +10,7 @@ import { toKeyRange } from '../../../kv/selection.ts';
 import type { BulkTarget } from '../bulk.ts';
 import { jsonOrText } from '../entry-codec.ts';
 import type { UncheckedQuery } from '../query-range.ts';
-import { type Reader, snapshotsOf } from '../snapshot.ts';
+import { type QueryReader, snapshotsOf } from '../snapshot.ts';
 import type { IndexDefinitions } from './definitions.ts';
 import type { IndexLayout } from './layout.ts';
 import { LoneBound } from './lone-bound.ts';
@@ -39,7 +39,7 @@ export function indexTarget(store: KeyValueStore, definitions: IndexDefinitions,
   };
 }
 
-async function checkBounds(reader: Reader, index: IndexLayout, query: UncheckedQuery): Promise<void> {
+async function checkBounds(reader: QueryReader, index: IndexLayout, query: UncheckedQuery): Promise<void> {
   const { base, bounds } = selectionOf(index, query);
   const stored = new StoredTypes(index, base);
   for (const name of ['from', 'to', 'prefix'] as const) {

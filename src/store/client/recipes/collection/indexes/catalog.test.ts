@@ -37,7 +37,7 @@ test('collections are listed without reading their rows', async () => {
   const found = await listCollections(observed(() => (requests += 1)));
   assert.deepEqual(names(found), ['|u/', '|u/é/', '|v:', '|w/']);
   assert.deepEqual([found[0].indexes[0].definition.state, found[3].error.code], ['ready', 'indexMismatch']);
-  assert.equal(requests, 7);
+  assert.equal(requests, 6);
   assert.deepEqual(names(await listCollections(store.namespace('t/'))), ['|inner/']);
 });
 

@@ -6,8 +6,8 @@ import { fromByteString } from '../../../../api/byte-string.ts';
 import { INDEXES_PREFIX } from '../../../../api/index-keys.ts';
 import { overlap, type Span, spanOf, successor } from '../../../../api/span.ts';
 import { type Bytes, toText } from '../../../kv/bytes.ts';
+import type { RawKeyValue } from '../../../kv/direct-reads.ts';
 import { IndexError, RefusedError } from '../../../kv/errors.ts';
-import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
 import { type Selection, toKeyRange } from '../../../kv/selection.ts';
@@ -143,8 +143,8 @@ async function collectionsBelow(reader: Reader, namespace: string, start: string
   for (let from: Bytes = keys.prefix; ; ) {
     const kvs = await firstKeys(reader, { ...keys, from }, definitionKeys(start).length);
     if (kvs[0] === undefined) return found;
-    const { key, keyText } = kvs[0];
-    const prefix = prefixOfMetadata(keyText.slice(namespace.length));
+    const { key } = kvs[0];
+    const prefix = prefixOfMetadata(toText(key).slice(namespace.length));
     if (prefix === null) {
       from = successor(key);
     } else {
@@ -154,8 +154,8 @@ async function collectionsBelow(reader: Reader, namespace: string, start: string
   }
 }
 
-async function firstKeys(reader: Reader, keys: Selection, limit: number): Promise<KeyValue[]> {
-  const kvs: KeyValue[] = [];
+async function firstKeys(reader: Reader, keys: Selection, limit: number): Promise<RawKeyValue[]> {
+  const kvs: RawKeyValue[] = [];
   for await (const kv of reader.range(keys, { limit })) kvs.push(kv);
   return kvs;
 }
@@ -171,12 +171,12 @@ export function prefixOfMetadata(key: string): string | null {
   }
 }
 
-function collectionAmong(kvs: readonly KeyValue[], namespace: string, prefix: string): IndexedCollection[] {
-  const stored = definitionKeys(prefix).map((key) => kvs.find(({ keyText }) => keyText === namespace + key) ?? null);
+function collectionAmong(kvs: readonly RawKeyValue[], namespace: string, prefix: string): IndexedCollection[] {
+  const stored = definitionKeys(prefix).map((key) => kvs.find((kv) => toText(kv.key) === namespace + key) ?? null);
   return stored.some((kv) => kv !== null) ? [described(namespace, prefix, stored)] : [];
 }
 
-function described(namespace: string, prefix: string, kvs: readonly (KeyValue | null)[]): IndexedCollection {
+function described(namespace: string, prefix: string, kvs: readonly (RawKeyValue | null)[]): IndexedCollection {
   try {
     const indexes = parseDefinitions(kvs).map((definition) => new IndexLayout(prefix, definition));
     return { namespace, prefix, indexes, error: null };

@@ -7,9 +7,9 @@
  * sees only version 1, and so can add a second index under a name. Writers then maintain both, and a drop removes both.
  */
 
-import { describe } from '../../../kv/bytes.ts';
+import { describe, toText } from '../../../kv/bytes.ts';
+import type { RawKeyValue } from '../../../kv/direct-reads.ts';
 import { IndexError, InvalidArgumentError } from '../../../kv/errors.ts';
-import type { KeyValue } from '../../../kv/key-value.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
 import type { Reader } from '../snapshot.ts';
@@ -28,7 +28,7 @@ export class AdoptedIndexes {
 }
 
 /** What was read from `definitionKeys`. */
-export type StoredDefinitions = readonly (KeyValue | null)[];
+export type StoredDefinitions = readonly (RawKeyValue | null)[];
 
 /** One state of the stored definitions, parsed once. Every call still reads their keys, and compares the bytes. */
 class ParsedDefinitions {
@@ -195,7 +195,7 @@ export function parseDefinitions(kvs: StoredDefinitions): StoredIndex[] {
     if (kv === null) return [];
     const { version, indexes } = Object(jsonOrText(kv));
     if (version === expected && Array.isArray(indexes)) return indexes;
-    const problem = `"${kv.keyText}" has no index definitions of version ${expected}`;
+    const problem = `"${toText(kv.key)}" has no index definitions of version ${expected}`;
     throw new IndexError('indexMismatch', '', `${problem}: upgrade Coterie, or restore the key if it was overwritten`);
   });
 }

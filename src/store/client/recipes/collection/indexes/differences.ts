@@ -2,7 +2,7 @@
 import { toByteString } from '../../../../api/byte-string.ts';
 import type { Compare, Operation } from '../../../../api/kv_pb.ts';
 import { type Bytes, toText } from '../../../kv/bytes.ts';
-import type { KeyValue } from '../../../kv/key-value.ts';
+import type { RawKeyValue } from '../../../kv/direct-reads.ts';
 import { compare, op } from '../../../kv/operations.ts';
 import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
 import type { Reader } from '../snapshot.ts';
@@ -32,13 +32,17 @@ export interface Differences {
   readonly bytes: number;
 }
 
-export async function compareRows(reader: Reader, index: IndexLayout, rows: readonly KeyValue[]): Promise<Differences> {
+export async function compareRows(
+  reader: Reader,
+  index: IndexLayout,
+  rows: readonly RawKeyValue[],
+): Promise<Differences> {
   const fixes: RowFix[] = [];
   let bytes = 0;
   for (const { row, entryKey, entry, isStale } of await index.resolve(reader, rows)) {
     bytes += entry?.value.length ?? 0;
     if (!isStale && row.lease === entry.lease) continue;
-    const key = row.valueText;
+    const key = toText(row.value);
     const compares = [isUnchanged(row.key, row), isUnchanged(entryKey, entry)];
     if (isStale) {
       const message = `stale row, whose entry ${entry === null ? 'does not exist' : 'has other values'}`;
@@ -56,7 +60,7 @@ export async function compareEntries(
   reader: Reader,
   codec: EntryCodec<unknown, unknown>,
   index: IndexLayout,
-  kvs: readonly KeyValue[],
+  kvs: readonly RawKeyValue[],
 ): Promise<Differences> {
   const { needed, problems, count } = await neededRows(codec, index, kvs);
   const rows = await reader.getMany(needed.map(({ rowKey }) => rowKey));
@@ -70,7 +74,7 @@ export async function compareEntries(
     if (isOwn && row.lease === entry.lease) continue;
     const key = toText(value);
     const [holder] = row === null || isOwn ? [] : await index.resolve(reader, [row]);
-    const otherKey = holder?.isStale === false ? holder.row.valueText : written.get(toByteString(rowKey));
+    const otherKey = holder?.isStale === false ? toText(holder.row.value) : written.get(toByteString(rowKey));
     if (otherKey !== undefined) {
       const message = `duplicate of the ${index.definition.fields.join(' and ')} of '${otherKey}'`;
       problems.push({ type: 'duplicate', key, otherKey, message });
@@ -93,8 +97,8 @@ export async function compareEntries(
 async function neededRows(
   codec: EntryCodec<unknown, unknown>,
   index: IndexLayout,
-  kvs: readonly KeyValue[],
-): Promise<{ needed: { entry: KeyValue; rowKey: Uint8Array }[]; problems: IndexProblem[]; count: number }> {
+  kvs: readonly RawKeyValue[],
+): Promise<{ needed: { entry: RawKeyValue; rowKey: Uint8Array }[]; problems: IndexProblem[]; count: number }> {
   const needed = [];
   const problems: IndexProblem[] = [];
   let count = 0;
@@ -114,6 +118,6 @@ async function neededRows(
   return { needed, problems, count };
 }
 
-export function isUnchanged(key: Bytes, read: KeyValue | null): Compare {
+export function isUnchanged(key: Bytes, read: RawKeyValue | null): Compare {
   return compare.modRevision(key).equals(read?.modRevision ?? 0);
 }

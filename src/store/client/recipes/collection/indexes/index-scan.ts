@@ -8,8 +8,8 @@
 import type { Compare, Operation } from '../../../../api/kv_pb.ts';
 import { successor } from '../../../../api/span.ts';
 import type { Bytes } from '../../../kv/bytes.ts';
+import type { RawKeyValue } from '../../../kv/direct-reads.ts';
 import { RefusedError } from '../../../kv/errors.ts';
-import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
 import type { Selection } from '../../../kv/selection.ts';
@@ -26,7 +26,7 @@ const RETRY_MS = 10;
 
 export interface ScannedBatch extends Differences {
   /** The rows or the entries. */
-  readonly kvs: readonly KeyValue[];
+  readonly kvs: readonly RawKeyValue[];
   /** The key from which the next batch starts. */
   readonly next: Uint8Array;
   readonly state: 'building' | 'ready';
@@ -42,8 +42,8 @@ export type BatchHandler = (batch: ScannedBatch) => Promise<BatchOutcome>;
 interface Pass {
   readonly prefix: string;
   /** Returns how many rows a batch may have to write for a key. */
-  rowCountOf(kv: KeyValue): number;
-  compare(reader: Reader, kvs: readonly KeyValue[]): Promise<Differences>;
+  rowCountOf(kv: RawKeyValue): number;
+  compare(reader: Reader, kvs: readonly RawKeyValue[]): Promise<Differences>;
 }
 
 export class IndexScan {
@@ -138,7 +138,7 @@ export class IndexScan {
   async #read(reader: Reader, pass: Pass, keys: Selection, limit: number): Promise<ScannedBatch | null> {
     const stored = await reader.getMany(this.#definitions.keys);
     const state = this.stateOf(stored);
-    const kvs: KeyValue[] = [];
+    const kvs: RawKeyValue[] = [];
     let bytes = 0;
     let rowCount = 0;
     for await (const kv of reader.range(keys, { limit })) {

@@ -18,8 +18,8 @@ import { concatBytes } from '../../../../../kernel/data/concat-bytes.ts';
 import { compareBytes } from '../../../../api/byte-string.ts';
 import { INDEXES_PREFIX } from '../../../../api/index-keys.ts';
 import { joinBytes, toBytes } from '../../../kv/bytes.ts';
+import type { RawKeyValue } from '../../../kv/direct-reads.ts';
 import { IndexError, type IndexErrorCode } from '../../../kv/errors.ts';
-import type { KeyValue } from '../../../kv/key-value.ts';
 import { jsonOrText } from '../entry-codec.ts';
 import { isFields } from '../merge-update.ts';
 import type { Reader } from '../snapshot.ts';
@@ -44,10 +44,10 @@ export interface StoredIndex {
   readonly state: 'building' | 'ready' | 'dropped';
 }
 
-/** A row, with the entry that it names. */
-export type ResolvedRow = { readonly row: KeyValue; readonly entryKey: Uint8Array } & (
-  | { readonly isStale: false; readonly entry: KeyValue }
-  | { readonly isStale: true; readonly entry: KeyValue | null }
+/** A row, with the entry that it names. `json` is `jsonOrText(entry)`, or undefined without an entry. */
+export type ResolvedRow = { readonly row: RawKeyValue; readonly entryKey: Uint8Array; readonly json: unknown } & (
+  | { readonly isStale: false; readonly entry: RawKeyValue }
+  | { readonly isStale: true; readonly entry: RawKeyValue | null }
 );
 
 export interface FieldProblem {
@@ -145,18 +145,18 @@ export class IndexLayout {
     return joinBytes('', entryKey, this.#collection.length);
   }
 
-  entryKeyOf(row: KeyValue): Uint8Array {
+  entryKeyOf(row: RawKeyValue): Uint8Array {
     return concatBytes([this.#collection, row.value]);
   }
 
-  async resolve(reader: Reader, rows: readonly KeyValue[]): Promise<ResolvedRow[]> {
+  async resolve(reader: Reader, rows: readonly RawKeyValue[]): Promise<ResolvedRow[]> {
     const named = rows.map((row) => ({ row, entryKey: this.entryKeyOf(row) }));
     const entries = await reader.getMany(named.map(({ entryKey }) => entryKey));
     return named.map(({ row, entryKey }, at) => {
       const entry = entries[at] ?? null;
-      const isCurrent =
-        entry !== null && this.rowKeys(entryKey, jsonOrText(entry)).some((key) => isSameKey(key, row.key));
-      return isCurrent ? { row, entryKey, entry, isStale: false } : { row, entryKey, entry, isStale: true };
+      const json = entry === null ? undefined : jsonOrText(entry);
+      const isCurrent = entry !== null && this.rowKeys(entryKey, json).some((key) => isSameKey(key, row.key));
+      return isCurrent ? { row, entryKey, entry, json, isStale: false } : { row, entryKey, entry, json, isStale: true };
     });
   }
 

@@ -5,7 +5,7 @@
 import type { Selection } from '../../../kv/selection.ts';
 import { warnOnce, wouldWarn } from '../../../kv/warnings.ts';
 import type { Bounds } from '../query-range.ts';
-import type { Reader } from '../snapshot.ts';
+import type { QueryReader } from '../snapshot.ts';
 import type { IndexLayout } from './layout.ts';
 import { boundsOfType, StoredTypes, TYPES, typeOfEncoded } from './stored-types.ts';
 
@@ -46,13 +46,13 @@ export class LoneBound {
   }
 
   /** Warns if entries of another type lie beyond the bound. Never rejects. */
-  async warnOfExcludedTypes(reader: Reader): Promise<void> {
+  async warnOfExcludedTypes(reader: QueryReader): Promise<void> {
     const other = await this.#firstType(reader, this.#name === 'from' ? this.#higherTypes() : this.#lowerTypes());
     if (other !== null) this.#warn(other);
   }
 
   /** Warns if the index has only other types, on the side that the bound excludes anyway. Never rejects. */
-  async explainEmptyResult(reader: Reader): Promise<void> {
+  async explainEmptyResult(reader: QueryReader): Promise<void> {
     const other = await this.#firstType(reader, this.#name === 'from' ? this.#lowerTypes() : this.#higherTypes());
     if (other !== null && (await this.#firstType(reader, [this.#type])) === null) this.#warn(other);
   }
@@ -65,7 +65,7 @@ export class LoneBound {
     return TYPES.slice(TYPES.indexOf(this.#type) + 1);
   }
 
-  async #firstType(reader: Reader, types: readonly string[]): Promise<string | null> {
+  async #firstType(reader: QueryReader, types: readonly string[]): Promise<string | null> {
     // A check for a warning must not fail the query.
     return this.#wouldWarn() ? await this.#stored.firstOf(reader, types, CHECKED_ROWS_MAX).catch(() => null) : null;
   }

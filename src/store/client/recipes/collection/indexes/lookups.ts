@@ -6,9 +6,9 @@ import { warnOfUnknownOptions } from '../../../kv/options/unknown-options.ts';
 import type { Selection } from '../../../kv/selection.ts';
 import type { Entry, EntryCodec } from '../entry-codec.ts';
 import { isFields } from '../merge-update.ts';
-import { BOUNDS, type Ordering, PAGE_SIZE, Queries } from '../queries.ts';
+import { BOUNDS, type Match, type Ordering, PAGE_SIZE, Queries, type ScanShape } from '../queries.ts';
 import { type Bounds, QueryRange, type UncheckedQuery } from '../query-range.ts';
-import type { CountingReader, Reader, ReadScope } from '../snapshot.ts';
+import type { QueryReader, Reader, ReadScope } from '../snapshot.ts';
 import type { IndexDefinitions } from './definitions.ts';
 import { asStored, encodePrefix, encodeValue, type IndexValue, isIndexable } from './encoding.ts';
 import type { IndexLayout } from './layout.ts';
@@ -37,7 +37,7 @@ export function indexReader<Output, Definition>(
     const [row, ...stored] = await reader.getMany([uniqueRowKey(index, value), ...definitions.keys]);
     await definitions.requireReady(reader, index, stored);
     const [match] = await matchesOf(reader, index, row ? [row] : []);
-    return match === undefined ? null : codec.read(match.kv);
+    return match === undefined ? null : await codec.read(match.kv, match.json);
   };
   return {
     get(value, options = {}) {
@@ -62,33 +62,42 @@ export function indexOrdering(definitions: IndexDefinitions, index: IndexLayout)
       if (lone !== null && range.keys !== null) loneBounds.set(range.keys, lone);
       return range;
     },
-    async *scan(reader, keys, shape) {
-      await definitions.requireReady(reader, index);
-      const lone = loneBounds.get(keys);
-      const checked = lone?.warnOfExcludedTypes(reader);
-      let isEmpty = true;
-      try {
-        for await (const match of scanRows(reader, index, keys, shape)) {
-          isEmpty = false;
-          yield match;
-        }
-      } finally {
-        await checked;
-      }
-      if (isEmpty) await lone?.explainEmptyResult(reader);
-    },
+    scan: (reader, keys, shape) => scanIndex(reader, definitions, index, keys, shape, loneBounds.get(keys)),
     async count(reader, keys, verify) {
       if (!verify) return countRows(reader, definitions, index, keys, loneBounds.get(keys));
       let count = 0;
-      for await (const _ of this.scan(reader, keys, { order: 'ascend', pageSize: PAGE_SIZE })) count += 1;
+      for await (const matches of this.scan(reader, keys, { order: 'ascend', pageSize: PAGE_SIZE }))
+        count += matches.length;
       return count;
     },
   };
 }
 
+async function* scanIndex(
+  reader: QueryReader,
+  definitions: IndexDefinitions,
+  index: IndexLayout,
+  keys: Selection,
+  shape: ScanShape,
+  lone: LoneBound | undefined,
+): AsyncGenerator<Match[]> {
+  await definitions.requireReady(reader, index);
+  const checked = lone?.warnOfExcludedTypes(reader);
+  let isEmpty = true;
+  try {
+    for await (const matches of scanRows(reader, index, keys, shape)) {
+      isEmpty &&= matches.length === 0;
+      yield matches;
+    }
+  } finally {
+    await checked;
+  }
+  if (isEmpty) await lone?.explainEmptyResult(reader);
+}
+
 /** Takes one request, unless the index has values of other types than a lone bound. */
 async function countRows(
-  reader: CountingReader,
+  reader: QueryReader,
   definitions: IndexDefinitions,
   index: IndexLayout,
   keys: Selection,

@@ -5,7 +5,7 @@
 import { compareBytes } from '../../../../api/byte-string.ts';
 import { successor } from '../../../../api/span.ts';
 import { toBytes } from '../../../kv/bytes.ts';
-import type { KeyValue } from '../../../kv/key-value.ts';
+import type { RawKeyValue } from '../../../kv/direct-reads.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
 import type { EntryCodec } from '../entry-codec.ts';
@@ -28,7 +28,7 @@ export async function resumePoint(
   if (progress === null) return null;
   /** Resolves with the start of the next page, or with null if an entry lacks its row. */
   const checkPage = async (reader: Reader, from: Uint8Array): Promise<Uint8Array | null> => {
-    const keys: KeyValue[] = [];
+    const keys: RawKeyValue[] = [];
     const shape = { keysOnly: true, limit: COUNTED_PAGE_SIZE, pageSize: COUNTED_PAGE_SIZE };
     for await (const kv of reader.range({ from, to: progress.value }, shape)) keys.push(kv);
     const changed = keys.filter(({ modRevision }) => modRevision > progress.createRevision).map(({ key }) => key);

@@ -2,7 +2,7 @@
 import { assert } from '../../../../../kernel/assert.ts';
 import { toText } from '../../../kv/bytes.ts';
 import type { Selection } from '../../../kv/selection.ts';
-import type { Reader } from '../snapshot.ts';
+import type { QueryReader } from '../snapshot.ts';
 import type { IndexLayout } from './layout.ts';
 import { scanRows } from './matches.ts';
 
@@ -30,11 +30,11 @@ export class StoredTypes {
    * Resolves with the first of these consecutive types that an entry has, or with null.
    * @param rowsMax  the number of stale rows after which to give up, or 0 for no limit
    */
-  async firstOf(reader: Reader, types: readonly string[], rowsMax = 0): Promise<string | null> {
+  async firstOf(reader: QueryReader, types: readonly string[], rowsMax = 0): Promise<string | null> {
     const rows = this.rowsOf(types);
     if (rows === null) return null;
-    for await (const { sortKey } of scanRows(reader, this.#index, rows, { order: 'ascend', pageSize: 1 }, rowsMax))
-      return typeOfEncoded(toText(sortKey).slice(this.#base.length));
+    for await (const [first] of scanRows(reader, this.#index, rows, { order: 'ascend', pageSize: 1 }, rowsMax))
+      if (first !== undefined) return typeOfEncoded(toText(first.sortKey).slice(this.#base.length));
     return null;
   }
 }

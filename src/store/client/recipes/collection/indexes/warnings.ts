@@ -100,17 +100,19 @@ export class IndexWarnings {
     }
   }
 
-  async onRead({ key, revision, value: output }: Entry<unknown>, json: unknown): Promise<void> {
+  /** Returns a promise only during a build, when it also probes the schema. */
+  onRead({ key, revision, value: output }: Entry<unknown>, json: unknown): Promise<void> | undefined {
+    let probed: Promise<void> | undefined;
     for (const findings of this.#byName.values()) {
       const field = filledField(findings.index, { json, output });
       if (field !== undefined) {
         if (findings.isReady) warnOfMissedEntry(findings.index, key, field);
         else if (revision > (findings.latestMissed?.revision ?? 0)) findings.latestMissed = { key, field, revision };
       } else if (findings.builds > 0) {
-        await this.probeSchema({ json, output });
-        noteIfHidden(findings, key, json);
+        probed = (probed ?? this.probeSchema({ json, output })).then(() => noteIfHidden(findings, key, json));
       }
     }
+    return probed;
   }
 
   /** Call this after a put, with the stored state of an index that the collection declares. */

@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { z } from 'zod';
+import { BackedStore } from '../backed-store.ts';
+import { EmbeddedBackend } from '../backends/embedded.ts';
+import { open } from '../open.ts';
+import { op } from './operations.ts';
+
+const READS = {
+  get: (store) => store.get('key'),
+  getMany: async (store) => (await store.getMany(['key']))[0],
+  range: async (store) => (await Array.fromAsync(store.range({ prefix: 'k' })))[0],
+  'a sorted range': async (store) => (await Array.fromAsync(store.range({ prefix: 'k' }, { sortBy: 'value' })))[0],
+  commit: async (store) => (await store.commit({ success: [op.get('key')] })).results[0].kvs[0],
+  transact: (store) => store.transact((tx) => tx.get('key')),
+};
+
+for (const [name, read] of Object.entries(READS)) {
+  test(`the bytes that ${name} returns are the caller's own`, async () => {
+    await using root = await open(':memory:');
+    for (const store of [root, root.namespace('tenant/')]) {
+      await store.put('key', 'v'.repeat(200));
+      const { key, value } = await read(store);
+      assert.deepEqual([key.buffer.byteLength, value.buffer.byteLength], [3, 200]);
+      key.fill(0);
+      value.fill(0);
+      const again = await read(store);
+      assert.deepEqual([again.keyText, again.valueText], ['key', 'v'.repeat(200)]);
+    }
+  });
+}
+
+test('a page takes one request once its collection is known to have small entries, and never counts', async (t) => {
+  const backend = await EmbeddedBackend.start(null, 'a');
+  await using store = new BackedStore(backend);
+  const call = t.mock.method(backend, 'call');
+  const limitsOfTwoPages = async (prefix, bytes) => {
+    const texts = store.collection(prefix, z.string());
+    for (let key = 0; key < 24; key += 1) await texts.put(String(key), 'x'.repeat(bytes));
+    call.mock.resetCalls();
+    for (let page = 0; page < 2; page += 1) assert.equal((await texts.page({ limit: 20 })).entries.length, 20);
+    const requests = call.mock.calls.map((each) => each.arguments[0]);
+    assert(requests.every(({ uncounted }) => uncounted));
+    return requests.map(({ limit }) => limit);
+  };
+  assert.deepEqual(await limitsOfTwoPages('small/', 10), [16, 21, 21]);
+  assert.deepEqual(await limitsOfTwoPages('large/', 300_000), [16, 13, 13, 13]);
+});

@@ -1,0 +1,69 @@
+/**
+ * Reads whose results are not copied. Their bytes may be the embedded store's own memory, or retain a whole response. So
+ * parse or compare them, but never change them, keep them for long, or pass them to the application.
+ */
+import { assert } from '../../../kernel/assert.ts';
+import { PageSize, readPages } from '../../api/calls/pages.ts';
+import type { KeyValue, RangeRequest, RangeResponse, TxnRequest } from '../../api/kv_pb.ts';
+import type { ResponseTo } from '../../api/response.ts';
+import { NO_BYTES } from '../../api/wire.ts';
+import { type Bytes, toKey } from './bytes.ts';
+import { positive, type RangeOptions, rangeRequest } from './operations.ts';
+import { GET_OPTIONS, type GetOptions, type ReadOptions } from './options/call-options.ts';
+import { warnOfUnknownOptions } from './options/unknown-options.ts';
+import { type Selection, toKeyRange } from './selection.ts';
+
+/** A key as a response has it. The client's `KeyValue` is a copy of this, with methods. */
+export type RawKeyValue = KeyValue;
+
+export interface ReadSender {
+  sendRead<Request extends RangeRequest | TxnRequest>(
+    request: Request,
+    options: ReadOptions,
+  ): Promise<ResponseTo<Request>>;
+}
+
+export interface Paging {
+  /** Keys in the first request, for a caller who knows that their values are small. */
+  readonly firstPageSize?: number | undefined;
+  /** With false, the store need not count the range. Default: true. */
+  readonly outlastsCompaction?: boolean;
+}
+
+/** Every store can send reads, but that is not part of its public type. */
+export function readSenderOf(store: object): ReadSender {
+  assert('sendRead' in store, 'a store must come from open(), connect() or namespace()');
+  return store as ReadSender;
+}
+
+export function getRequest(key: Uint8Array, revision = 0): RangeRequest {
+  return rangeRequest({ key, end: NO_BYTES }, { revision }, false);
+}
+
+export function readKey(sender: ReadSender, key: Bytes, options: GetOptions): Promise<RangeResponse> {
+  warnOfUnknownOptions('get', options, GET_OPTIONS);
+  return sender.sendRead(getRequest(toKey(key), options.revision), options);
+}
+
+/** Checks the arguments at once. Each iteration reads the range anew. */
+export function rangePages(
+  sender: ReadSender,
+  keys: Selection,
+  options: RangeOptions,
+  { firstPageSize, outlastsCompaction }: Paging = {},
+): AsyncIterable<RangeResponse> {
+  const whole = rangeRequest(toKeyRange(keys), options, false);
+  const { pageSize } = options;
+  if (pageSize !== undefined) positive(pageSize, 'pageSize');
+  const read = (page: RangeRequest): Promise<RangeResponse> => sender.sendRead(page, options);
+  if (whole.sortBy !== 'key') return { [Symbol.asyncIterator]: () => onePage(() => read(whole)) };
+  // With any explicit order, etcd reads the whole range before it applies the limit.
+  const paged: RangeRequest = { ...whole, order: whole.order === 'ascend' ? 'none' : whole.order, uncounted: true };
+  return {
+    [Symbol.asyncIterator]: () => readPages(paged, new PageSize(pageSize, firstPageSize), read, outlastsCompaction),
+  };
+}
+
+async function* onePage(read: () => Promise<RangeResponse>): AsyncGenerator<RangeResponse> {
+  yield await read();
+}
