@@ -7,7 +7,10 @@ import type { KeyOrder } from '../data/sorted-map.ts';
  * than byte arrays, and `<` on byte strings is byte order.
  */
 export interface View {
-  /** Returns the value of a key, or undefined if the key is absent. Do not modify the returned bytes. */
+  /**
+   * Returns the value of a key, or undefined if the key is absent. Do not modify the returned bytes. They may be a view
+   * of a larger buffer, so copy a small value to keep it for long.
+   */
   get(key: string): Uint8Array | undefined;
   /**
    * Iterates over the entries with `from <= key < to`. Default order: ascending. Do not write to the storage during

@@ -17,6 +17,19 @@ export function toByteString(bytes: Uint8Array): string {
   return string;
 }
 
+/**
+ * Returns the first `count` characters of the byte string `start`, followed by `rest`. With `slice` and `+`, V8 would keep
+ * the result as a tree of its parts, which is several times as large and slow to compare.
+ */
+export function joinByteString(start: string, count: number, rest: Uint8Array): string {
+  const length = count + rest.length;
+  if (length >= CODES.length) return start.slice(0, count) + toByteString(rest);
+  const codes = CODES[length] ?? addCodes(length);
+  for (let at = 0; at < count; at += 1) codes[at] = start.charCodeAt(at);
+  for (let at = count; at < length; at += 1) codes[at] = rest[at - count] as number;
+  return Reflect.apply(String.fromCharCode, null, codes);
+}
+
 export function fromByteString(string: string): Uint8Array {
   const bytes = new Uint8Array(string.length);
   for (let at = 0; at < string.length; at += 1) bytes[at] = string.charCodeAt(at);

@@ -261,7 +261,9 @@ const BYTE_STRINGS = {
       target.set(key, start);
       return start + key.length;
     }
-    return start + target.write(key, start, 'latin1');
+    // Most keys are so short that a loop is faster than a call into Node.
+    for (let at = 0; at < key.length; at += 1) target[start + at] = key.charCodeAt(at);
+    return start + key.length;
   },
   readKey(source: Buffer, start: number, end: number): string {
     return source.toString('latin1', start, end);

@@ -69,6 +69,19 @@ test('thousands of numbered storages keep apart, also when pinned, erased and co
   await second.close();
 });
 
+test('a value outlasts later reads, and keeps little other memory alive', async (t) => {
+  const engine = LmdbEngine.open(await temporaryDirectory(t));
+  const storage = engine.storage('kv');
+  const lengths = [0, 1, 2_048, 2_049, 100_000, 2 ** 24 + 1, 300];
+  const written = lengths.map((length, at) => new Uint8Array(length).fill(at));
+  for (const [at, value] of written.entries()) storage.set(`\xff${at}`, value);
+  await storage.flush();
+  const read = written.map((_, at) => storage.get(`\xff${at}`));
+  await engine.close();
+  assert.deepEqual(read, written);
+  for (const { buffer, length } of read) assert.ok(buffer.byteLength <= Math.max(length, 8 * 1024));
+});
+
 test('rows that grow before others fill their pages', async (t) => {
   const directory = await temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);

@@ -5,7 +5,14 @@ import { StagingArea } from '../../../kernel/storage/staging.ts';
 import { afterPrefix, catchDamage, DamagedRowError, MAX_KEY, type View } from '../../../kernel/storage/storage.ts';
 import type { DurableStorage } from '../durable-storage.ts';
 import { DAMAGE_REMEDY, explainDamage } from './check.ts';
-import { CHECKSUM_BYTES, findOriginalKey, isOriginalValue, verifyValue, type Write } from './writes.ts';
+import {
+  CHECKSUM_BYTES,
+  copyVerifiedValue,
+  findOriginalKey,
+  isOriginalValue,
+  verifyValue,
+  type Write,
+} from './writes.ts';
 
 /**
  * Maximum length of a storage key: LMDB's limit with 4,096-byte pages. For a child process, the limit is four bytes
@@ -35,6 +42,12 @@ interface KeyDamage {
   readonly storedKeys: Map<string, string>;
   /** Set if keys are out of order. LMDB would then write to the wrong places, so all flushes fail. */
   disorder: Error | null;
+}
+
+/** lmdb's types omit the options of `getBinaryFast`, which are those of `get`. */
+interface BorrowingReads {
+  /** The result is valid only until the next read. Its `length` is the value's, but its `byteLength` may be larger. */
+  getBinaryFast(key: string, options: { readonly transaction?: Transaction }): Uint8Array | undefined;
 }
 
 interface Pin {
@@ -187,7 +200,7 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
 
 /** Reads from LMDB, verifying checksums: either the latest committed state or the snapshot of a read transaction. */
 class LmdbView implements View {
-  readonly #database: Database<Buffer, string>;
+  readonly #database: Database<Buffer, string> & BorrowingReads;
   readonly #file: string;
   readonly #options: { readonly transaction?: Transaction };
   readonly #prefix: string;
@@ -212,9 +225,9 @@ class LmdbView implements View {
   get(key: string): Uint8Array | undefined {
     const row = this.#prefix + key;
     if (key === '' || isLong(row)) return undefined;
-    let value: Buffer | undefined;
+    let value: Uint8Array | undefined;
     try {
-      value = this.#database.get(row, this.#options);
+      value = this.#database.getBinaryFast(row, this.#options);
       if (value === undefined && !this.#hasSimilarNeighbor(row)) return undefined;
     } catch (error) {
       throw explainDamage(error, this.#file);
@@ -223,10 +236,13 @@ class LmdbView implements View {
       const [entry] = this.entries(key, `${key}\0`); // throws if the row is there under a damaged key
       return entry?.[1];
     }
-    const whole = verifyValue(row, value);
+    // From 16 MiB on, lmdb-js may return a plain view of the file.
+    const sealed = Buffer.isBuffer(value) ? value : Buffer.from(value);
+    const whole = copyVerifiedValue(row, sealed);
     if (whole !== null) return whole;
-    const error = damagedRow(key, value, this.#file);
-    error.isOriginal = isOriginalValue.bind(null, row, value);
+    const damaged = Buffer.from(sealed.subarray(0, sealed.length));
+    const error = damagedRow(key, damaged, this.#file);
+    error.isOriginal = isOriginalValue.bind(null, row, damaged);
     throw error;
   }
 

@@ -8,6 +8,7 @@
  */
 
 import { crc32 } from 'node:zlib';
+import { Slab } from '../../../kernel/data/unpooled.ts';
 import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 
 export type Write = readonly [string, Uint8Array | null];
@@ -93,8 +94,7 @@ export function findOriginalKey(key: string, sealed: Buffer, below = '', above: 
   for (; at < key.length; at += 1) {
     for (let byte = 0; byte <= 0xff; byte += 1) {
       const candidate = key.slice(0, at) + String.fromCharCode(byte) + key.slice(at + 1);
-      if (below < candidate && candidate < above && crc32(Buffer.from(candidate, 'latin1')) === ~state >>> 0)
-        return candidate;
+      if (below < candidate && candidate < above && keyChecksum(candidate) === ~state >>> 0) return candidate;
     }
   }
   return null;
@@ -105,5 +105,37 @@ export function verifyValue(key: string, sealed: Buffer): Uint8Array | null {
   const end = sealed.length - CHECKSUM_BYTES;
   if (end < 0) return null;
   const value = new Uint8Array(sealed.buffer, sealed.byteOffset, end); // processes must get a plain Uint8Array, not a Buffer
-  return crc32(value, crc32(Buffer.from(key, 'latin1'))) === sealed.readUInt32LE(end) ? value : null;
+  return hasChecksum(key, value, sealed) ? value : null;
+}
+
+/** A buffer for each small value would cost more than reading the value. */
+const copies = new Slab();
+
+/** Like `verifyValue`, but returns a copy, because the next read overwrites `sealed`. */
+export function copyVerifiedValue(key: string, sealed: Buffer): Uint8Array | null {
+  const end = sealed.length - CHECKSUM_BYTES;
+  if (end < 0) return null;
+  const value = copies.allocate(end) ?? new Uint8Array(Buffer.allocUnsafeSlow(end).buffer);
+  sealed.copy(value, 0, 0, end);
+  return hasChecksum(key, value, sealed) ? value : null;
+}
+
+function hasChecksum(key: string, value: Uint8Array, sealed: Buffer): boolean {
+  // zlib ignores the initial CRC if the bytes have no address, as those of an empty buffer.
+  const checksum = value.length === 0 ? keyChecksum(key) : crc32(value, keyChecksum(key));
+  return checksum === sealed.readUInt32LE(value.length);
+}
+
+const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
+  let state = byte;
+  for (let bit = 0; bit < 8; bit += 1) state = state & 1 ? (state >>> 1) ^ CRC_POLYNOMIAL : state >>> 1;
+  return state;
+});
+
+/** Returns the CRC-32 of a byte string. For a short key, this is faster than converting it to bytes for zlib. */
+function keyChecksum(key: string): number {
+  let state = ~0;
+  for (let at = 0; at < key.length; at += 1)
+    state = (CRC_TABLE[(state ^ key.charCodeAt(at)) & 0xff] as number) ^ (state >>> 8);
+  return ~state >>> 0;
 }

@@ -75,6 +75,16 @@ export class HistoryReader {
     return kvs;
   }
 
+  /** Whether the reader sees some writes of a revision, but not all. */
+  get isMidRevision(): boolean {
+    return this.writes > 0;
+  }
+
+  /** Finds a single key, which takes no more than one step. The reader must not be in the middle of a revision. */
+  findKey(key: string): Version | undefined {
+    return this.versions.index.find(key, this.revision);
+  }
+
   /** Returns at most `keysMax` keys of a span that pass the filter, in ascending or descending key order. */
   *find(span: Span, backward: boolean, keysMax: number, passes: (found: Version) => boolean): Slices<Version[]> {
     const written = this.writes === 0 ? NONE_WRITTEN : yield* this.readWritten();

@@ -1,7 +1,8 @@
+import { unpooled } from '../../../kernel/data/unpooled.ts';
 import { afterPrefix, DamagedRowError, lostRowError, type Storage } from '../../../kernel/storage/storage.ts';
 import type { StoreLimits } from '../limits.ts';
 import type { NodeKeys } from './node-keys.ts';
-import { BEGINNING, decodeNode, decodePartialLeaf, encodeNode, leafOf } from './node-rows.ts';
+import { BEGINNING, decodeNode, decodePartialLeaf, encodeNode, isLeafRow, leafOf } from './node-rows.ts';
 import { WriteMeter } from './write-meter.ts';
 
 /** Pseudo-revision for reading the newest state, including the writes of a partly executed transaction. */
@@ -36,7 +37,7 @@ export interface Child extends Position {
   /** Number of keys in the subtree that currently exist. */
   live: number;
   /** Null while the node is not loaded from the storage. */
-  node: Node | null;
+  node: Node | EncodedLeaf | null;
 }
 
 interface Items<Item extends Position> {
@@ -70,6 +71,13 @@ export interface Inner extends Items<Child> {
 }
 export type Node = Leaf | Inner;
 
+/** A leaf that is cached as its row, because only single keys have been read from it. */
+export interface EncodedLeaf extends Pick<Leaf, 'usedIn'> {
+  readonly type: 'encoded';
+  readonly row: Uint8Array;
+  readonly isChanged: false;
+}
+
 /** What is needed to open a saved index, apart from its nodes. */
 export interface SavedIndex {
   readonly root: number;
@@ -81,10 +89,14 @@ export interface SavedIndex {
 const WRITE_THROUGH_SHARE = 1 / 2;
 /** Nodes that are written back together. */
 const WRITE_BACK_NODES = 16;
+/** Encoded leaves of this total size count as one node in the cache. */
+const NODE_BYTES = 8 * 1024;
+/** Memory of an encoded leaf, apart from its row. */
+const ENCODED_LEAF_BYTES = 512;
 
 /**
  * Stores and caches the nodes of the key index. Each node is one storage row. Recently used nodes and nodes with
- * unsaved changes stay in memory.
+ * unsaved changes stay in memory. A leaf is decoded only for a range or a write.
  *
  * Scattered writes change another leaf each, and a decoded leaf is about ten times the size of its row. So the dirty
  * nodes are bounded:
@@ -121,7 +133,20 @@ export class IndexNodes {
   }
 
   get(child: Child): Node {
-    child.node ??= decodeNode(this.readRow(child));
+    if (!isDecoded(child.node)) child.node = decodeNode(this.readRow(child));
+    const { node } = child;
+    if (node.usedIn !== this.period) this.noteUse(node);
+    return node;
+  }
+
+  /** Like `get`, but does not decode a leaf. */
+  getForLookup(child: Child): Node | EncodedLeaf {
+    if (child.node === null) {
+      const row = this.readRow(child);
+      child.node = isLeafRow(row)
+        ? { type: 'encoded', row: unpooled(row), isChanged: false, usedIn: 0 }
+        : decodeNode(row);
+    }
     const { node } = child;
     if (node.usedIn !== this.period) this.noteUse(node);
     return node;
@@ -129,7 +154,7 @@ export class IndexNodes {
 
   /** Like `get`, but may return a partial leaf, which has only the versions of `key` and the version after them. */
   getForKey(child: Child, key: string): Node {
-    if (child.node !== null || !this.writesThrough) return this.get(child);
+    if (isDecoded(child.node) || !this.writesThrough) return this.get(child);
     if (this.partial?.id === child.id && this.partial.key === key) return this.partial.leaf;
     const leaf = decodePartialLeaf(this.readRow(child), key);
     if (leaf === null) return this.get(child);
@@ -159,6 +184,7 @@ export class IndexNodes {
 
   writeThrough(child: Child, leaf: Node): void {
     this.writtenThrough = child.id;
+    if (child.node !== leaf) child.node = null; // a cached row is out of date
     this.meter.onNodeWritten(this.writeRow(child, leaf));
   }
 
@@ -229,9 +255,9 @@ export class IndexNodes {
     return left - 1;
   }
 
-  private noteUse(node: Node): void {
+  private noteUse(node: Node | EncodedLeaf): void {
     node.usedIn = this.period;
-    this.usedInPeriod += 1;
+    this.usedInPeriod += node.type === 'encoded' ? Math.min(1, (ENCODED_LEAF_BYTES + node.row.length) / NODE_BYTES) : 1;
     if (this.usedInPeriod < this.limits.indexCacheNodes) return;
     this.evictBelow(this.root);
     this.beginPeriod();
@@ -243,7 +269,8 @@ export class IndexNodes {
     if (node?.isChanged === false && node.usedIn !== this.period) child.node = null;
   }
 
-  private readRow({ id }: Child): Uint8Array {
+  private readRow({ id, node }: Child): Uint8Array {
+    if (node?.type === 'encoded') return node.row;
     const row = this.storage.get(nodeKey(id));
     if (row === undefined) throw lostRowError(`node ${id} of the key index`);
     return row;
@@ -256,6 +283,10 @@ export class IndexNodes {
     this.partial = null;
     return row.length;
   }
+}
+
+function isDecoded(node: Child['node']): node is Node {
+  return node !== null && node.type !== 'encoded';
 }
 
 /** Returns the number of entries below which a node is merged with a sibling, if both fit into one node. */

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Random } from '../../../kernel/random.ts';
 import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 import { MAX_KEY } from '../../../kernel/storage/storage.ts';
+import { DEFAULT_STORE_LIMITS } from '../limits.ts';
 import { LATEST, type SavedIndex, type Version } from './index-nodes.ts';
 import { KeyIndex } from './key-index.ts';
 
@@ -90,6 +91,39 @@ test('what is asked of a saved index reads a few nodes of it, however many keys 
   storage.reads = 0;
   for (const order of [false, true]) positions(again.within(span('key 49999', 'key 50000'), LATEST, order));
   assert.ok(storage.reads < 20, `${storage.reads} nodes were read for one key beside a long history`);
+});
+
+/** Returns a saved index of 5,000 keys in about 80 leaves, none of which is cached. */
+function reopened(indexCacheNodes: number) {
+  const storage = new CountingStorage();
+  const keys = Array.from({ length: 5_000 }, (_, number) => `key ${10_000 + number}`);
+  const first = new KeyIndex(storage, null);
+  for (const key of keys) first.append(versionOf(key, 1, 0));
+  return { storage, keys, index: new KeyIndex(storage, saved(first), { ...DEFAULT_STORE_LIMITS, indexCacheNodes }) };
+}
+
+test('for reads of single keys the cache holds several times as many leaves, and is still bounded', () => {
+  const [roomy, small] = [20, 6].map((nodes) => {
+    const { storage, keys, index } = reopened(nodes);
+    for (const key of keys) index.find(key, 1);
+    storage.reads = 0;
+    for (const key of keys) assert.equal(index.find(key, 1)?.key, key);
+    return storage.reads;
+  });
+  assert.equal(roomy, 0);
+  assert.ok(small >= 80, `${small} nodes were read again`);
+});
+
+test('a read sees a write to a leaf that was cached as its row', () => {
+  const random = new Random(3);
+  const { keys, index } = reopened(20);
+  for (let revision = 2; revision < 500; revision += 1) {
+    const key = random.pick(keys);
+    const before = index.find(key, revision - 1)?.modRevision;
+    index.append(versionOf(key, revision, 0));
+    assert.equal(index.find(key, revision)?.modRevision, revision);
+    assert.equal(index.find(key, revision - 1)?.modRevision, before);
+  }
 });
 
 class CountingStorage extends MemoryStorage {

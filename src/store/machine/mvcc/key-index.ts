@@ -15,7 +15,7 @@ import {
   type Version,
 } from './index-nodes.ts';
 import { NodeKeys } from './node-keys.ts';
-import { innerOf, leafOf } from './node-rows.ts';
+import { findInLeafRow, innerOf, leafOf } from './node-rows.ts';
 import type { WriteMeter } from './write-meter.ts';
 
 /**
@@ -82,21 +82,30 @@ export class KeyIndex {
 
   /** Returns the version of a key that is visible at `revision`, or undefined if the key did not exist then. */
   find(key: string, revision: number): Version | undefined {
+    const version = revision === LATEST ? this.findForWrite(key) : this.findForRead(key, revision);
+    return version?.version === 0 ? undefined : version;
+  }
+
+  private findForRead(key: string, revision: number): Version | undefined {
+    const { nodes } = this;
+    let node = nodes.getForLookup(nodes.root);
+    while (node.type === 'inner') node = nodes.getForLookup(node.items[childFor(node, key, revision)] as Child);
+    return node.type === 'encoded' ? findInLeafRow(node.row, key, revision) : findInLeaf(node, key, revision);
+  }
+
+  /** Finds a key's newest version, and keeps the path and the leaf for an `append`. */
+  private findForWrite(key: string): Version | undefined {
     const { nodes, path } = this;
-    const isKnown = revision === LATEST && key === this.pathKey;
+    const isKnown = key === this.pathKey;
     this.pathKey = null; // clear the cached path first, in case a damaged node throws
     let node = nodes.get(nodes.root);
-    let depth = 0;
-    while (node.type === 'inner') {
-      const at = isKnown ? (path[depth] as number) : childFor(node, key, revision);
+    for (let depth = 0; node.type === 'inner'; depth += 1) {
+      const at = isKnown ? (path[depth] as number) : childFor(node, key, LATEST);
       path[depth] = at;
-      depth += 1;
       node = nodes.getForKey(node.items[at] as Child, key);
     }
-    const at = after(node, key, revision);
-    this.pathKey = revision === LATEST ? key : null;
-    const version = node.keys.before(at, key, node.items);
-    return version?.version === 0 ? undefined : version;
+    this.pathKey = key;
+    return findInLeaf(node, key, LATEST);
   }
 
   oldest(key: string): Version | undefined {
@@ -167,7 +176,7 @@ export class KeyIndex {
 
   /** Adds the newest version of a key. */
   append(version: Version): void {
-    if (this.pathKey !== version.key) this.find(version.key, LATEST);
+    if (this.pathKey !== version.key) this.findForWrite(version.key);
     const { nodes } = this;
     const { root } = nodes;
     const node = nodes.getDirty(root);
@@ -421,6 +430,10 @@ function lastThrough(items: readonly Position[], from: number, to: number, revis
   let at = from;
   while (at + 1 < to && (items[at + 1] as Position).modRevision <= revision) at += 1;
   return at;
+}
+
+function findInLeaf(leaf: Leaf, key: string, revision: number): Version | undefined {
+  return leaf.keys.before(after(leaf, key, revision), key, leaf.items);
 }
 
 function childFor(node: Inner, key: string, revision: number): number {

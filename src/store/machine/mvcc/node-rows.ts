@@ -1,5 +1,5 @@
 /** Converts the nodes of the key index to and from their storage rows. */
-import { toByteString } from '../../api/byte-string.ts';
+import { joinByteString } from '../../api/byte-string.ts';
 import * as wire from '../../api/wire.ts';
 import type { Child, Inner, Leaf, Node, Position, Version } from './index-nodes.ts';
 import { commonBytes, NodeKeys } from './node-keys.ts';
@@ -75,8 +75,8 @@ function readItems<Item>(
   let key = keyBefore;
   while (wire.hasMore() && (lastKey === null || key <= lastKey)) {
     const common = wire.readInteger();
-    const others = toByteString(wire.readBytes());
-    if (others !== '' || common < key.length) key = key.slice(0, common) + others;
+    const others = wire.readBytes();
+    if (others.length > 0 || common < key.length) key = joinByteString(key, common, others);
     items.push(readItem(key, wire.readInteger() + BEGINNING.modRevision));
   }
   return items;
@@ -97,12 +97,36 @@ function readChild(key: string, modRevision: number): Child {
   return { key, modRevision, id, live: wire.readInteger(), node: null };
 }
 
+export function isLeafRow(row: Uint8Array): boolean {
+  return row[0] === LEAF_FLAG;
+}
+
+/** Returns a key's newest version up to `revision` in the row of a leaf, and decodes nothing else. */
+export function findInLeafRow(row: Uint8Array, key: string, revision: number): Version | undefined {
+  const { start, hasKey } = seek(row, key);
+  if (!hasKey) return undefined;
+  let found: number | null = null;
+  for (let at = start; at === start || repeatsKey(row, at, key); at = skipVersion(row, at)) {
+    const fields = skipKey(row, at);
+    if (varintAt(row, fields) + BEGINNING.modRevision > revision) break;
+    found = fields;
+  }
+  if (found === null) return undefined;
+  wire.beginReading(row, found);
+  return readVersion(key, wire.readInteger() + BEGINNING.modRevision);
+}
+
+/** Returns whether the version at offset `at`, which follows one of `key`, has the same key. */
+function repeatsKey(row: Uint8Array, at: number, key: string): boolean {
+  return at < row.length && varintAt(row, at) === key.length && row[skipVarint(row, at)] === 0;
+}
+
 /**
  * Decodes only a key's versions and the version after them, which is enough to look up, add or remove a version of that
  * key. Returns null if the row is not a leaf.
  */
 export function decodePartialLeaf(row: Uint8Array, key: string): Leaf | null {
-  if (row[0] !== LEAF_FLAG) return null;
+  if (!isLeafRow(row)) return null;
   const { start, skipped, sharedBytes } = seek(row, key);
   const keyBefore = key.slice(0, sharedBytes);
   wire.beginReading(row, start);
@@ -114,31 +138,47 @@ export function decodePartialLeaf(row: Uint8Array, key: string): Leaf | null {
   return leaf;
 }
 
-/**
- * Skips a leaf's versions below `key`. Returns the offset after them, their number, and the length of the prefix that
- * the last of them shares with `key`.
- */
-function seek(row: Uint8Array, key: string): { start: number; skipped: number; sharedBytes: number } {
-  let [start, skipped, sharedBytes] = [1, 0, 0];
+/** The place of a key in the row of a leaf. */
+interface KeyOffset {
+  /** Offset after the versions below the key. */
+  readonly start: number;
+  /** Number of those versions. */
+  readonly skipped: number;
+  /** Length of the prefix that the last of them shares with the key. */
+  readonly sharedBytes: number;
+  /** Whether a version of the key is at `start`. */
+  readonly hasKey: boolean;
+}
+
+function seek(row: Uint8Array, key: string): KeyOffset {
+  let start = 1;
+  let skipped = 0;
+  let sharedBytes = 0;
   for (; start < row.length; start = skipVersion(row, start), skipped += 1) {
-    const common = lengthAt(row, start);
+    const common = varintAt(row, start);
     if (common > sharedBytes) continue; // it has the byte that put the previous key below `key`
     const lengthOffset = skipVarint(row, start);
     let at = skipVarint(row, lengthOffset);
-    const end = at + lengthAt(row, lengthOffset);
+    const end = at + varintAt(row, lengthOffset);
     let matched = common;
     for (; at < end && matched < key.length && row[at] === key.charCodeAt(matched); at += 1) matched += 1;
-    if (matched === key.length || (at < end && (row[at] as number) > key.charCodeAt(matched))) break;
+    if (matched === key.length) return { start, skipped, sharedBytes, hasKey: at === end };
+    if (at < end && (row[at] as number) > key.charCodeAt(matched)) break;
     sharedBytes = matched;
   }
-  return { start, skipped, sharedBytes };
+  return { start, skipped, sharedBytes, hasKey: false };
 }
 
 function skipVersion(row: Uint8Array, start: number): number {
-  const lengthOffset = skipVarint(row, start);
-  let at = skipVarint(row, lengthOffset) + lengthAt(row, lengthOffset);
-  for (let field = 0; field < VERSION_FIELDS; field += 1) at = skipVarint(row, at);
+  let at = skipKey(row, start);
+  // Counts the bytes that end a varint. A branch on each byte would often be mispredicted.
+  for (let fieldsLeft = VERSION_FIELDS; fieldsLeft > 0; at += 1) fieldsLeft -= 1 - ((row[at] as number) >>> 7);
   return at;
+}
+
+function skipKey(row: Uint8Array, start: number): number {
+  const lengthOffset = skipVarint(row, start);
+  return skipVarint(row, lengthOffset) + varintAt(row, lengthOffset);
 }
 
 function skipVarint(row: Uint8Array, start: number): number {
@@ -147,7 +187,7 @@ function skipVarint(row: Uint8Array, start: number): number {
   return at + 1;
 }
 
-function lengthAt(row: Uint8Array, at: number): number {
+function varintAt(row: Uint8Array, at: number): number {
   const byte = row[at] as number;
-  return byte < 0x80 ? byte : (byte & 0x7f) + 0x80 * lengthAt(row, at + 1);
+  return byte < 0x80 ? byte : (byte & 0x7f) + 0x80 * varintAt(row, at + 1);
 }

@@ -7,11 +7,29 @@ import type { HistoryReader, Slices } from './history-reader.ts';
 import type { Version } from './index-nodes.ts';
 import { withoutValue } from './versions.ts';
 
+/** Reads a range at the reader's revision. `revision` is for the response's header. */
+export function readRange(request: RangeRequest, reader: HistoryReader, revision: number): Slices<RangeResponse> {
+  return isGet(request) && !reader.isMidRevision
+    ? readKey(request, reader, revision)
+    : readSpan(request, reader, revision);
+}
+
+/** Returns whether a request reads one key with its value. No limit or order can then change the response. */
+function isGet(request: RangeRequest): boolean {
+  return request.end.length === 0 && !request.countOnly && !request.keysOnly && !isFiltered(request);
+}
+
+function* readKey({ key }: RangeRequest, reader: HistoryReader, revision: number): Slices<RangeResponse> {
+  const version = reader.findKey(toByteString(key));
+  const kvs = version === undefined ? [] : yield* reader.read([version]);
+  return { type: 'range', revision, kvs, more: false, count: kvs.length };
+}
+
 /**
- * Reads a range at the reader's revision, with etcd's semantics: fetch, filter, sort, then apply the limit. When
- * sorting by key, fetching stops at the limit. Values are read last, and only for the keys that are returned.
+ * Follows etcd's semantics: fetch, filter, sort, then apply the limit. When sorting by key, fetching stops at the limit.
+ * Values are read last, and only for the keys that are returned.
  */
-export function* readRange(request: RangeRequest, reader: HistoryReader, revision: number): Slices<RangeResponse> {
+function* readSpan(request: RangeRequest, reader: HistoryReader, revision: number): Slices<RangeResponse> {
   const { countOnly, limit, order, sortBy, keysOnly } = request;
   const span = spanOf(request);
   // The index can count the keys without a scan if there were few writes after the reader's revision.

@@ -4,7 +4,7 @@
  */
 import type { Outcome } from '../../../replication/state-machine.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
-import type { Compare, Operation, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import type { Compare, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import { spanOf } from '../../api/span.ts';
 import type { Compaction } from '../mvcc/compaction.ts';
 import { CompactedError, type Slices } from '../mvcc/history-reader.ts';
@@ -28,6 +28,19 @@ export function isUnevaluated(outcome: Outcome): boolean {
   return outcome[1] === UNEVALUATED;
 }
 
+interface ReadState {
+  readonly versions: Versions;
+  readonly compaction: Compaction;
+}
+
+interface Evaluation extends ReadState {
+  readonly revision: number;
+  readonly outcome: number[];
+  /** The ranges of the branches chosen so far. */
+  readonly ranges: RangeRequest[];
+  budget: StepBudget;
+}
+
 /**
  * Chooses the branches of a read-only transaction at `revision`, and returns its outcome.
  * @throws CompactedError if `revision` is compacted before the last step
@@ -35,35 +48,35 @@ export function isUnevaluated(outcome: Outcome): boolean {
 export function* evaluateReadOnly(
   request: TxnRequest,
   revision: number,
-  { versions, compaction }: { readonly versions: Versions; readonly compaction: Compaction },
+  { versions, compaction }: ReadState,
 ): Slices<Outcome | StoreRefusal> {
   const outcome = [revision, 0];
   const ranges: RangeRequest[] = [];
-  let budget: StepBudget = stepBudget(versions);
-
-  function* holds(compare: Compare): Slices<boolean> {
-    const scan: CompareScan = { compare, rest: spanOf(compare), result: null };
-    for (;;) {
-      if (revision < compaction.revision) throw new CompactedError();
-      if (continueScan(scan, versions, revision, budget)) return scan.result ?? holdsForMissingKey(compare);
-      yield 0;
-      budget = stepBudget(versions);
-    }
-  }
-
-  function* follow(operation: Operation): Slices<void> {
-    if (operation.type === 'range') ranges.push(operation);
-    if (operation.type !== 'txn') return;
-    let succeeded = true;
-    for (const compare of operation.compares) succeeded &&= yield* holds(compare);
-    outcome.push(Number(succeeded));
-    for (const nested of succeeded ? operation.success : operation.failure) yield* follow(nested);
-  }
-
-  yield* follow(request);
+  yield* chooseBranches(request, { versions, compaction, revision, outcome, ranges, budget: stepBudget(versions) });
   for (const range of ranges) {
     const refusal = checkRange(range, revision, compaction.revision);
     if (refusal !== null) return refusal;
   }
   return outcome;
+}
+
+function* chooseBranches({ compares, success, failure }: TxnRequest, evaluation: Evaluation): Slices<void> {
+  let succeeded = true;
+  for (const compare of compares) succeeded &&= yield* holds(compare, evaluation);
+  evaluation.outcome.push(Number(succeeded));
+  for (const operation of succeeded ? success : failure) {
+    if (operation.type === 'range') evaluation.ranges.push(operation);
+    else if (operation.type === 'txn') yield* chooseBranches(operation, evaluation);
+  }
+}
+
+function* holds(compare: Compare, evaluation: Evaluation): Slices<boolean> {
+  const { versions, compaction, revision } = evaluation;
+  const scan: CompareScan = { compare, rest: spanOf(compare), result: null };
+  for (;;) {
+    if (revision < compaction.revision) throw new CompactedError();
+    if (continueScan(scan, versions, revision, evaluation.budget)) return scan.result ?? holdsForMissingKey(compare);
+    yield 0;
+    evaluation.budget = stepBudget(versions);
+  }
 }
