@@ -121,12 +121,12 @@ test('while the index keys are unavailable, only a value that is no JSON object 
   await usersOf(store, 'users/').put('ada', { email: 'a' });
   for (const key of ['refused', 'silent']) await store.put(key, 'off');
   const saveEntry = actionOf(await visit('edit?key=users/ada'));
-  const { commit } = store;
+  const { sendRead } = store;
   let fail = (_signal: AbortSignal): Promise<never> => Promise.reject(new UnavailableError('the shard is down'));
-  store.commit = (txn, options) =>
+  store.sendRead = (txn, options) =>
     txn.success?.some(({ key }) => Buffer.from(key).includes('_coterie/'))
       ? fail(options?.signal)
-      : commit.call(store, txn, options);
+      : sendRead.call(store, txn, options);
   const saveFlag = actionOf(await visit('edit?key=refused'));
   assert.equal((await visit(saveEntry, 'POST', 'text')).status, 503);
   assert.equal((await visit(saveFlag, 'POST', '{"email":"b"}')).status, 503);

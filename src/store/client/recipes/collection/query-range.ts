@@ -3,7 +3,7 @@
  * the query share. It names no revision and no process, so it never expires. It can only narrow the range, so a forged
  * cursor is harmless. Its checksum detects mistakes: a truncated cursor, or one from another query.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { MAX_KEY } from '../../../../kernel/storage/storage.ts';
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import { justAfter, spanOf } from '../../../api/span.ts';
@@ -55,7 +55,7 @@ export class QueryRange {
   }
 
   cursorAt(key: Uint8Array): string {
-    const checksum = createHash('sha256').update(key).digest().subarray(0, CHECKSUM_BYTES);
+    const checksum = hash('sha256', key, 'buffer').subarray(0, CHECKSUM_BYTES);
     return Buffer.concat([checksum, key.subarray(this.#base.length)]).toString('base64url');
   }
 
