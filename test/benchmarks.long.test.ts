@@ -6,6 +6,7 @@ import { before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { BENCHMARKS } from '../bench/benchmarks.ts';
 import { requireTotals } from '../bench/checkout/shop.ts';
+import { regressionsIn } from '../bench/cost/report.ts';
 import { fillCompileCache } from '../scripts/test/compile-cache.ts';
 import { IS_WIDE, sample } from './seeds.ts';
 import { skipWithout } from './tools.ts';
@@ -32,7 +33,7 @@ function rowsOf(output) {
 if (IS_WIDE) before(() => fillCompileCache(['groups.ts', 'scale/real.ts'].map((file) => join(ROOT, 'bench', file))));
 
 /** One benchmark with each peer, one of a sharded store, and one of the lab. The hunt runs all. */
-const USUAL = ['checkout', 'client', 'jobs', 'sharded', 'check'];
+const USUAL = ['checkout', 'sqlite', 'client', 'jobs', 'sharded', 'check'];
 
 for (const [name, { peer }] of sample(BENCHMARKS, ([each]) => USUAL.includes(each))) {
   const skip = process.platform !== 'linux' ? 'needs Linux' : peer !== undefined && skipWithout(peer);
@@ -53,6 +54,17 @@ test('a checkout fails unless stock, orders and payments add up', () => {
   requireTotals(totals, 5);
   for (const name of Object.keys(totals))
     assert.throws(() => requireTotals({ ...totals, [name]: 4 }, 5), /5 checkouts must add up/);
+});
+
+test('a cost that has grown by a tenth is reported, and one noisy sample is not', () => {
+  const row = (title, ratios) => ({
+    title,
+    cpuUs: ratios.map((ratio) => [10, 10 * ratio]),
+    calls: [],
+    allocatedKb: [],
+  });
+  const rows = [row('Get', [1.1, 0.8, 1.12]), row('Put', [1.01, 1.6, 0.98]), row('Job', [0.5, 0.5, 0.5])];
+  assert.deepEqual(regressionsIn(rows), ['REGRESSION: Get: CPU +10.0%']);
 });
 
 test('the help lists each benchmark with its question', async (t) => {
