@@ -3,6 +3,7 @@ import { assert } from '../kernel/assert.ts';
 import { equal } from '../kernel/data/equal.ts';
 import { type Ballot, compareBallots, formatBallot, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { Log, NO_SLOT, type Slot, sizeOf, sizeOfVotes, slotAfter, type Vote } from './log.ts';
+import { hasOnlyEverHad } from './membership.ts';
 import type { Accept, Heartbeat, News, Prepare, PreVote, ReplicaRecord } from './messages.ts';
 import { LEASE_MS_MAX } from './options.ts';
 import { FIRST_PROBE } from './page-requests.ts';
@@ -162,6 +163,25 @@ export class Acceptor extends Role {
   recoverGrant(): void {
     if (isSameBallot(this.promised, NO_BALLOT)) return;
     this.grant = { ballot: this.promised, untilMs: this.now() + LEASE_MS_MAX };
+  }
+
+  /**
+   * The exception to failover rule 4, applied once the log is replayed. If the group has never had another member, every
+   * lease was this node's own, and ended with the process that held it.
+   */
+  dropOwnGrant(replica: Replica): void {
+    if (this.promised.node === replica.node && !this.mayHaveHadPeers(replica)) this.grant = null;
+  }
+
+  /**
+   * Former members count, because a leader that has removed itself goes on leading under this acceptor's grant. So do
+   * votes, because they may be chosen although this node has no record of that.
+   */
+  protected mayHaveHadPeers({ catchUp, learner, node }: Replica): boolean {
+    if (catchUp.receiving !== null || !hasOnlyEverHad(learner.membership, node)) return true;
+    return this.log.votes
+      .values()
+      .some(({ value }) => value.type === 'membership' && !hasOnlyEverHad(value.membership, node));
   }
 
   /**

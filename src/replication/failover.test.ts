@@ -9,6 +9,7 @@ import { HandGroup, run } from './by-hand.fixture.ts';
 import { Election } from './election.ts';
 import { Leader, type Term } from './leader.ts';
 import { NO_SLOT } from './log.ts';
+import { hasOnlyEverHad, type MembershipChange, membershipOf } from './membership.ts';
 import type { Heartbeat, Read } from './messages.ts';
 import { DEFAULT_TIMING, LEASE_MS_MAX } from './options.ts';
 import { Reader } from './reader.ts';
@@ -268,6 +269,56 @@ test('a restarted acceptor reports the longest lease only until a later leader h
   }
   group.heartbeat('c', 'abc');
   assert.deepEqual([leftMs('a'), leftMs('b')], [250, 900]); // b may have granted c itself a long one
+});
+
+describe('a restarted sole voter', () => {
+  function waitsAfterRestart(group: HandGroup): boolean {
+    group.crash('a');
+    group.boot('a');
+    group.settle('a');
+    return group.replica('a').leader.term.isWaiting;
+  }
+
+  function change(group: HandGroup, leader: string, change: MembershipChange): void {
+    group.give(leader, { type: 'changeMembership', client: address('client'), id: 1, change });
+  }
+
+  test('serves at once if it has always been alone, including a write that it had not recorded as chosen', () => {
+    const group = new HandGroup('a');
+    group.begin('a');
+    group.give('a', run(1, 'last'));
+    group.settle('a');
+    for (let start = 0; start < 3; start += 1) {
+      assert.equal(waitsAfterRestart(group), false);
+      assert.deepEqual(ask(group, 'a'), ['last']);
+      if (start === 1) group.flush('a');
+    }
+  });
+
+  test('waits if it has voted for a new member, and not executed that change', () => {
+    const group = new HandGroup('a');
+    group.begin('a');
+    change(group, 'a', { type: 'addLearner', node: 'b' });
+    group.settle('a', ({ message }) => message.type === 'accepted');
+    assert.ok(waitsAfterRestart(group));
+    assert.deepEqual(group.replica('a').learner.membership.learners, []);
+  });
+
+  for (const type of ['remove', 'demote'] as const) {
+    test(`waits at every start while a former leader has a lease after its own '${type}'`, () => {
+      const group = new HandGroup('ab');
+      group.begin('b');
+      change(group, 'b', { type, node: 'b' });
+      group.settle('ab', ({ to }) => nodeOf(to) === 'b' && group.replica('a').isAlone);
+      group.flush('a');
+      for (let start = 0; start < 3; start += 1) assert.ok(waitsAfterRestart(group));
+      assert.ok(group.replica('b').holdsLease(group.nowMs));
+    });
+  }
+
+  test('has not always been alone if its shard has moved, which lists no removed members', () => {
+    assert.equal(hasOnlyEverHad({ ...membershipOf(['a']), plan: 1 }, 'a'), false);
+  });
 });
 
 describe('a leader that waives its lease', () => {

@@ -128,6 +128,14 @@ export function isMember(membership: Membership, node: NodeId): boolean {
   return isVoter(membership, node) || membership.learners.includes(node);
 }
 
+/**
+ * Returns whether `node` is the only member that the group has ever had. A former member is listed in `removed`, unless
+ * a placement plan has dropped it.
+ */
+export function hasOnlyEverHad({ voters, learners, removed, plan }: Membership, node: NodeId): boolean {
+  return voters.length === 1 && voters[0] === node && learners.length + removed.length === 0 && plan === undefined;
+}
+
 /** Returns all members, voters first. */
 export function everyone({ voters, learners }: Membership): NodeId[] {
   return [...voters, ...learners];

@@ -333,6 +333,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.acceptor.recoverGrant();
     this.catchUp.recover(this);
     this.learner.recover(this);
+    this.acceptor.dropOwnGrant(this);
     if (this.forcesNewCluster) this.reconfiguration.forceNewCluster(this);
     const { membership } = this.learner;
     const { electionMs, toleratedStallMs } = this.timing;
