@@ -282,10 +282,15 @@ function inlineValueBytes(page: Buffer, node: number): number {
   return isOverflow ? OVERFLOW_REFERENCE.bytes : page.readUInt32LE(node);
 }
 
+/** Runs for every row. Most keys are so short that a loop is faster than `Buffer.compare`. */
 function isKeyBelow(page: Buffer, one: number, other: number): boolean {
-  return (
-    page.compare(page, other + NODE.headerBytes, keyEnd(page, other), one + NODE.headerBytes, keyEnd(page, one)) < 0
-  );
+  const oneBytes = keyEnd(page, one) - one;
+  const otherBytes = keyEnd(page, other) - other;
+  for (let at = NODE.headerBytes; at < oneBytes && at < otherBytes; at += 1) {
+    const difference = (page[one + at] as number) - (page[other + at] as number);
+    if (difference !== 0) return difference < 0;
+  }
+  return oneBytes < otherBytes;
 }
 
 function pageFault(page: number, what: string): DataFileFault {
