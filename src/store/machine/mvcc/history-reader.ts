@@ -66,6 +66,8 @@ export class HistoryReader {
   }
 
   *read(found: readonly Version[]): Slices<KeyValue[]> {
+    // A replica discards the first step of a response that needs several, so that step should read no values.
+    if (found.length > this.versions.limits.readRowsPerStep) yield* this.pause();
     const kvs: KeyValue[] = [];
     for (const version of found) {
       const kv = this.versions.read(version);

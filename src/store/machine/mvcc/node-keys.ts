@@ -20,6 +20,11 @@ export class NodeKeys {
     this.readHeads(items);
   }
 
+  /** Length of a prefix that all keys share. */
+  get prefixBytes(): number {
+    return this.common.length;
+  }
+
   /** Returns the number of items whose key is less than or equal to `key`. */
   countThrough(key: string, items: readonly Keyed[]): number {
     const { heads, common } = this;
@@ -155,10 +160,11 @@ function headOf(key: string, from: number): number {
   return head;
 }
 
-/** Returns the length of the common prefix. */
-export function commonBytes(a: string, b: string): number {
+/** Returns the length of the common prefix, which is known to be at least `knownBytes`. */
+export function commonBytes(a: string, b: string, knownBytes = 0): number {
   if (a === b) return a.length;
-  let count = 0;
-  while (count < a.length && a.charCodeAt(count) === b.charCodeAt(count)) count += 1;
+  const countMax = Math.min(a.length, b.length);
+  let count = knownBytes;
+  while (count < countMax && a.charCodeAt(count) === b.charCodeAt(count)) count += 1;
   return count;
 }

@@ -29,16 +29,16 @@ export function encodeNode(node: Node): Uint8Array {
   if (node.type === 'leaf' && node.rest !== null) {
     const { row, start, end, keyBefore } = node.rest;
     wire.writeRaw(row.subarray(end));
-    writeItems(node.items, keyBefore);
+    writeItems(node, keyBefore);
     wire.writeRaw(row.subarray(0, start));
   } else {
-    writeItems(node.items, '');
+    writeItems(node, '');
     wire.writeInteger(node.type === 'leaf' ? LEAF_FLAG : 0);
   }
   return wire.written();
 }
 
-function writeItems(items: Node['items'], keyBefore: string): void {
+function writeItems({ items, keys }: Node, keyBefore: string): void {
   for (let at = items.length - 1; at >= 0; at -= 1) {
     const item = items[at] as Child | Version;
     if ('id' in item) {
@@ -53,7 +53,10 @@ function writeItems(items: Node['items'], keyBefore: string): void {
       wire.writeInteger(sub);
     }
     wire.writeInteger(item.modRevision - BEGINNING.modRevision);
-    const common = commonBytes(at === 0 ? keyBefore : (items[at - 1] as Position).key, item.key);
+    const common =
+      at === 0
+        ? commonBytes(keyBefore, item.key)
+        : commonBytes((items[at - 1] as Position).key, item.key, keys.prefixBytes);
     wire.writeByteString(item.key, common);
     wire.writeInteger(item.key.length - common);
     wire.writeInteger(common);

@@ -200,3 +200,30 @@ test("a worker's range in a namespace leaves out the same jobs as outside", () =
     );
   }
 });
+
+test('a get is answered like a range over that one key, with any options', () => {
+  const variants = [
+    {},
+    { limit: 1 },
+    { limit: 1, uncounted: true },
+    { keysOnly: true },
+    { countOnly: true },
+    { minModRevision: 4 },
+    { sortBy: 'value', order: 'descend' },
+  ];
+  for (const key of 'abz')
+    for (let revision = 0; revision <= 7; revision += 1)
+      for (const variant of variants) {
+        const get = range(bytes(key), { ...variant, revision });
+        assert.deepEqual(ask(machine, get), ask(machine, { ...get, end: bytes(`${key}\0`) }));
+      }
+});
+
+test('a replica reads no values for a range that has too many keys for one step', (t) => {
+  const store = new StoreMachine(new MemoryStorage(), { defersLongResponses: true, limits: { readRowsPerStep: 3 } });
+  for (const key of 'abcd') execute(store, put(bytes(key), bytes('1')));
+  const reads = t.mock.method(store.versions, 'read');
+  assert.equal(store.read(range(EVERYTHING.key, EVERYTHING)).type, 'unfinished');
+  assert.equal(reads.mock.callCount(), 0);
+  assert.equal(store.read(range(EVERYTHING.key, { ...EVERYTHING, limit: 3 })).kvs.length, 3);
+});
