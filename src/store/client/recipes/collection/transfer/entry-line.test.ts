@@ -55,3 +55,12 @@ test('two values are the same only if they differ in nothing but the space betwe
   assert.equal(isSameJson('"a b"', '"ab"'), false);
   assert.equal(isSameJson('9007199254740993', '9007199254740992'), false);
 });
+
+test("Unicode's line separators are escaped in a line, and restored from it", () => {
+  const key = 'a\u2028b\u2029c\u0085 \\u2028 \\\u2028';
+  const text = JSON.stringify({ [key]: key });
+  const line = formatEntryLine({ key, text, expiresAtMs: null });
+  assert.match(line, /^[ -~]+\n$/);
+  assert.deepEqual(parseEntryLine(line), { key, text, json: { [key]: key }, expiresAtMs: null });
+  assert.equal(isSameJson('"\\u2028"', '"\u2028"'), true);
+});

@@ -8,7 +8,13 @@ import { isUtf8 } from 'node:buffer';
 import { errorMessage } from '../../../../../kernel/realms.ts';
 import { type Bytes, describe, toText } from '../../../kv/bytes.ts';
 import { isFields } from '../merge-update.ts';
-import { endOfString, endOfValue, withoutWhiteSpace } from './json-text.ts';
+import {
+  endOfString,
+  endOfValue,
+  escapeLineSeparators,
+  unescapeLineSeparators,
+  withoutWhiteSpace,
+} from './json-text.ts';
 
 export interface EntryLine {
   /** Without the collection's prefix. */
@@ -40,7 +46,7 @@ const TIME_WITH_ZONE = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d
 
 export function formatEntryLine({ key, text, expiresAtMs }: EntryLine): string {
   const expiry = expiresAtMs === null ? '' : `,"expiresAt":"${new Date(expiresAtMs).toISOString()}"`;
-  return `{${keyField(key)},"value":${text}${expiry}}\n`;
+  return escapeLineSeparators(`{${keyField(key)},"value":${text}${expiry}}\n`);
 }
 
 function keyField(key: Bytes): string {
@@ -61,9 +67,10 @@ export function toLineText(value: Uint8Array): string | null {
   return text.replace(/[\r\n][\r\n\t ]*/g, '').trim();
 }
 
-/** Whether two JSON texts differ at most in the white space between their tokens. */
+/** Whether two JSON texts differ at most in the white space between their tokens, and in how they write line separators. */
 export function isSameJson(a: string, b: string): boolean {
-  return a === b || withoutWhiteSpace(a) === withoutWhiteSpace(b);
+  const normalized = (json: string): string => unescapeLineSeparators(withoutWhiteSpace(json));
+  return a === b || normalized(a) === normalized(b);
 }
 
 /** @throws EntryLineError */
@@ -85,7 +92,7 @@ export function parseEntryLine(line: string): ParsedEntryLine {
     throw new EntryLineError('an entry must have either "key" or "keyBase64": got both');
   return {
     key: key === undefined ? parseBase64Key(keyBase64) : parseKey('key', sources.get('key') ?? ''),
-    text,
+    text: unescapeLineSeparators(text),
     json: value,
     expiresAtMs: expiresAt === null ? null : parseTime(expiresAt),
   };

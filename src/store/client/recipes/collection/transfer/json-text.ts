@@ -30,6 +30,16 @@ export function withoutWhiteSpace(json: string): string {
   return compact + json.slice(at).replace(/\s/g, '');
 }
 
+/** JSON allows Unicode's line separators in a string, but editors and many readers of lines end a line at them. */
+export function escapeLineSeparators(json: string): string {
+  return json.replace(/[\u0085\u2028\u2029]/g, (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+/** Writes them as `JSON.stringify` does, so that an import restores the bytes that a collection has stored. */
+export function unescapeLineSeparators(json: string): string {
+  return json.replace(/\\\\|\\u(?:0085|2028|2029)/g, (found) => (found === '\\\\' ? found : JSON.parse(`"${found}"`)));
+}
+
 /** Returns the first integer that a JavaScript number may not hold exactly. */
 export function findUnsafeInteger(json: string): string | undefined {
   const token = /"|-?\d[\d.e+-]*/gi;
