@@ -62,7 +62,7 @@ function documents(keyField: string, warn: (message: string) => void): ImportFor
       hasWarned = true;
       warn(
         `integers beyond 2^53, such as ${integer} in '${entry.key}', are stored with all their digits, but JavaScript ` +
-          'rounds them when it reads, indexes or updates an entry. If the digits matter, export such fields as strings',
+          'rounds them when it reads or indexes an entry. If your program uses them, export such fields as strings',
       );
       return entry;
     },

@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { type Content, type Html, html } from '../../../kernel/html/template.ts';
 import { note } from '../../pages/elements.ts';
+import { LOSSLESS_JSON } from '../kv/json-value.ts';
 import type { KeyValue } from '../kv/key-value.ts';
 import { isFields } from '../recipes/collection/merge-update.ts';
 import { link, table, url } from './html.ts';
@@ -15,12 +16,6 @@ const CELL_BYTES = 60;
 const SHORT_LENGTH_MAX = 24;
 const PREVIEW_BYTES = 100;
 const JSON_BYTES_MAX = 256 << 10;
-
-/** TypeScript's library does not declare access to the source text yet. */
-const LOSSLESS_JSON = JSON as unknown as {
-  parse(text: string, reviver: (key: string, value: unknown, context: { source: string }) => unknown): unknown;
-  rawJSON(text: string): unknown;
-};
 
 type Fields = ReadonlyMap<string, unknown>;
 

@@ -3,6 +3,18 @@ import { types } from 'node:util';
 import { describe } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
 
+interface LosslessJson {
+  parse(
+    text: string,
+    reviver: (this: object, key: string, value: unknown, context: { source: string }) => unknown,
+  ): unknown;
+  rawJSON(text: string): unknown;
+  isRawJSON(value: unknown): boolean;
+}
+
+/** TypeScript's library does not declare access to the source text yet. */
+export const LOSSLESS_JSON = JSON as unknown as LosslessJson;
+
 /** Maps each object to its parent and its key there, to build the path for an error message. */
 type Parents = Map<object, readonly [parent: object, key: string]>;
 

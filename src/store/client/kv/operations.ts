@@ -154,7 +154,7 @@ function expiring(put: PutRequest, ttlMs: number): ExpiringPut {
   throw new InvalidArgumentError('put options "ttlMs" and "lease" cannot be combined: pass only one');
 }
 
-function leaseId(lease: bigint | Pick<Lease, 'id'>): bigint {
+export function leaseId(lease: bigint | Pick<Lease, 'id'>): bigint {
   const id = typeof lease === 'bigint' ? lease : lease?.id;
   if (typeof id === 'bigint') return id;
   throw new InvalidArgumentError(

@@ -124,7 +124,9 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
     const body = async (transaction: OpenTransaction, batch: readonly Uint8Array[]) => {
       const outcomes: { kv: KeyValue; outcome: Outcome }[] = [];
       let bytes = 0;
-      for (const kv of await transaction.getMany(withoutRepeats(batch))) {
+      const { sharedKeys } = this.#writer;
+      const kvs = await transaction.getMany([...sharedKeys, ...withoutRepeats(batch)]);
+      for (const kv of kvs.slice(sharedKeys.length)) {
         bytes += kv?.value.length ?? 0;
         if (kv === null || !this.#target.isInRange(kv, keys) || (await this.#codec.isLock(kv))) continue;
         outcomes.push({ kv, outcome: await call.decide(this.#keyOf(kv), kv) });
@@ -146,13 +148,11 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
     return changed;
   }
 
-  /** Fetches the unique rows of all puts together, which would otherwise take one request after another. */
   async #write(transaction: OpenTransaction, outcomes: readonly { kv: KeyValue; outcome: Outcome }[]): Promise<void> {
     const writes = outcomes.flatMap(({ kv, outcome }) =>
       outcome === 'unchanged' || outcome instanceof InvalidValueError ? [] : [{ key: this.#keyOf(kv), ...outcome }],
     );
-    await Promise.all(writes.map(({ key, put }) => put && this.#writer.prefetch(transaction, key, put.json)));
-    for (const { key, put } of writes) await this.#writer.write(transaction, key, put);
+    await this.#writer.writeMany(transaction, writes);
   }
 
   #keyOf({ key, keyText }: KeyValue): string {

@@ -252,8 +252,13 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
   async #send(key: string, put: EntryPut | null, options: EntryPutOptions): Promise<boolean> {
     const { signal } = options;
     const expected = expectedRead(options);
-    if (this.#writer instanceof IndexedWriter)
-      return await retryOnConflict(this.#store, (tx) => writeIf(this.#writer, tx, key, put, expected), { signal });
+    if (this.#writer instanceof IndexedWriter) {
+      const body = async (tx: OpenTransaction): Promise<boolean> => {
+        await this.#writer.read(tx, key, put); // one request for all that the write needs
+        return await writeIf(this.#writer, tx, key, put, expected);
+      };
+      return await retryOnConflict(this.#store, body, { signal });
+    }
     // Without indexes, nothing has to be read first.
     const stored = this.#prefix + key;
     const compares = expected === undefined ? [] : [compare.modRevision(stored).equals(expected?.revision ?? 0)];

@@ -10,8 +10,10 @@ import { type KeyValue, parseJson } from '../../kv/key-value.ts';
 import { warnOnce, wouldWarn } from '../../kv/warnings.ts';
 import type { StandardSchema } from '../standard-schema.ts';
 import { checkPrefix } from './entry-key.ts';
-import { type MergeHooks, mergeUpdate, type Parse } from './merge-update.ts';
-import { parsesTo, strippedField, withDefaults } from './stored-form.ts';
+import { EntryUpdate } from './entry-update.ts';
+import { ExactNumbers, stringifyWithDigits } from './exact-numbers.ts';
+import { equalsJson, type MergeHooks, type Parse } from './merge-update.ts';
+import { SchemaDefaults, strippedField } from './stored-form.ts';
 
 /** A value in a collection. `key` does not include the collection's prefix. */
 export interface Entry<T> {
@@ -39,6 +41,8 @@ export interface ParsedValue {
 export interface EncodedValue extends ParsedValue {
   /** `json`, serialized. */
   readonly text: string;
+  /** The update that has produced the value. No index may rewrite the fields that its function has left alone. */
+  readonly update?: EntryUpdate | undefined;
 }
 
 const JSON_ADVICE =
@@ -52,6 +56,7 @@ export class EntryCodec<Input, Output> {
   readonly prefix: string;
   readonly #schema: StandardSchema<Input, Output>;
   readonly parse: Parse = async (json) => this.#schema['~standard'].validate(json);
+  readonly #defaults = new SchemaDefaults(this.parse);
   /** Called for each stored entry that passes the schema. */
   onRead: ((entry: Entry<unknown>, json: unknown) => Promise<void> | undefined) | null = null;
 
@@ -66,31 +71,30 @@ export class EntryCodec<Input, Output> {
     this.#schema = schema;
   }
 
-  /**
-   * Validates a value, and adds the fields that the schema fills in, so that every read gets the same generated ones.
-   * @param earlier  in an update, the stored JSON
-   */
-  async encode(key: string, value: unknown, earlier?: unknown): Promise<EncodedValue> {
-    const { text, damage } = toLossyJson(value, 'a value');
-    const output = await this.#check(this.prefix + key, JSON.parse(text), value);
+  /** Validates a value, and adds the fields that the schema fills in, so that every read gets the same generated ones. */
+  async encode(key: string, value: unknown, update?: EntryUpdate): Promise<EncodedValue> {
+    const { text, damage } = toLossyJson(update?.withDigits(value) ?? value, 'a value');
+    const known = update?.knownOutput(text);
+    const output = known ? known.value : await this.#check(this.prefix + key, JSON.parse(text), value);
     if (damage !== null) {
       // Serializing to JSON would alter part of the value, such as a Map. Allow that only if the schema produces the
       // same result from the JSON round trip as from the original value.
       const asGiven = await this.#schema['~standard'].validate(value);
       if (asGiven.issues !== undefined || !isDeepStrictEqual(asGiven.value, output)) throw damage;
     }
-    const given: EncodedValue = { text, json: JSON.parse(text), output };
-    if (isDeepStrictEqual(given.json, output)) return given;
+    const given: EncodedValue = { text, json: JSON.parse(text), output, update };
+    if (equalsJson(given.json, output)) return given;
     const encoded = await this.#withDefaults(given);
-    await this.#warnOfStrippedField(encoded, earlier);
+    await this.#warnOfStrippedField(encoded, update?.json);
     return encoded;
   }
 
   async #withDefaults(given: EncodedValue): Promise<EncodedValue> {
-    const filled = await withDefaults(this.parse, given.json, given.output);
-    if (await parsesTo(this.parse, filled, given.output)) {
-      const text = JSON.stringify(filled);
-      return { text, json: JSON.parse(text), output: given.output };
+    const filled = await this.#defaults.fill(given.json, given.output);
+    if (filled === given.json) return given;
+    if (filled !== undefined) {
+      const text = stringifyWithDigits(filled, given.text);
+      return { ...given, text, json: JSON.parse(text) };
     }
     const problem = `the collection '${this.prefix}' cannot store what its schema fills in, because the schema would read that back differently`;
     const remedy = 'Pass such fields yourself, or make the schema accept its own output as JSON';
@@ -156,18 +160,24 @@ export class EntryCodec<Input, Output> {
     repair: ((stored: unknown) => unknown) | undefined,
   ): Promise<EncodedValue> {
     if (kv === null) return this.encode(key, await change(null));
-    let stored = (): unknown => kv.json();
-    let value: Output;
+    let update: EntryUpdate<Output>;
     try {
-      ({ value } = await this.read(kv));
+      // `trimStart` also removes a byte order mark.
+      update = new EntryUpdate(kv.valueText.trimStart(), (await this.read(kv)).value);
     } catch (error) {
       if (!(error instanceof InvalidValueError) || repair === undefined) throw error;
-      const text = toJson(await repair(jsonOrText(kv)), 'a repaired value');
-      stored = () => JSON.parse(text);
-      value = await this.#check(kv.keyText, stored());
+      update = await this.#repaired(kv, repair);
     }
-    const merged = await mergeUpdate(stored, value, (old) => change(old ?? null), this.parse, this.#warnings());
-    return this.encode(key, merged, stored());
+    return await this.encode(key, await update.run((old) => change(old ?? null), this.parse, this.#warnings()), update);
+  }
+
+  async #repaired(kv: KeyValue, repair: (stored: unknown) => unknown): Promise<EntryUpdate<Output>> {
+    const numbers = ExactNumbers.of(kv.valueText);
+    const stored = jsonOrText(kv);
+    numbers?.follow(stored);
+    const repaired = await repair(stored);
+    const text = toJson(numbers?.restore(repaired) ?? repaired, 'a repaired value');
+    return new EntryUpdate(text, await this.#check(kv.keyText, JSON.parse(text)), jsonOrText(kv));
   }
 
   #warnings(): MergeHooks {

@@ -7,9 +7,20 @@ import { joinKey } from './entry-key.ts';
 
 export type EntryPut = EncodedValue & { readonly expiry: Pick<PutShape, 'lease' | 'ttlMs'> };
 
+export interface EntryWrite {
+  readonly key: string;
+  /** Null for a delete. */
+  readonly put: EntryPut | null;
+}
+
 /** Writes a collection's entries in a transaction, with or without indexes. */
 export interface EntryWriter {
-  /** Stores the schema's output for the indexed fields. `write` does so only where it would otherwise be refused. */
+  /** The keys that every write reads besides its entry. */
+  readonly sharedKeys: readonly string[];
+  /**
+   * Stores the schema's output for the indexed fields that an update has changed, or for all of them if it has changed
+   * nothing. `write` does so only for changed fields, and only where it would otherwise be refused.
+   */
   normalize(value: EncodedValue): Promise<EncodedValue>;
   /** Reads an entry that is about to be written. The same request fetches what `write` will need. */
   read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null>;
@@ -17,16 +28,22 @@ export interface EntryWriter {
   prefetch(transaction: OpenTransaction, key: string, json: unknown, output?: unknown): Promise<void>;
   /** Puts the entry, or deletes it for null. If this rejects, the entry is unchanged. */
   write(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<void>;
+  /** Writes distinct entries that the transaction has read. It reads their index rows together, and skips the right ones. */
+  writeMany(transaction: OpenTransaction, writes: readonly EntryWrite[]): Promise<void>;
 }
 
 export function plainWriter(prefix: string): EntryWriter {
   return {
+    sharedKeys: [],
     normalize: async (value) => value,
     read: (transaction, key) => transaction.get(joinKey(prefix, key)),
     async prefetch() {},
     async write(transaction, key, put) {
       if (put === null) transaction.delete(joinKey(prefix, key));
       else transaction.put(joinKey(prefix, key), put.text, put.expiry);
+    },
+    async writeMany(transaction, writes) {
+      for (const { key, put } of writes) await this.write(transaction, key, put);
     },
   };
 }

@@ -30,25 +30,29 @@ export interface MergeHooks {
   onUnmatchedElement(): void;
 }
 
+interface MergeSchema {
+  /** Runs the schema on a new copy of the stored JSON. */
+  parseStored(): Promise<SchemaResult<unknown>>;
+  /** Like `tryParse`. */
+  readBack(value: unknown): Promise<{ readonly value: unknown } | null>;
+}
+
 /**
  * Runs `change` on `value`, and returns what to store.
- * @param stored  returns a new copy of the stored JSON
- * @param value  the schema's output for it
+ * @param value  the schema's output for the stored `json`
  */
 export async function mergeUpdate<Output>(
-  stored: () => unknown,
+  json: unknown,
   value: Output,
   change: (value: Output) => unknown,
-  parse: Parse,
+  { parseStored, readBack }: MergeSchema,
   hooks: MergeHooks,
 ): Promise<unknown> {
-  const json = stored();
-  if (isDeepStrictEqual(json, value)) return change(value);
   // The change may mutate `value`, so parse a second copy.
-  const second = await parse(stored());
+  const second = await parseStored();
   if (second.issues !== undefined) return change(value);
   const before = second.value;
-  const again = await tryParse(parse, before);
+  const again = await readBack(before);
   const isIdempotent = again !== null && isDeepStrictEqual(again.value, before);
   if (again !== null && !isIdempotent) hooks.onRepeatedTransform();
 
@@ -60,19 +64,19 @@ export async function mergeUpdate<Output>(
     unknownNames.add(name);
     return true;
   });
-  const actual = await tryParse(parse, merged);
+  const actual = await readBack(merged);
   if (actual !== null && isSame(actual.value, after)) return merged;
   let result = isIdempotent ? after : keeping(() => false);
-  const expected = await tryParse(parse, result);
+  const expected = await readBack(result);
   if (expected === null) return result;
   if (isDeepStrictEqual(actual, expected)) return merged;
   // A default such as a random id differs each time, so the comparison says nothing.
-  if (actual !== null && !isDeepStrictEqual(await tryParse(parse, result), expected)) return merged;
+  if (actual !== null && !isDeepStrictEqual(await readBack(result), expected)) return merged;
   // The schema reads some of the unknown fields after all, for example under an old name. Keep the others.
   const harmless = new Set<string>();
   for (const candidate of unknownNames) {
     const attempt = keeping((name) => name === candidate || harmless.has(name));
-    if (!isDeepStrictEqual(await tryParse(parse, attempt), expected)) continue;
+    if (!isDeepStrictEqual(await readBack(attempt), expected)) continue;
     harmless.add(candidate);
     result = attempt;
   }
@@ -80,9 +84,13 @@ export async function mergeUpdate<Output>(
 }
 
 /** Returns what a reader would get if `value` were stored, or null. A transform may throw when given its own output. */
-export async function tryParse(parse: Parse, value: unknown): Promise<{ readonly value: unknown } | null> {
+export async function tryParse(
+  parse: Parse,
+  value: unknown,
+  stringify: (value: unknown) => string = JSON.stringify,
+): Promise<{ readonly value: unknown } | null> {
   try {
-    const result = await parse(JSON.parse(JSON.stringify(value)));
+    const result = await parse(JSON.parse(stringify(value)));
     return result.issues === undefined ? { value: result.value } : null;
   } catch {
     return null;
@@ -176,22 +184,33 @@ function asArray(value: unknown): unknown[] {
 }
 
 /** Whether the schema has only added to what is stored, as a default does. */
-function contains(output: unknown, stored: unknown): boolean {
+export function contains(output: unknown, stored: unknown): boolean {
   if (isPrimitive(stored) || isPrimitive(output)) return output === stored;
   return Object.entries(Object(stored)).every(([name, part]) => contains(Object(output)[name], part));
 }
 
 /** Returns the stored element that the schema turned into `output[index]`. The schema may have sorted or filtered. */
-function sourceOf(stored: readonly unknown[], output: readonly unknown[], index: number): unknown {
+export function sourceOf(stored: readonly unknown[], output: readonly unknown[], index: number): unknown {
   const element = output[index];
-  const agrees = (source: unknown): boolean =>
-    isFields(source) &&
-    isFields(element) &&
-    Object.entries(source).every(([name, part]) => !isPrimitive(part) || !(name in element) || element[name] === part);
   const samePlace = stored.length === output.length ? stored[index] : undefined;
-  if (!isFields(element) || agrees(samePlace)) return samePlace;
+  if (!isFields(element) || agrees(samePlace, element)) return samePlace;
+  // Neighbouring 64-bit ids round to the same number, so only the other fields tell such elements apart.
+  const isRearranged = () => stored.length !== output.length || output.some((other) => agrees(samePlace, other));
+  const equal =
+    Object.values(element).some(isUnsafeInteger) && isRearranged()
+      ? stored.find((source) => agrees(source, element))
+      : undefined;
+  if (equal !== undefined) return equal;
   if (hasSameIdentity(samePlace, element)) return samePlace;
   return stored.find((source) => hasSameIdentity(source, element)) ?? samePlace;
+}
+
+/** Whether the primitive fields that both have are equal. */
+function agrees(source: unknown, element: unknown): boolean {
+  if (!isFields(source) || !isFields(element)) return false;
+  return Object.entries(source).every(
+    ([name, part]) => !isPrimitive(part) || !(name in element) || element[name] === part,
+  );
 }
 
 /** Whether two elements have the same `id` or, if they have none, the same text in all of the second one's strings. */
@@ -213,6 +232,26 @@ function isSame(a: unknown, b: unknown): boolean {
   if (!isFields(a) || !isFields(b)) return isDeepStrictEqual(a, b);
   const names = Object.keys(a);
   return names.length === Object.keys(b).length && names.every((name) => name in b && isSame(a[name], b[name]));
+}
+
+/** Whether a value is the same plain data as `json`. It is several times faster than `isDeepStrictEqual`. */
+export function equalsJson(json: unknown, value: unknown): boolean {
+  if (json === value) return true;
+  if (Array.isArray(json))
+    return (
+      Array.isArray(value) && json.length === value.length && json.every((part, at) => equalsJson(part, value[at]))
+    );
+  if (!isFields(json) || !isFields(value) || Object.getPrototypeOf(json) !== Object.getPrototypeOf(value)) return false;
+  const names = Object.keys(json);
+  return names.length === Object.keys(value).length && names.every((name) => equalsJson(json[name], value[name]));
+}
+
+export function ownField(value: unknown, name: string): unknown {
+  return isFields(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+}
+
+function isUnsafeInteger(value: unknown): boolean {
+  return Number.isInteger(value) && !Number.isSafeInteger(value);
 }
 
 function isPrimitive(value: unknown): boolean {

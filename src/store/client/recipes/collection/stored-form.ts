@@ -1,23 +1,83 @@
 /** Compares a value with what its schema makes of it, to find the fields that the schema fills in or strips. */
 import { isDeepStrictEqual } from 'node:util';
-import { isFields, type Parse, tryParse } from './merge-update.ts';
+import { equalsJson, isFields, type Parse, tryParse } from './merge-update.ts';
 
 /** Each candidate costs one run of the schema. */
 const STRIPPED_CANDIDATES_MAX = 8;
 /** So does each probe. More new names than this come from the data, as when a schema renames the keys of a record. */
 const PROBES_MAX = 64;
+/** Bounds what a collection remembers of its schema, because paths too can come from the data. */
+const REMEMBERED_PATHS_MAX = 256;
 
 type Path = readonly (string | number)[];
 
+/** Fills in a schema's defaults. It remembers what its trial runs have shown, so that later writes need fewer. */
+export class SchemaDefaults {
+  readonly #parse: Parse;
+  /** The latest default of each field that the schema looks for, by `fieldName`. */
+  readonly #defaults = new Map<string, unknown>();
+  /** The fields that the schema has changed in the same way in two runs, by `fieldName` and their stored type. */
+  readonly #repeatable = new Set<string>();
+
+  constructor(parse: Parse) {
+    this.#parse = parse;
+  }
+
+  /**
+   * Returns `json` with the fields that the schema fills in, at any depth, or undefined if the schema would read that
+   * differently. No field of `json` changes.
+   */
+  async fill(json: unknown, output: unknown): Promise<unknown> {
+    const added = new Map<Path, unknown>();
+    const complete = filled(json, output, (path, value) => {
+      added.set(path, value);
+      return value;
+    });
+    if (added.size === 0) return (await this.#isRepeatable(json, output)) ? json : undefined;
+    const areKnown = added.entries().every(([path, value]) => equalsJson(this.#defaults.get(fieldName(path)), value));
+    if (areKnown && (await parsesTo(this.#parse, complete, output))) return complete;
+    const read = await fieldsRead(this.#parse, json);
+    if (this.#defaults.size > REMEMBERED_PATHS_MAX) this.#defaults.clear();
+    for (const [path, value] of added) if (read.has(JSON.stringify(path))) this.#defaults.set(fieldName(path), value);
+    const result = await withDefaults(this.#parse, json, output, [...added.keys()], read);
+    return (await parsesTo(this.#parse, result, output)) ? result : undefined;
+  }
+
+  /** Only a warning depends on this, so one trial for each changed field is enough. */
+  async #isRepeatable(json: unknown, output: unknown): Promise<boolean> {
+    const untried = changedFields(json, output, []).filter((field) => !this.#repeatable.has(field));
+    if (untried.length > 0 && !(await parsesTo(this.#parse, json, output))) return false;
+    if (this.#repeatable.size > REMEMBERED_PATHS_MAX) this.#repeatable.clear();
+    for (const field of untried) this.#repeatable.add(field);
+    return true;
+  }
+}
+
+/** The same for all elements of an array. */
+function fieldName(path: Path): string {
+  return JSON.stringify(path.map((part) => (typeof part === 'number' ? 0 : part)));
+}
+
+function changedFields(json: unknown, output: unknown, path: Path): string[] {
+  if (json === output) return [];
+  if (Array.isArray(json) && Array.isArray(output) && json.length === output.length)
+    return json.flatMap((element, at) => changedFields(element, output[at], [...path, at]));
+  if (!isFields(json) || !isFields(output)) return [`${fieldName(path)} ${typeof json}`];
+  return Object.keys(json).flatMap((name) => changedFields(json[name], output[name], [...path, name]));
+}
+
 /**
- * Returns `json` with the fields that the schema fills in, at any depth. No field of `json` changes. A field that the
- * schema computes without reading it is no default, and is left out: it may be large, or a decrypted secret.
+ * Returns `json` with the `added` fields of `output`. A field that the schema computes without reading it is no default,
+ * and is left out: it may be large, or a decrypted secret.
+ * @param read  the result of `fieldsRead`
  */
-export async function withDefaults(parse: Parse, json: unknown, output: unknown): Promise<unknown> {
-  const added: Path[] = [];
-  filled(json, output, (path) => added.push(path));
-  if (added.length === 0) return json;
-  const read = await fieldsRead(parse, json);
+async function withDefaults(
+  parse: Parse,
+  json: unknown,
+  output: unknown,
+  added: readonly Path[],
+  read: ReadonlySet<string>,
+): Promise<unknown> {
   // A schema can also take a field without asking for it, as in `{ id: newId(), ...value }`. One probe tests all such
   // fields of one depth and name, because an array or a record may have many.
   const groupOf = (path: Path): string | null =>

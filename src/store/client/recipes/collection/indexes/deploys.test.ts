@@ -77,6 +77,8 @@ test('a write skips a non-unique index that it does not declare and cannot maint
   await assert.rejects(canary.index('a').build(), { code: 'indexBuildFailed' });
   assert.deepEqual(await keysOf(canary.index('a').list()), ['fits']);
   await canary.updateMany({ all: true }, (value) => ({ ...value, b: 1 }));
+  await canary.updateMany({ all: true }, (value) => value);
+  await canary.index('a').build();
   assert.deepEqual(await keysOf(canary.index('a').list()), ['k', 'fits']);
 });
 
@@ -268,4 +270,67 @@ test('a build names the rewrite that keeps TTLs, and does not warn of the entrie
   assert.deepEqual([await current.index('a').count(), warnings], [3, []]);
   assert.match(message, /updateMany\(/);
   assert.doesNotMatch(message, /put\(/);
+});
+
+const OldStatus = z.enum(['due', 'paid']).catch('due');
+const viewed = (value) => ({ ...value, views: value.views + 1 });
+
+test('an update keeps an indexed value for which its schema has only a fallback', async () => {
+  const schema = z.object({ a: OldStatus, in: z.object({ tags: z.array(OldStatus) }), views: z.number() });
+  const indexes = { ...uniqueA, tag: { fields: ['in.tags', 'views'], arrayField: 'in.tags' } };
+  const [old, current] = [open(schema, indexes), open(z.any(), indexes)];
+  const value = { a: 'refunded', in: { tags: ['paid', 'new'] }, views: 0 };
+  for (const update of [
+    () => old.update('k', viewed),
+    () => open(schema, {}).update('k', viewed),
+    () => store.transact((tx) => old.in(tx).update('k', viewed)),
+    () => old.updateMany({ all: true }, viewed),
+    () => old.index('a').updateMany({ all: true }, (each) => Object.assign(each, { views: 1 })),
+  ]) {
+    await current.put('k', value);
+    await update();
+    await old.update('k', (same) => same);
+    assert.deepEqual(await stored('k'), { ...value, views: 1 });
+    assert.equal((await current.index('a').get('refunded')).key, 'k');
+    assert.equal(await current.index('tag').count({ where: { 'in.tags': 'new', views: 1 } }), 1);
+  }
+  await old.update('k', (each) => ({ ...each, a: 'paid', in: { tags: each.in.tags.slice(1) } }));
+  assert.deepEqual(await stored('k'), { a: 'paid', in: { tags: ['new'] }, views: 1 });
+});
+
+test('updateMany stores a fallback only for an entry that its function returns unchanged', async (t) => {
+  collectWarnings(t);
+  const schema = z.object({ a: OldStatus, views: z.number(), id: z.number().default(Math.random) });
+  const old = open(
+    schema.transform((value) => ({ ...value, secret: 's' })),
+    onA,
+  );
+  for (const key of ['changed', 'same']) await open(z.any(), onA).put(key, { a: 'refunded', views: 0 });
+  await old.updateMany({ all: true }, ({ secret: _, ...value }, key) => (key === 'same' ? value : viewed(value)));
+  assert.deepEqual([(await stored('changed')).a, (await stored('same')).a], ['refunded', 'due']);
+});
+
+test('an update still stores defaults, converted shapes, and the output for what it gives or repairs', async () => {
+  const lower = z.string().toLowerCase();
+  for (const [field, before, change, after] of [
+    [z.string().default('due'), undefined, viewed, 'due'],
+    [z.coerce.number(), '5', viewed, 5],
+    [OldStatus, 7, viewed, 'due'],
+    [lower, 'X', (value) => ({ ...value, a: 'X' }), 'x'],
+    [lower, 7, viewed, 'repaired'],
+  ]) {
+    await open(z.any(), onA).put('k', { a: before, views: 0 });
+    const repair = (value) => ({ ...value, a: 'REPAIRED' });
+    await open(z.object({ a: field, views: z.number() }), onA).update('k', change, { repair });
+    assert.equal((await stored('k')).a, after);
+  }
+});
+
+test('an update is refused if it makes the schema change an indexed field that it keeps', async () => {
+  const schema = z.object({ a: z.number(), max: z.number() }).transform(({ a, max }) => ({ a: Math.min(a, max), max }));
+  await open(schema, onA).put('k', { a: 5, max: 9 });
+  await assert.rejects(
+    open(schema, onA).update('k', ({ a }) => ({ a, max: 1 })),
+    { code: 'invalidValue' },
+  );
 });

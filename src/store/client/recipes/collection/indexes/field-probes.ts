@@ -3,9 +3,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { isMisspelling, nearest } from '../../../../../kernel/text/nearest.ts';
 import { plainName } from '../../../kv/options/unknown-options.ts';
 import type { EncodedValue, ParsedValue } from '../entry-codec.ts';
-import { isFields, type Parse, tryParse } from '../merge-update.ts';
+import { stringifyWithDigits } from '../exact-numbers.ts';
+import { isFields, ownField, type Parse, tryParse } from '../merge-update.ts';
 import { anotherValue, fieldsRead, parsesTo } from '../stored-form.ts';
-import { type FieldProblem, fieldOf, type IndexLayout, ownField } from './layout.ts';
+import { type FieldProblem, fieldOf, type IndexLayout } from './layout.ts';
 
 type Path = readonly string[];
 
@@ -29,8 +30,8 @@ export async function withOutputs(
   let json = await replaced(parse, value, inputs);
   // The write will be refused. Replace what can be, so that the error names a field that is at fault.
   if (json === value.json) for (const path of inputs) json = await replaced(parse, { json, output }, [path]);
-  const text = JSON.stringify(json);
-  return { text, json: JSON.parse(text), output };
+  const text = stringifyWithDigits(json, value.text);
+  return { ...value, text, json: JSON.parse(text) };
 }
 
 /** Returns `json` with the output at the paths, or `json` itself if the schema would read that differently. */

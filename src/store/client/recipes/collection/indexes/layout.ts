@@ -21,7 +21,7 @@ import { joinBytes, toBytes } from '../../../kv/bytes.ts';
 import type { RawKeyValue } from '../../../kv/direct-reads.ts';
 import { IndexError, type IndexErrorCode } from '../../../kv/errors.ts';
 import { jsonOrText } from '../entry-codec.ts';
-import { isFields } from '../merge-update.ts';
+import { ownField } from '../merge-update.ts';
 import type { Reader } from '../snapshot.ts';
 import { asStored, encodeValue, INDEXABLE, isIndexable } from './encoding.ts';
 
@@ -192,10 +192,6 @@ export class IndexLayout {
 /** Returns undefined if the field is missing or null. */
 export function fieldOf(value: unknown, path: string): unknown {
   return (path.includes('.') ? path.split('.').reduce(ownField, value) : ownField(value, path)) ?? undefined;
-}
-
-export function ownField(value: unknown, name: string): unknown {
-  return isFields(value) && Object.hasOwn(value, name) ? value[name] : undefined;
 }
 
 export function isSameKey(a: Uint8Array | null, b: Uint8Array | null): boolean {

@@ -7,20 +7,26 @@
  * If a unique row names another entry, that entry is read too. The write is refused if the row is current. If the row is
  * stale, the write takes it over, and the commit compares the other entry's revision.
  *
+ * Even a ready index can lack a row, which every write repairs. So a write skips a row only if its transaction has read
+ * that row, with the right value and lease.
+ *
  * An index needs each stored field to equal the schema's output. A writer that declares the index stores that output, or
- * is refused. A writer that does not declare it skips a non-unique index instead, so that a new index cannot fail the
- * writes of older code.
+ * is refused, except for the fields that an update keeps. A writer that does not declare it skips a non-unique index
+ * instead, so that a new index cannot fail the writes of older code.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { toByteString } from '../../../../api/byte-string.ts';
 import type { Bytes } from '../../../kv/bytes.ts';
 import { InvalidValueError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
+import { leaseId } from '../../../kv/operations.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { type EncodedValue, type EntryCodec, jsonOrText, type ParsedValue } from '../entry-codec.ts';
 import { joinKey, keyAsText } from '../entry-key.ts';
-import type { EntryPut, EntryWriter } from '../entry-writer.ts';
+import type { EntryPut, EntryWrite, EntryWriter } from '../entry-writer.ts';
 import type { IndexDefinitions } from './definitions.ts';
 import { withOutputs } from './field-probes.ts';
+import { isKept, predatesUpdate } from './kept-fields.ts';
 import { type FieldProblem, fieldOf, type IndexLayout, isSameKey } from './layout.ts';
 import { warnIfDefaultIsMissing, warnOfSkippedIndex } from './warnings.ts';
 
@@ -28,10 +34,9 @@ import { warnIfDefaultIsMissing, warnOfSkippedIndex } from './warnings.ts';
 interface EntryChange {
   readonly key: string;
   readonly entryKey: Uint8Array;
-  /** The stored JSON, or undefined if there is no entry. */
-  readonly before: unknown;
   /** Null for a delete. */
   readonly put: EntryPut | null;
+  readonly rowChanges: readonly RowChange[];
 }
 
 /** What a write does to one index. */
@@ -39,109 +44,146 @@ interface RowChange {
   readonly index: IndexLayout;
   readonly oldRows: readonly Uint8Array[];
   readonly newRows: readonly Uint8Array[];
+  /** The new rows that are read before the write. */
+  readonly checkedRows: readonly Uint8Array[];
   /** Why the write skips the index. */
   readonly problem?: FieldProblem;
 }
 
 export class IndexedWriter implements EntryWriter {
+  readonly sharedKeys: readonly string[];
   readonly #codec: EntryCodec<unknown, unknown>;
   readonly #definitions: IndexDefinitions;
   /** The indexes of the latest write. They only decide which rows are fetched early. */
   #expected: readonly IndexLayout[];
 
   constructor(codec: EntryCodec<unknown, unknown>, definitions: IndexDefinitions) {
+    this.sharedKeys = definitions.keys;
     this.#codec = codec;
     this.#definitions = definitions;
     this.#expected = [...definitions.declared.values()];
   }
 
-  normalize(value: EncodedValue): Promise<EncodedValue> {
-    const problems = [...this.#definitions.declared.values()].flatMap((index) => this.#problems(index, value));
-    return withOutputs(this.#codec.parse, value, problems);
+  async normalize(given: EncodedValue): Promise<EncodedValue> {
+    const problems = [...this.#definitions.declared.values()].flatMap((index) => this.#problems(index, given));
+    if (problems.length === 0) return given;
+    return await this.#withOutputs(given.update?.isUnchanged() ? { ...given, update: undefined } : given, problems);
   }
 
-  read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null> {
-    return this.#read(transaction, key, put, this.#expected);
-  }
-
-  async prefetch(transaction: OpenTransaction, key: string, json: unknown, output: unknown = json): Promise<void> {
-    const value = { json, output };
-    await this.#read(transaction, key, value, this.#expected);
-    // The store may have unique indexes that this writer has not seen yet. As for a delete, this call stores nothing.
-    await this.#read(
-      transaction,
-      key,
-      value,
-      this.#definitions.live(await transaction.getMany(this.#definitions.keys)),
-    );
-  }
-
-  async write(transaction: OpenTransaction, key: Bytes, given: EntryPut | null): Promise<void> {
-    const entry = await this.read(transaction, key, given);
-    if (given !== null) await this.#definitions.warnings.probeSchema(given);
-    const stored = await transaction.getMany(this.#definitions.keys);
-    // A delete stores no definitions, because it must work on a full store.
-    const indexes =
-      given === null ? this.#definitions.live(stored) : await this.#definitions.register(transaction, stored);
-    this.#expected = indexes;
-    const before = entry === null ? undefined : jsonOrText(entry);
-    const put = given && (await this.#avoidRefusals(indexes, before, given));
-    const change: EntryChange = { key: keyAsText(key), entryKey: joinKey(this.#codec.prefix, key), before, put };
-    const rowChanges: RowChange[] = [];
-    for (const index of indexes) rowChanges.push(await this.#plan(transaction, index, change));
-
-    // All checks come first, because the transaction's body may catch an error and still commit.
-    if (put === null) transaction.delete(change.entryKey);
-    else transaction.put(change.entryKey, put.text, put.expiry);
-    for (const rowChange of rowChanges) this.#apply(transaction, change, rowChange);
-    if (put === null) return;
-    transaction.afterCommit(() => {
-      for (const rowChange of rowChanges) this.#warn(change.key, put.json, rowChange);
-    });
-  }
-
-  async #read(
-    transaction: OpenTransaction,
-    key: Bytes,
-    value: ParsedValue | null,
-    indexes: readonly IndexLayout[],
-  ): Promise<KeyValue | null> {
-    const entryKey = joinKey(this.#codec.prefix, key);
-    const rowKeys = indexes
-      .filter(({ definition }) => definition.unique)
-      .flatMap((index) => index.rowKeys(entryKey, this.#definitions.isDeclared(index) ? value?.output : value?.json));
-    const [entry = null] = await transaction.getMany([entryKey, ...this.#definitions.keys, ...rowKeys]);
+  async read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null> {
+    const [entry = null] = await transaction.getMany(this.#keysToRead(key, put, this.#expected));
     return entry;
   }
 
-  /** Stores the schema's output for the fields for which a declared index would refuse the write. */
-  async #avoidRefusals(indexes: readonly IndexLayout[], before: unknown, put: EntryPut): Promise<EntryPut> {
-    const declared = indexes.filter((index) => this.#definitions.isDeclared(index));
-    const refusals = declared.flatMap((index) => this.#refusals(index, before, put));
-    return { ...put, ...(await withOutputs(this.#codec.parse, put, refusals)) };
+  async prefetch(transaction: OpenTransaction, key: string, json: unknown, output: unknown = json): Promise<void> {
+    const [value, expected] = [{ json, output }, this.#expected];
+    const kvs = await transaction.getMany(this.#keysToRead(key, value, expected));
+    // The store may have unique indexes that this writer has not seen yet.
+    const indexes = this.#definitions.live(kvs.slice(1, 1 + this.#definitions.keys.length));
+    if (indexes !== expected) await transaction.getMany(this.#keysToRead(key, value, indexes));
   }
 
-  async #plan(transaction: OpenTransaction, index: IndexLayout, change: EntryChange): Promise<RowChange> {
-    const { key, entryKey, before, put } = change;
-    const rows = { index, oldRows: index.rowKeys(entryKey, before), newRows: index.rowKeys(entryKey, put?.json) };
-    if (put === null) return rows;
-    if (this.#maySkip(index)) return this.#skipIfUnfit(transaction, rows, before, put);
-    const [problem] = this.#refusals(index, before, put);
+  async write(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<void> {
+    await this.#checkAndApply(transaction, await this.#plan(transaction, key, put));
+  }
+
+  async writeMany(transaction: OpenTransaction, writes: readonly EntryWrite[]): Promise<void> {
+    const changes: EntryChange[] = [];
+    for (const { key, put } of writes) {
+      const change = await this.#plan(transaction, key, put);
+      changes.push({ ...change, rowChanges: change.rowChanges.map((rows) => this.#checkingUnchangedRows(rows)) });
+    }
+    await transaction.getMany(changes.flatMap(checkedRowsOf));
+    for (const change of changes) await this.#checkAndApply(transaction, change);
+  }
+
+  /** Returns the keys of the entry, of the definitions, and of the unique rows that `value` needs. */
+  #keysToRead(key: Bytes, value: ParsedValue | null, indexes: readonly IndexLayout[]): Bytes[] {
+    const entryKey = joinKey(this.#codec.prefix, key);
+    const keys = [entryKey, ...this.#definitions.keys];
+    for (const index of indexes) {
+      if (index.definition.unique)
+        keys.push(...index.rowKeys(entryKey, this.#definitions.isDeclared(index) ? value?.output : value?.json));
+    }
+    return keys;
+  }
+
+  /** Works out what to store, and which rows change. That does not depend on the writes of other entries. */
+  async #plan(transaction: OpenTransaction, key: Bytes, given: EntryPut | null): Promise<EntryChange> {
+    const definitions = this.#definitions;
+    const entryKey = joinKey(this.#codec.prefix, key);
+    const [entry = null, ...stored] = await transaction.getMany([entryKey, ...definitions.keys]);
+    if (given !== null) await definitions.warnings.probeSchema(given);
+    // A delete stores no definitions, because it must work on a full store.
+    const indexes = given === null ? definitions.live(stored) : await definitions.register(transaction, stored);
+    this.#expected = indexes;
+    // Parse the entry again, because the schema or the caller may have changed any earlier copy.
+    const before = entry === null ? undefined : jsonOrText(entry);
+    const fits = given === null || indexes.every((index) => this.#problems(index, given).length === 0);
+    const put = fits ? given : await this.#fitOrRefuse(keyAsText(key), indexes, before, given);
+    const rowChanges: RowChange[] = [];
+    for (const index of indexes) {
+      const [oldRows, newRows] = [index.rowKeys(entryKey, before), index.rowKeys(entryKey, put?.json)];
+      const rows = { index, oldRows, newRows, checkedRows: index.definition.unique ? newRows : [] };
+      const mayBeSkipped = !fits && put !== null && this.#maySkip(index);
+      rowChanges.push(mayBeSkipped ? await this.#skipIfUnfit(transaction, rows, before, put) : rows);
+    }
+    return { key: keyAsText(key), entryKey, put, rowChanges };
+  }
+
+  /** The rows of an index that may be skipped are not read, because their compares could make the commit too large. */
+  #checkingUnchangedRows(rows: RowChange): RowChange {
+    if (rows.index.definition.unique || this.#maySkip(rows.index)) return rows;
+    return { ...rows, checkedRows: rows.newRows.filter(isAmong(rows.oldRows)) };
+  }
+
+  async #checkAndApply(transaction: OpenTransaction, change: EntryChange): Promise<void> {
+    const { key, entryKey, put } = change;
+    const found = await transaction.getMany(checkedRowsOf(change));
+    const rowChanges: RowChange[] = [];
+    for (const rows of change.rowChanges) {
+      const existing = found.splice(0, rows.checkedRows.length).filter((row) => row !== null);
+      rowChanges.push(existing.length === 0 ? rows : await checkExistingRows(transaction, change, rows, existing));
+    }
+
+    // All checks come first, because the transaction's body may catch an error and still commit.
+    if (put === null) transaction.delete(entryKey);
+    else transaction.put(entryKey, put.text, put.expiry);
+    for (const rowChange of rowChanges) this.#apply(transaction, change, rowChange);
+    if (put === null) return;
+    transaction.afterCommit(() => {
+      for (const rowChange of rowChanges) this.#warn(key, put.json, rowChange);
+    });
+  }
+
+  /**
+   * Stores the schema's output for the fields for which a declared index would refuse the write.
+   * @throws InvalidValueError if an index that cannot be skipped still refuses it
+   */
+  async #fitOrRefuse(
+    key: string,
+    indexes: readonly IndexLayout[],
+    before: unknown,
+    given: EntryPut,
+  ): Promise<EntryPut> {
+    const declared = indexes.filter((index) => this.#definitions.isDeclared(index));
+    const refusals = declared.flatMap((index) => this.#refusals(index, before, given));
+    const put = { ...given, ...(await this.#withOutputs(given, refusals)) };
+    const [problem] = indexes.flatMap((index) => (this.#maySkip(index) ? [] : this.#refusals(index, before, put)));
     if (problem !== undefined) throw refusalOf(this.#codec.prefix + key, problem);
-    const [oldRow = null, newRow = null] = [rows.oldRows[0], rows.newRows[0]];
-    const otherKey = newRow && (await otherHolder(transaction, index, newRow, entryKey));
-    if (otherKey === null) return rows;
-    // A duplicate that is older than the index stays writable, and the build reports it.
-    if (index.definition.state === 'building' && isSameKey(oldRow, newRow)) return { index, oldRows: [], newRows: [] };
-    const duplicate = `'${key}' would have the same ${index.definition.fields.join(' and ')} as '${otherKey}'`;
-    throw index.error('uniqueViolation', `is unique, but ${duplicate}`, otherKey);
+    return put;
+  }
+
+  #withOutputs(value: EncodedValue, problems: readonly FieldProblem[]): Promise<EncodedValue> {
+    const changed = problems.filter((problem) => !isKept(value, problem) && !predatesUpdate(value, problem));
+    return withOutputs(this.#codec.parse, value, changed);
   }
 
   async #skipIfUnfit(
     transaction: OpenTransaction,
     rows: RowChange,
     before: unknown,
-    put: ParsedValue,
+    put: EntryPut,
   ): Promise<RowChange> {
     const { index, oldRows } = rows;
     const [problem] = this.#problems(index, put);
@@ -191,8 +233,8 @@ export class IndexedWriter implements EntryWriter {
   }
 
   /** Leaves out the problems of values that may be older than the index, which the build reports. */
-  #refusals(index: IndexLayout, before: unknown, put: ParsedValue): FieldProblem[] {
-    const problems = this.#problems(index, put);
+  #refusals(index: IndexLayout, before: unknown, put: EntryPut): FieldProblem[] {
+    const problems = this.#problems(index, put).filter((problem) => !predatesUpdate(put, problem));
     if (before === undefined || (this.#definitions.isDeclared(index) && index.definition.state === 'ready'))
       return problems;
     return problems.filter(({ field }) => !isDeepStrictEqual(fieldOf(before, field), fieldOf(put.json, field)));
@@ -204,15 +246,52 @@ function refusalOf(key: string, { type, field, message }: FieldProblem): Invalid
   return new InvalidValueError(key, [{ path: field.split('.'), message: message + remedy }]);
 }
 
-/** Returns the key of another entry that has the unique value of `rowKey`, or null. */
-async function otherHolder(
+function checkedRowsOf({ rowChanges }: EntryChange): Uint8Array[] {
+  const keys: Uint8Array[] = [];
+  for (const { checkedRows } of rowChanges) keys.push(...checkedRows);
+  return keys;
+}
+
+/**
+ * Returns `rows` without those that are already right.
+ * @throws IndexError `uniqueViolation`
+ */
+async function checkExistingRows(
   transaction: OpenTransaction,
-  index: IndexLayout,
-  rowKey: Uint8Array,
-  entryKey: Uint8Array,
-): Promise<string | null> {
-  const row = index.definition.unique ? await transaction.get(rowKey) : null;
-  if (row === null || isSameKey(row.value, index.rowValue(entryKey))) return null;
-  const [holder] = await index.resolve(transaction, [row]);
-  return holder?.isStale ? null : row.valueText;
+  { key, entryKey, put }: EntryChange,
+  rows: RowChange,
+  existing: readonly KeyValue[],
+): Promise<RowChange> {
+  const { index } = rows;
+  const { unique, state, fields } = index.definition;
+  const value = index.rowValue(entryKey);
+  const own = existing.filter((row) => isSameKey(row.value, value));
+  if (!unique || own.length > 0)
+    return withoutRows(
+      rows,
+      own.filter((row) => put !== null && hasExpiry(row, put.expiry)),
+    );
+  const holder = (await index.resolve(transaction, existing)).find(({ isStale }) => !isStale)?.row;
+  if (holder === undefined) return rows;
+  // A duplicate that is older than the index stays writable, and the build reports it.
+  if (state === 'building' && rows.oldRows.some((row) => isSameKey(row, holder.key)))
+    return withoutRows(rows, existing);
+  const duplicate = `'${key}' would have the same ${fields.join(' and ')} as '${holder.valueText}'`;
+  throw index.error('uniqueViolation', `is unique, but ${duplicate}`, holder.valueText);
+}
+
+/** A TTL gets its lease at the commit. So the lease of the transaction's own write, which has revision 0, is unknown. */
+function hasExpiry(row: KeyValue, { lease = 0n, ttlMs }: EntryPut['expiry']): boolean {
+  return ttlMs === undefined && row.modRevision !== 0 && row.lease === leaseId(lease);
+}
+
+function withoutRows(rows: RowChange, skipped: readonly KeyValue[]): RowChange {
+  const isSkipped = isAmong(skipped.map(({ key }) => key));
+  const remaining = (keys: readonly Uint8Array[]): Uint8Array[] => keys.filter((key) => !isSkipped(key));
+  return { ...rows, oldRows: remaining(rows.oldRows), newRows: remaining(rows.newRows) };
+}
+
+function isAmong(keys: readonly Uint8Array[]): (key: Uint8Array) => boolean {
+  const names = new Set(keys.map(toByteString));
+  return (key) => names.has(toByteString(key));
 }

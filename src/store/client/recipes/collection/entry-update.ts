@@ -1,0 +1,101 @@
+/** One run of the function of an `update` or `updateMany` on a stored entry, and what that function has changed. */
+import { toJson } from '../../kv/json-value.ts';
+import { ExactNumbers } from './exact-numbers.ts';
+import { equalsJson, isFields, type MergeHooks, mergeUpdate, ownField, type Parse, tryParse } from './merge-update.ts';
+
+export class EntryUpdate<Output = unknown> {
+  /** The JSON from which the update starts. Neither the schema nor the function gets this copy. */
+  readonly json: unknown;
+  /** The JSON that is stored. It differs from `json` after a repair. */
+  readonly stored: unknown;
+  /** The function's argument as JSON, before the function could change it. */
+  readonly seen: unknown;
+  readonly #text: string;
+  readonly #value: Output;
+  readonly #numbers: ExactNumbers | null;
+  #returned: unknown;
+  /** The latest value that the merge has passed through the schema. */
+  #latestTrial: { readonly text: string; readonly value: unknown } | null = null;
+
+  /**
+   * @param value  the schema's output for `text`
+   * @param unrepaired  what is stored, if `text` is the result of a repair
+   */
+  constructor(text: string, value: Output, unrepaired?: unknown) {
+    this.#text = text;
+    this.#value = value;
+    this.#numbers = ExactNumbers.of(text);
+    this.json = this.#numbers?.json ?? JSON.parse(text);
+    this.stored = unrepaired === undefined ? this.json : unrepaired;
+    this.seen = equalsJson(this.json, value) ? this.json : asJson(value);
+  }
+
+  /** Runs the function, and returns what to store. */
+  async run(change: (value: Output) => unknown, parse: Parse, hooks: MergeHooks): Promise<unknown> {
+    const observedChange = async (value: Output): Promise<unknown> => {
+      this.#numbers?.follow(value);
+      this.#returned = await change(value);
+      return this.#returned;
+    };
+    // The function sees all that is stored, so there is nothing to merge.
+    if (equalsJson(this.json, this.seen)) return await observedChange(this.#value);
+    const schema = {
+      parseStored: () => parse(JSON.parse(this.#text)),
+      readBack: (value: unknown) => this.#readBack(parse, value),
+    };
+    return await mergeUpdate(this.json, this.#value, observedChange, schema, hooks);
+  }
+
+  /** Returns a value for `JSON.stringify`, with the stored digits of the numbers that the function has kept. */
+  withDigits(merged: unknown): unknown {
+    try {
+      return this.#numbers?.restore(merged, this.#returned) ?? merged;
+    } catch (error) {
+      // The value may contain itself. Serializing it explains that better than a stack overflow does.
+      toJson(merged, 'a value');
+      throw error;
+    }
+  }
+
+  /** Returns the schema's output for `text`, if the merge has already computed it, or else null. */
+  knownOutput(text: string): { readonly value: unknown } | null {
+    return this.#latestTrial?.text === text ? this.#latestTrial : null;
+  }
+
+  /** Returns the function's result as JSON. */
+  returned(): unknown {
+    return asJson(this.#returned);
+  }
+
+  /** Whether the function has returned its argument, or an equal value. It may leave out fields that are not stored. */
+  isUnchanged(): boolean {
+    return this.seen !== undefined && isUnchanged(this.json, this.seen, this.returned());
+  }
+
+  async #readBack(parse: Parse, value: unknown): Promise<{ readonly value: unknown } | null> {
+    let text = '';
+    const result = await tryParse(parse, value, () => {
+      text = JSON.stringify(this.withDigits(value));
+      return text;
+    });
+    this.#latestTrial = result && { text, value: result.value };
+    return result;
+  }
+}
+
+/** Copies a schema's output for comparisons. Returns undefined if it cannot be serialized. */
+export function asJson(value: unknown): unknown {
+  try {
+    return JSON.parse(JSON.stringify(value, (_, part) => (typeof part === 'bigint' ? { bigint: String(part) } : part)));
+  } catch {
+    return undefined;
+  }
+}
+
+function isUnchanged(stored: unknown, seen: unknown, returned: unknown): boolean {
+  if (stored === undefined && returned === undefined) return true;
+  if (!isFields(seen) || !isFields(returned)) return equalsJson(seen, returned);
+  return Object.keys({ ...seen, ...returned }).every((name) =>
+    isUnchanged(ownField(stored, name), ownField(seen, name), ownField(returned, name)),
+  );
+}
