@@ -5,54 +5,66 @@
  * and takes more keys, while the first request is in flight, which chooses the snapshot, and while `IN_FLIGHT_MAX` are.
  */
 import { toByteString } from '../../../api/byte-string.ts';
+import { type Bytes, toKey } from '../bytes.ts';
 import { RefusedError } from '../errors.ts';
 import { fitsBatch } from '../get-many.ts';
 
 const IN_FLIGHT_MAX = 4;
+const PRINTABLE_ASCII = /^[ -~]+$/;
+
+export interface NamedKey<Key = Uint8Array> {
+  readonly key: Key;
+  /** The key as a byte string. */
+  readonly name: string;
+}
 
 interface Batch {
-  readonly keys: Uint8Array[];
+  readonly keys: NamedKey[];
   bytes: number;
   readonly done: Promise<void>;
 }
 
 export class ReadBatcher {
-  readonly #send: (keys: readonly Uint8Array[]) => Promise<void>;
+  readonly #send: (keys: readonly NamedKey[]) => Promise<void>;
   /** The outcomes of all batches, in the order of their creation. */
   readonly #outcomes: Promise<void>[] = [];
-  /** The batch of each key that is being read, indexed by `toByteString(key)`. */
+  /** The batch of each key that is being read, by its name. */
   readonly #batches = new Map<string, Batch>();
   /** The batch that takes further keys, or null. */
   #open: Batch | null = null;
 
   /** @param send  reads the keys in one request, and keeps the results */
-  constructor(send: (keys: readonly Uint8Array[]) => Promise<void>) {
+  constructor(send: (keys: readonly NamedKey[]) => Promise<void>) {
     this.#send = send;
   }
 
   /** Resolves once `send` has read all of the keys. */
-  async read(keys: readonly Uint8Array[]): Promise<void> {
-    const parts = Map.groupBy(keys, (key) => this.#batches.get(toByteString(key)) ?? this.#add(key));
-    await Promise.all(Array.from(parts, ([batch, own]) => this.#waitFor(batch, own)));
+  read(keys: readonly NamedKey<Bytes>[]): Promise<unknown> {
+    const batches = keys.map((key) => this.#batches.get(key.name) ?? this.#add(encoded(key)));
+    const [first] = batches;
+    if (first !== undefined && batches.every((batch) => batch === first)) return this.#waitFor(first, keys);
+    const parts = Map.groupBy(keys, (_, at) => batches[at]);
+    return Promise.all(Array.from(parts, ([batch, own]) => batch && this.#waitFor(batch, own)));
   }
 
   /** A read must not fail because of another caller's keys, so it is repeated alone if they may be the cause. */
-  async #waitFor(batch: Batch, own: readonly Uint8Array[]): Promise<void> {
+  async #waitFor(batch: Batch, own: readonly NamedKey<Bytes>[]): Promise<void> {
     try {
       await batch.done;
     } catch (error) {
       const isShared = own.length < batch.keys.length;
       if (!isShared || !(error instanceof RefusedError) || error.code === 'compacted') throw error;
-      await this.#send(own);
+      await this.#send(own.map(encoded));
     }
   }
 
-  #add(key: Uint8Array): Batch {
+  #add(named: NamedKey): Batch {
+    const { key, name } = named;
     const open = this.#open;
     const batch = open !== null && fitsBatch(open.keys.length, open.bytes, key) ? open : this.#openBatch();
-    batch.keys.push(key);
+    batch.keys.push(named);
     batch.bytes += key.length;
-    this.#batches.set(toByteString(key), batch);
+    this.#batches.set(name, batch);
     return batch;
   }
 
@@ -69,7 +81,18 @@ export class ReadBatcher {
     try {
       await this.#send(batch.keys);
     } finally {
-      for (const key of batch.keys) this.#batches.delete(toByteString(key));
+      for (const { name } of batch.keys) this.#batches.delete(name);
     }
   }
+}
+
+/** Validates a key. ASCII text is its own byte string, so it is encoded only if it has to be fetched. */
+export function toNamedKey(given: Bytes): NamedKey<Bytes> {
+  if (typeof given === 'string' && PRINTABLE_ASCII.test(given)) return { key: given, name: given };
+  const key = toKey(given);
+  return { key, name: toByteString(key) };
+}
+
+function encoded({ key, name }: NamedKey<Bytes>): NamedKey {
+  return { key: toKey(key), name };
 }

@@ -20,7 +20,7 @@ import { type Addition, type AddOptions, boundsOf, evaluate, toTerm } from './ad
 import { afterWrite, type BufferedWrite, toOperation } from './buffered-write.ts';
 import { commitIf, readIf } from './commit-if.ts';
 import { PendingWork } from './pending-work.ts';
-import { ReadBatcher } from './read-batcher.ts';
+import { type NamedKey, ReadBatcher, toNamedKey } from './read-batcher.ts';
 import { type OwnWrite, RangeRead } from './transact-range.ts';
 import type { Transaction, TransactionRangeOptions } from './transaction.ts';
 import type { ReadWriteSet } from './turns.ts';
@@ -118,14 +118,14 @@ export class Attempt implements OpenTransaction {
 
   async #getMany(given: readonly Bytes[], visible: WriteSet): Promise<(KeyValue | null)[]> {
     this.checkOpen();
-    const keys = given.map((key) => toKey(key));
-    const names = keys.map(toByteString);
-    for (const name of names) if (this.#updates.has(name)) await this.#updates.get(name);
+    const keys = given.map(toNamedKey);
+    for (const { name } of keys) if (this.#updates.has(name)) await this.#updates.get(name);
     // An increment that begins during the read takes its key's addition out of the write set for a while.
-    const earlierWrites = names.map((name) => visible.get(name));
-    const stored = await this.#stored(keys);
-    return names.map((name, at) => {
-      const [kv, write] = [stored[at] ?? null, visible.get(name) ?? earlierWrites[at]];
+    const earlierWrites = keys.map(({ name }) => visible.get(name));
+    await this.#addToReadSet(keys);
+    return keys.map(({ name }, at) => {
+      const kv = this.#stored(name);
+      const write = visible.get(name) ?? earlierWrites[at];
       return write === undefined ? kv : afterWrite(kv, write);
     });
   }
@@ -267,7 +267,7 @@ export class Attempt implements OpenTransaction {
   /** Replaces the additions with reads and puts, for a store that cannot add. Call it after the body has returned. */
   async readAddedKeys(): Promise<void> {
     const additions = this.#additions();
-    await this.#stored(additions.map(({ key }) => key));
+    await this.#addToReadSet(additions.map(({ key }) => toNamedKey(key)));
     for (const { key } of additions) this.#replaceAddition(toByteString(key));
     await this.#pending.finish();
   }
@@ -332,7 +332,8 @@ export class Attempt implements OpenTransaction {
     this.#updates.set(name, latest.promise);
     let write = await earlier;
     try {
-      const [stored = null] = write === undefined ? await this.#stored([key]) : [];
+      if (write === undefined) await this.#addToReadSet([{ key, name }]);
+      const stored = write === undefined ? this.#stored(name) : null;
       const sum = update(write?.type === 'put' ? write.value : stored?.value);
       if (sum === null) return sum;
       if (write?.type === 'put') write = { ...write, value: toBytes(String(sum), 'a value') };
@@ -348,19 +349,22 @@ export class Attempt implements OpenTransaction {
     }
   }
 
-  /** Reads keys from the snapshot, and adds them to the read set. */
-  async #stored(keys: readonly Uint8Array[]): Promise<(KeyValue | null)[]> {
-    const unread = keys.filter((key) => !this.#reads.has(toByteString(key)));
+  /** Reads the keys from the snapshot, unless it has done so before. */
+  async #addToReadSet(keys: readonly NamedKey<Bytes>[]): Promise<void> {
+    const unread = keys.filter(({ name }) => !this.#reads.has(name));
     if (unread.length > 0) await this.#forCaller(this.#batcher.read(unread));
     const compacted = this.#compacted;
     if (compacted !== null && !(await this.#areReadsCurrent())) throw compacted;
-    return keys.map((key) => this.#reads.get(toByteString(key))?.kv ?? null);
   }
 
-  async #fetch(keys: readonly Uint8Array[]): Promise<void> {
-    const { results } = await this.#read(keys);
-    for (const [at, key] of keys.entries()) {
-      const name = toByteString(key);
+  /** Returns a key of the read set as the snapshot has it. */
+  #stored(name: string): KeyValue | null {
+    return this.#reads.get(name)?.kv ?? null;
+  }
+
+  async #fetch(keys: readonly NamedKey[]): Promise<void> {
+    const { results } = await this.#read(keys.map(({ key }) => key));
+    for (const [at, { key, name }] of keys.entries()) {
       if (!this.#reads.has(name)) this.#reads.set(name, { key, kv: keysRead(results[at])[0] ?? null });
     }
   }
@@ -410,10 +414,12 @@ export class Attempt implements OpenTransaction {
   /** A conditional delete depends on the stored value, which a range of keys only does not read. */
   async #ownWrites(buffered: readonly [string, BufferedWrite][], keysOnly: boolean): Promise<OwnWrite[]> {
     const needsValue = ({ type }: BufferedWrite): boolean => keysOnly && type === 'deleteIf';
-    await this.#stored(buffered.filter(([, write]) => needsValue(write)).map(([, { key }]) => key));
+    await this.#addToReadSet(
+      buffered.filter(([, write]) => needsValue(write)).map(([name, { key }]) => ({ key, name })),
+    );
     return buffered.map(([name, write]): OwnWrite => {
       if (!needsValue(write)) return { name, apply: (stored) => afterWrite(stored, write, keysOnly) };
-      const isDeleted = afterWrite(this.#reads.get(name)?.kv ?? null, write) === null;
+      const isDeleted = afterWrite(this.#stored(name), write) === null;
       return { name, apply: (stored) => (isDeleted ? null : stored) };
     });
   }

@@ -75,7 +75,8 @@ export async function retryOnConflict<R>(
     if (!attempt.hasWrites && commit === undefined && conditions.length === 0) return true;
     const bounds = attempt.bounds();
     const compares = [...conditions, ...attempt.compares(), ...bounds];
-    if (compares.length > 0 && attempt.initializes === null && turn.mustYield(attempt.readWriteSet())) return false;
+    const mayYield = !queue.isIdle && compares.length > 0 && attempt.initializes === null;
+    if (mayYield && turn.mustYield(attempt.readWriteSet())) return false;
     const writes = attempt.writes();
     try {
       return await asWrite(
@@ -103,7 +104,7 @@ export async function retryOnConflict<R>(
         const send = () => tryCommit(attempt, result);
         if (await (attempt.initializes === null ? send() : commitAlone(store, attempt.initializes, send, signal))) {
           attempt.onCommitted();
-          if (attempt.hasWrites) turn.onCommitted(attempt.readWriteSet());
+          if (attempt.hasWrites && !queue.isIdle) turn.onCommitted(attempt.readWriteSet());
           return result;
         }
         await requireConflict(store, attempt, conditions, signal);

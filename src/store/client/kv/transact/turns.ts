@@ -107,6 +107,11 @@ export class TurnQueue {
   starved: Turn | null = null;
   isClosed = false;
 
+  /** Whether no conflict is recent enough to matter. A commit then need not list its keys for its `Turn`. */
+  get isIdle(): boolean {
+    return this.places.length === 0 && this.hotKeys.length === 0;
+  }
+
   /** Ends every wait. */
   releaseAll(): void {
     for (const { left } of this.places.splice(0)) left.resolve(NO_BACKOFF);
