@@ -52,13 +52,16 @@ export async function checkLookups(store: Store, schema, indexes, lookups: reado
   const users = store.collection(PREFIX, schema, { indexes });
   const { revision } = await store.put('marker', '');
   const all = await Array.fromAsync(users.list({ revision }));
+  const kvs = await Array.fromAsync(store.range({ prefix: PREFIX }, { revision }));
+  const stored = new Map(kvs.map((kv) => [kv.keyText.slice(PREFIX.length), kv.json()]));
   let foundCount = 0;
   for (const { name, where = {}, isComplete } of lookups) {
     const what = `${name} where ${JSON.stringify(where)}`;
     const found = await Array.fromAsync(users.index(name).list({ where, revision })).catch((error) =>
       !isComplete && isCoterieError(error, 'indexNotReady') ? [] : Promise.reject(error),
     );
-    const expected = matching(indexes[name], where, all);
+    // Until a build has corrected it, an update keeps a field that the schema changes, and the index uses what is stored.
+    const expected = matching(indexes[name], where, all, ({ key, value }) => (isComplete ? value : stored.get(key)));
     const foundKeys = new Set(found.map(({ key }) => key));
     const expectedOfFound = expected.filter(({ key }) => foundKeys.has(key));
     assert.deepEqual(found, expectedOfFound, `wrong entries, or a wrong order, in ${what}`);
@@ -72,10 +75,10 @@ export async function checkLookups(store: Store, schema, indexes, lookups: reado
 }
 
 /** Returns the entries that a lookup must find, in its order. */
-function matching(definition, where, entries) {
+function matching(definition, where, entries, indexedValueOf) {
   const given = Object.keys(where).map((_, at) => where[definition.fields[at]]);
   return entries
-    .flatMap((entry) => tuplesOf(definition, entry.value).map((tuple) => ({ entry, tuple })))
+    .flatMap((entry) => tuplesOf(definition, indexedValueOf(entry)).map((tuple) => ({ entry, tuple })))
     .filter(({ tuple }) => given.every((value, at) => value === tuple[at]))
     .sort((a, b) => a.tuple.reduce((order, value, at) => order || compareValues(value, b.tuple[at]), 0))
     .map(({ entry }) => entry);
