@@ -1,5 +1,5 @@
+import { compareBytes, fromByteString, toByteString } from '../../api/byte-string.ts';
 import { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
-import { refuse } from '../../api/refusal.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Event, WatchCreate, type WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend } from '../backends/backend.ts';
@@ -9,14 +9,10 @@ import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.t
 import { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 import { toKeyValue } from './results.ts';
+import type { Selection } from './selection.ts';
 import { StoppedError, watchStopped } from './stopped.ts';
 import { backgroundIterator } from './traces.ts';
-
-/**
- * The last change delivered for each existing key, by the key in hex. After a compaction, a new snapshot is compared
- * with this so that only differences are delivered.
- */
-type LastChanges = Map<string, Change>;
+import { type Checkpoint, startOf, WatchCompactedError, WatchPosition } from './watch-position.ts';
 
 interface WatchSpec extends WatchOptions {
   readonly range: KeyRange;
@@ -25,93 +21,143 @@ interface WatchSpec extends WatchOptions {
   readonly [DELETES_ONLY]?: boolean;
 }
 
-/** The history that a watch needs is compacted. */
-export class WatchCompactedError extends RefusedError {
-  /** First revision that the watch has not delivered. */
-  readonly nextRevision: number;
-  /** Oldest revision that can still be read. */
-  readonly oldestRevision: number;
-
-  constructor(next: number, oldest: number) {
-    const { code, message } = refuse('compacted');
-    const advice = `the watch needs revision ${next}, but history before revision ${oldest} is compacted; read the current keys and watch from their revision, or pass \`initial: true\``;
-    super(code, `${message}: ${advice}`);
-    this.nextRevision = next;
-    this.oldestRevision = oldest;
-  }
-}
-
 /** Initial delay before reconnecting. It doubles after each attempt that gets no response. */
 const BACKOFF_MS_MIN = 20;
 const BACKOFF_MS_MAX = 1_000;
 /** An embedded store joins a revision's fragments only up to this size, to stay within its memory setting. */
 const EMBEDDED_JOIN_BYTES_MAX = 8 * 2 ** 20;
 
-/**
- * Streams changes across reconnects. Each new backend watch starts at the first revision not yet delivered, so no
- * change is lost or repeated.
- */
+/** Streams changes across reconnects, each once and in order. */
 export function watchChanges(
   store: KeyValueStore,
   backend: Backend,
   watched: WatchSpec,
   signal: AbortSignal,
 ): AsyncGenerator<Change, void> {
-  return backgroundIterator(streamChanges(store, backend, watched, signal));
+  return backgroundIterator(new ChangeStream(store, backend, watched, signal).changes());
 }
 
-async function* streamChanges(
-  store: KeyValueStore,
-  backend: Backend,
-  { range, revision, initial = false, previous = false, [DELETES_ONLY]: deletesOnly }: WatchSpec,
-  signal: AbortSignal,
-): AsyncGenerator<Change, void> {
-  const known: LastChanges = new Map();
-  const shape = { ...range, previous, filters: deletesOnly ? (['noPut'] as const) : [] };
-  let next = revision;
-  /** Number of changes of revision `next` that have been delivered. A large revision comes in several fragments. */
-  let delivered = 0;
-  const joinBytesMax = backend.isEmbedded ? EMBEDDED_JOIN_BYTES_MAX : Number.POSITIVE_INFINITY;
-  let needsSnapshot = initial;
-  let backoffMs = BACKOFF_MS_MIN;
-  while (!signal.aborted) {
-    try {
-      if (next === 0) next = (await currentRevision(backend, range, signal)) + 1;
-      if (needsSnapshot) yield* readSnapshot(store, range, next - 1, known);
-      needsSnapshot = false;
-      const request = WatchCreate.of({ ...shape, startRevision: next, progressNotify: true, fragment: true });
-      let repeats = delivered;
-      for await (const response of joinFragments(backend.watch(request, signal), joinBytesMax)) {
-        backoffMs = BACKOFF_MS_MIN;
-        if (response.compactRevision > 0) throw new WatchCompactedError(next, response.compactRevision);
-        if (response.canceled)
-          throw new InvalidArgumentError(`the server cancelled the watch: ${response.cancelReason}`);
-        for (const event of response.events) {
-          const change = toChange(event);
-          if (change.revision > next) [next, delivered, repeats] = [change.revision, 0, 0];
-          if (repeats > 0) {
-            repeats -= 1;
-            continue;
-          }
-          delivered += 1;
-          if (initial) remember(known, change);
-          yield change;
-        }
-        if (response.fragment) continue;
-        // Find the last revision that this response completes. A response without events is a progress notification up
-        // to its own revision, unless it only confirms that the watch was created.
-        const last = response.events.at(-1)?.kv?.modRevision ?? (response.created ? 0 : response.revision);
-        if (last >= next) [next, delivered, repeats] = [last + 1, 0, 0];
+class ChangeStream {
+  readonly #store: KeyValueStore;
+  readonly #backend: Backend;
+  readonly #spec: WatchSpec;
+  readonly #signal: AbortSignal;
+  readonly #position: WatchPosition;
+  /**
+   * The mod revision of each key that exists as far as the caller knows, by the key as a byte string. A reread delivers
+   * the differences from this. Null if the watch ends at a compaction instead.
+   */
+  readonly #known: Map<string, number> | null;
+  #backoffMs = BACKOFF_MS_MIN;
+
+  constructor(store: KeyValueStore, backend: Backend, spec: WatchSpec, signal: AbortSignal) {
+    this.#store = store;
+    this.#backend = backend;
+    this.#spec = spec;
+    this.#signal = signal;
+    this.#position = new WatchPosition(startOf(spec.initial ? 'initial' : 'events', spec.revision));
+    this.#known = spec.initial ? new Map() : null;
+  }
+
+  async *changes(): AsyncGenerator<Change, void> {
+    const position = this.#position;
+    while (!this.#signal.aborted) {
+      try {
+        await this.#fixRevision();
+        if (position.checkpoint.phase === 'initial') yield* this.#readKeys();
+        if (position.checkpoint.phase === 'reread') yield* this.#rereadKeys();
+        for await (const response of this.#openStream()) for (const change of this.#changesIn(response)) yield change;
+      } catch (error) {
+        if (this.#signal.aborted) return;
+        this.#recoverFrom(error);
       }
-    } catch (error) {
-      if (signal.aborted) return;
-      if (error instanceof StoppedError) throw watchStopped(error.cause);
-      if (error instanceof RefusedError && error.code === 'compacted' && initial)
-        [next, delivered, needsSnapshot] = [0, 0, true];
-      else if (!(error instanceof UnavailableError)) throw error;
+      await this.#store.clock.wait(this.#backoffMs, this.#signal).catch(() => {});
+      this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MS_MAX);
     }
-    await store.clock.wait(backoffMs, signal).catch(() => {});
-    backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX);
+  }
+
+  async #fixRevision(): Promise<void> {
+    const { phase, revision } = this.#position.checkpoint;
+    if (revision === 0) this.#position.enter(phase, await this.#fetchNextRevision());
+  }
+
+  async #fetchNextRevision(): Promise<number> {
+    return (await currentRevision(this.#backend, this.#spec.range, this.#signal)) + 1;
+  }
+
+  async *#readKeys(): AsyncGenerator<Change, void> {
+    const start = this.#position.beginStream();
+    for await (const kv of this.#keysAt(start))
+      if (this.#position.passKey(kv.key)) yield this.#toChange(kv.key, existing(kv));
+    this.#position.enter('events', start.revision);
+  }
+
+  /** After an interruption it starts again at the first key, and `#known` keeps it from repeating a change. */
+  async *#rereadKeys(): AsyncGenerator<Change, void> {
+    const start = this.#position.beginStream();
+    const unseen = new Map(this.#known);
+    for await (const kv of this.#keysAt(start)) {
+      const key = toByteString(kv.key);
+      if (unseen.get(key) !== kv.modRevision) yield this.#toChange(kv.key, existing(kv));
+      unseen.delete(key);
+    }
+    const deleted: ChangeFields = { type: 'delete', revision: start.revision - 1, kv: null, previous: null };
+    for (const key of unseen.keys()) yield this.#toChange(fromByteString(key), deleted);
+    this.#position.enter('events', start.revision);
+  }
+
+  #keysAt({ key, revision }: Checkpoint): AsyncIterable<KeyValue> {
+    return this.#store.range(keysFrom(this.#spec.range, fromByteString(key)), { revision: revision - 1 });
+  }
+
+  #openStream(): AsyncIterable<WatchResponse> {
+    const { range, previous = false, [DELETES_ONLY]: deletesOnly } = this.#spec;
+    const request = WatchCreate.of({
+      ...range,
+      previous,
+      filters: deletesOnly ? ['noPut'] : [],
+      startRevision: this.#position.beginStream().revision,
+      progressNotify: true,
+      fragment: true,
+    });
+    const joinBytesMax = this.#backend.isEmbedded ? EMBEDDED_JOIN_BYTES_MAX : Number.POSITIVE_INFINITY;
+    return joinFragments(this.#backend.watch(request, this.#signal), joinBytesMax);
+  }
+
+  *#changesIn(response: WatchResponse): Generator<Change, void> {
+    const position = this.#position;
+    const { events, fragment, compactRevision } = response;
+    this.#backoffMs = BACKOFF_MS_MIN;
+    if (compactRevision > 0) throw new WatchCompactedError(position.checkpoint.revision, compactRevision);
+    if (response.canceled) throw new InvalidArgumentError(`the server cancelled the watch: ${response.cancelReason}`);
+    let passed = 0;
+    for (const event of events) {
+      if (event.kv === null) throw new Error('the watch failed: the server sent a malformed event that has no key');
+      const { key, modRevision: revision } = event.kv;
+      passed += 1;
+      const isLast = passed === events.length ? !fragment : events[passed]?.kv?.modRevision !== revision;
+      if (!position.passEvent(revision, key, isLast)) continue;
+      const previous = toKeyValue(event.previous);
+      const kv = event.type === 'put' ? new KeyValue(event.kv) : null;
+      if (kv === null) yield this.#toChange(new Uint8Array(key), { revision, previous, type: 'delete', kv });
+      else yield this.#toChange(kv.key, { revision, previous, type: 'put', kv });
+    }
+    if (!fragment) position.passRevision(lastCompleteRevision(response));
+  }
+
+  #toChange(key: Uint8Array, fields: ChangeFields): Change {
+    if (fields.type === 'put') this.#known?.set(toByteString(key), fields.revision);
+    else this.#known?.delete(toByteString(key));
+    return createChange(key, fields);
+  }
+
+  /** Throws unless the watch can go on. */
+  #recoverFrom(error: unknown): void {
+    if (error instanceof StoppedError) throw watchStopped(error.cause);
+    if (error instanceof UnavailableError) return;
+    if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
+    if (this.#known === null) throw error;
+    this.#position.enter('reread', 0);
   }
 }
 
@@ -143,48 +189,24 @@ async function currentRevision(backend: Backend, range: KeyRange, signal: AbortS
   return response.revision;
 }
 
-async function* readSnapshot(
-  store: KeyValueStore,
-  { key, end }: KeyRange,
-  revision: number,
-  known: LastChanges,
-): AsyncGenerator<Change> {
-  const deleted = new Map(known);
-  const isOne = end.length === 0;
-  const keys = isOne ? { key } : isUnbounded(end) ? { from: key } : { from: key, to: end };
-  for await (const kv of store.range(keys, { revision })) {
-    const change = createChange(kv.key, { type: 'put', revision: kv.modRevision, kv, previous: null });
-    const at = hex(kv.key);
-    deleted.delete(at);
-    if (known.get(at)?.revision === kv.modRevision) continue;
-    remember(known, change);
-    yield change;
-  }
-  for (const { key } of deleted.values()) {
-    const change = createChange(key, { type: 'delete', revision, kv: null, previous: null });
-    remember(known, change);
-    yield change;
-  }
+/** Returns the keys of a range that are not below `first`. */
+function keysFrom({ key, end }: KeyRange, first: Uint8Array): Selection {
+  if (end.length === 0) return { key };
+  const from = compareBytes(first, key) > 0 ? first : key;
+  return isUnbounded(end) ? { from } : { from, to: end };
 }
 
-function remember(known: LastChanges, change: Change): void {
-  if (change.type === 'put') known.set(hex(change.key), change);
-  else known.delete(hex(change.key));
-}
-
-function hex(key: Uint8Array): string {
-  return Buffer.from(key).toString('hex');
-}
-
-function toChange({ type, kv, previous }: Event): Change {
-  if (kv === null) throw new Error('the watch failed: the server sent a malformed event that has no key');
-  const held = new KeyValue(kv);
-  const common = { revision: held.modRevision, previous: toKeyValue(previous) };
-  return createChange(held.key, type === 'put' ? { ...common, type, kv: held } : { ...common, type, kv: null });
+/** A response without events is a progress notification, unless it only confirms that the watch was created. */
+function lastCompleteRevision({ events, created, revision }: WatchResponse): number {
+  return events.at(-1)?.kv?.modRevision ?? (created ? 0 : revision);
 }
 
 type ChangeFields = Pick<Change, 'revision' | 'previous'> &
   ({ readonly type: 'put'; readonly kv: KeyValue } | { readonly type: 'delete'; readonly kv: null });
+
+function existing(kv: KeyValue): ChangeFields {
+  return { type: 'put', revision: kv.modRevision, kv, previous: null };
+}
 
 /** Creates a change whose JSON form encodes the key as `KeyValue.toJSON` does. */
 function createChange(key: Uint8Array, fields: ChangeFields): Change {

@@ -12,7 +12,7 @@ import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, type ReadShape } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
-import { WatchCompactedError } from '../../kv/watch.ts';
+import { WatchCompactedError } from '../../kv/watch-position.ts';
 import { comparePositions, isAfter } from './positions.ts';
 
 /** A part of a topic in which messages may have expired before a subscriber received them. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { open } from '../../../../exports/coterie.ts';
-import { WatchCompactedError } from '../../kv/watch.ts';
+import { WatchCompactedError } from '../../kv/watch-position.ts';
 
 test('no gap is reported if the compacted revisions leave no room for a lost message', async () => {
   await using store = await open(':memory:');

@@ -1,0 +1,112 @@
+/** How far a watch has come. A new stream continues from here, so that no change is lost or repeated. */
+import { toByteString } from '../../api/byte-string.ts';
+import { refuse } from '../../api/refusal.ts';
+import { RefusedError } from './errors.ts';
+
+/** Keys are cut to this length, so that a checkpoint fits into an HTTP header. */
+export const CHECKPOINT_KEY_BYTES_MAX = 256;
+
+/** A position at one moment. */
+export interface Checkpoint {
+  /** Whether the watch is reading the existing keys, reading them again after a compaction, or following events. */
+  readonly phase: 'initial' | 'reread' | 'events';
+  /** First revision whose events have not all been delivered, or 0 if unknown. Keys are read at the revision before. */
+  readonly revision: number;
+  /** In `events`, the number of delivered events of `revision`. In `initial`, that of delivered keys from `key` on. */
+  readonly count: number;
+  /** The start of the last key that `count` includes, as a byte string. */
+  readonly key: string;
+}
+
+/** The history that a watch needs is compacted. */
+export class WatchCompactedError extends RefusedError {
+  /** First revision that the watch has not delivered. */
+  readonly nextRevision: number;
+  /** Oldest revision that can still be read. */
+  readonly oldestRevision: number;
+
+  constructor(next: number, oldest: number) {
+    const { code, message } = refuse('compacted');
+    const advice = `the watch needs revision ${next}, but history before revision ${oldest} is compacted; read the current keys and watch from their revision, or pass \`initial: true\``;
+    super(code, `${message}: ${advice}`);
+    this.nextRevision = next;
+    this.oldestRevision = oldest;
+  }
+}
+
+export function startOf(phase: Checkpoint['phase'], revision: number): Checkpoint {
+  return { phase, revision, count: 0, key: '' };
+}
+
+export class WatchPosition {
+  #checkpoint: Checkpoint;
+  /** Number of delivered keys or events that the current stream has yet to repeat. */
+  #repeats = 0;
+
+  constructor(checkpoint: Checkpoint) {
+    this.#checkpoint = checkpoint;
+  }
+
+  get checkpoint(): Checkpoint {
+    return this.#checkpoint;
+  }
+
+  enter(phase: Checkpoint['phase'], revision: number): void {
+    this.#checkpoint = startOf(phase, revision);
+  }
+
+  /** Called before each stream. A read of keys starts at the result's `key`, and a stream of events at its `revision`. */
+  beginStream(): Checkpoint {
+    this.#repeats = this.#checkpoint.count;
+    return this.#checkpoint;
+  }
+
+  /** Moves past an existing key. Returns false if it was delivered before. */
+  passKey(wholeKey: Uint8Array): boolean {
+    if (this.#repeats > 0) {
+      this.#repeats -= 1;
+      return false;
+    }
+    const last = this.#checkpoint;
+    const key = truncate(wholeKey);
+    this.#checkpoint = { ...last, key, count: key === last.key ? last.count + 1 : 1 };
+    return true;
+  }
+
+  /**
+   * Moves past an event. Returns false if it was delivered before.
+   * @param isLast  whether the event is known to be the last of its revision, which is then needed no more
+   */
+  passEvent(revision: number, key: Uint8Array, isLast: boolean): boolean {
+    const last = this.#checkpoint;
+    if (this.#repeats > 0) {
+      this.#repeats -= 1;
+      if (revision !== last.revision || (this.#repeats === 0 && truncate(key) !== last.key)) throw this.#lostEvents();
+      return false;
+    }
+    const count = revision === last.revision ? last.count + 1 : 1;
+    if (isLast) this.enter('events', revision + 1);
+    else this.#checkpoint = { phase: 'events', revision, count, key: truncate(key) };
+    return true;
+  }
+
+  /** Called when the stream has sent all events up to and including `revision`. */
+  passRevision(revision: number): void {
+    if (revision < this.#checkpoint.revision) return;
+    if (this.#repeats > 0) throw this.#lostEvents();
+    this.enter('events', revision + 1);
+  }
+
+  /**
+   * Every member sends a revision's events in the same order, also across shards. But an older etcd drops the deletes of
+   * the revision at which it compacts, and the count would then skip events that were never delivered.
+   */
+  #lostEvents(): WatchCompactedError {
+    const { revision } = this.#checkpoint;
+    return new WatchCompactedError(revision, revision + 1);
+  }
+}
+
+function truncate(key: Uint8Array): string {
+  return toByteString(key.length > CHECKPOINT_KEY_BYTES_MAX ? key.subarray(0, CHECKPOINT_KEY_BYTES_MAX) : key);
+}
