@@ -29,7 +29,11 @@ const ROWS: Readonly<Record<string, Row>> = {
   'embedded-hot': { title: 'Embedded, one hot product', layout: 'embedded', products: 1 },
   members: { title: 'Three members, 10,000 products', layout: 'one group', products: PRODUCTS },
   'members-hot': { title: 'Three members, one hot product', layout: 'one group', products: 1 },
-  shards: { title: 'Three members, across four shards', layout: 'across shards', products: PRODUCTS },
+  shards: {
+    title: 'Three members, across four shards, with batchCompletions',
+    layout: 'across shards',
+    products: PRODUCTS,
+  },
   namespaces: { title: 'Three members, four shards, in namespaces', layout: 'namespaces', products: PRODUCTS },
 };
 
@@ -121,5 +125,10 @@ async function startCoterie({ layout }: Row, directory: string, started: AsyncDi
   if (layout === 'across shards') growAt(MAIN, await cluster.leader(), BOUNDS_ACROSS_SHARDS);
   if (layout === 'namespaces') growAt(MAIN, await cluster.leader(), boundsBetweenNamespaces(namespaces, SHARDS));
   const addresses = cluster.members.map(({ address }) => address);
-  return { type: 'members', addresses, namespaces: layout === 'namespaces' ? namespaces : null };
+  return {
+    type: 'members',
+    addresses,
+    namespaces: layout === 'namespaces' ? namespaces : null,
+    batchCompletions: layout === 'across shards',
+  };
 }

@@ -50,7 +50,8 @@ async function openShops(database: Database): Promise<Shop[]> {
     case 'members':
       return numbersBelow(CLIENTS).map((index) => {
         const store = connect(inTurn(database.addresses, index), { timeoutMs: TIMEOUT_MS });
-        return database.namespaces === null ? coterieShop(store) : shopInNamespaces(store, database.namespaces);
+        const { namespaces, batchCompletions } = database;
+        return namespaces === null ? coterieShop(store, { batchCompletions }) : shopInNamespaces(store, namespaces);
       });
   }
 }

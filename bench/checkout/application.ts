@@ -8,7 +8,12 @@ const REPLY_MS_MAX = 120_000;
 export type Database =
   | { readonly type: 'postgres'; readonly port: number; readonly hasSeparateStatements: boolean }
   | { readonly type: 'embedded'; readonly directory: string }
-  | { readonly type: 'members'; readonly addresses: readonly string[]; readonly namespaces: number | null };
+  | {
+      readonly type: 'members';
+      readonly addresses: readonly string[];
+      readonly namespaces: number | null;
+      readonly batchCompletions: boolean;
+    };
 
 export type Request =
   | { readonly type: 'open'; readonly database: Database; readonly products: number }

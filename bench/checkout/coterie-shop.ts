@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Namespace, StandardSchema } from '../../src/exports/coterie.ts';
+import type { Namespace, StandardSchema, WorkOptions } from '../../src/exports/coterie.ts';
 import { inTurn, numbersBelow, type Order, type Shop, STOCK, type Totals } from './shop.ts';
 
 /** Puts the indexes, the orders, the queue and the stock into a shard each. */
@@ -11,7 +11,7 @@ const ORDER: StandardSchema<Order, Order> = {
   '~standard': { version: 1, vendor: 'bench', validate: (value) => ({ value: value as Order }) },
 };
 
-export function coterieShop(store: Namespace): Shop {
+export function coterieShop(store: Namespace, workOptions: WorkOptions = {}): Shop {
   const orders = store.collection('orders/', ORDER, {
     indexes: { byCustomer: { fields: ['customer', 'placedAt'] }, byState: { fields: ['state', 'placedAt'] } },
   });
@@ -37,7 +37,7 @@ export function coterieShop(store: Namespace): Shop {
           await job.transact((tx) => orders.in(tx).update(job.value.id, markPaid));
           onPaid();
         },
-        { concurrency },
+        { ...workOptions, concurrency },
       );
     },
     async totals() {

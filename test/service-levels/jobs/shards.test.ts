@@ -12,7 +12,7 @@ const COMMANDS_MAX = 15;
 /** reference/jobs.md: "about a quarter of a second", and the job's own requests. */
 const DELAY_MS_MAX = 500;
 
-for (const ending of ['job.transact', 'a return']) {
+for (const ending of ['job.transact in batches', 'a return']) {
   test(`an order across shards costs at most ${COMMANDS_MAX} commands, if its job ends with ${ending}`, (t) =>
     Deployment.run('sharded', 1, async (deployment) => {
       const stores = [0, 1].map(() => deployment.addInstance().store);
@@ -23,7 +23,8 @@ for (const ending of ['job.transact', 'a return']) {
           tx.put(`a/paid/${job.value}`, '');
         });
       for (const store of stores) {
-        const worker = store.queue('payments').work(ending === 'a return' ? () => {} : pay, { concurrency: 16 });
+        const options = { concurrency: 16, batchCompletions: ending === 'job.transact in batches' };
+        const worker = store.queue('payments').work(ending === 'a return' ? () => {} : pay, options);
         worker.on('completed', () => (paid += 1));
       }
       const placeOrders = async (count: number): Promise<void> => {
@@ -65,7 +66,7 @@ for (const moment of ['before', 'during']) {
         await job.transact((tx) => tx.put(job.value, ''));
         completed.push(job.value);
       };
-      queue.work(handler, { concurrency: keys.length, ttlSeconds: 60 });
+      queue.work(handler, { concurrency: keys.length, ttlSeconds: 60, batchCompletions: true });
       await queue.addMany(keys.map((value) => ({ value })));
       await deployment.until('the jobs have started', () => started === keys.length);
 

@@ -34,8 +34,14 @@ export class Consumer {
     const { plan, random, calm, fail } = this.#scenario;
     const { clock } = this.#store;
     const queue = this.#store.queue<Value, Result>(QUEUE, plan.options);
+    const { ttlSeconds, batchCompletions } = plan;
     for (;;) {
-      const worker = queue.work((job) => this.#handle(job), { concurrency, ttlSeconds: plan.ttlSeconds, onError() {} });
+      const worker = queue.work((job) => this.#handle(job), {
+        concurrency,
+        ttlSeconds,
+        batchCompletions,
+        onError() {},
+      });
       const onStopped = (): void => fail(new Error(`the worker on ${this.#machine} stopped: ${worker.signal.reason}`));
       worker.signal.addEventListener('abort', onStopped);
       this.#checkEvents(worker);

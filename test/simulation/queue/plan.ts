@@ -47,6 +47,7 @@ export interface Plan {
   readonly handlerMs: number;
   /** Whether the running handlers of a worker end at the same moment, so that it works in batches. */
   readonly endsTogether: boolean;
+  readonly batchCompletions: boolean;
   /** Share of the jobs whose handler crashes its machine in every attempt. */
   readonly crashShare: number;
   /** Share of the values, results and progress reports that are close to their size limit. */
@@ -95,6 +96,7 @@ export function drawPlan(random: Random): Plan {
     largeShare: random.pick([0, 0, 0, 0.1]),
     replacedStates: random.pick([['active'], ['waiting'], ['active', 'waiting']]),
     endsTogether: random.chance(0.4),
+    batchCompletions: random.chance(0.5),
   };
 }
 

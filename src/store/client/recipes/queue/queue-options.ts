@@ -57,6 +57,11 @@ export interface WorkOptions<T = unknown> {
    */
   readonly ttlSeconds?: number;
   /**
+   * Lets concurrent `job.transact` and `job.done` calls share a write, which is much faster if they cross shards. Their
+   * changes then share a revision, so a watch must resume from a cursor, not from the next revision. Default: false.
+   */
+  readonly batchCompletions?: boolean;
+  /**
    * Called when a handler throws, and with an undefined `job` when the store refuses a request of the worker. The worker
    * goes on unless its `signal` has aborted. Default: emits a process warning.
    */

@@ -108,7 +108,12 @@ export interface Queue<T, Result = unknown> {
 }
 
 const RESULT_OPTIONS: OptionNames<ResultOptions> = { onProgress: true, signal: true };
-const WORK_OPTIONS: OptionNames<WorkOptions> = { concurrency: true, ttlSeconds: true, onError: true };
+const WORK_OPTIONS: OptionNames<WorkOptions> = {
+  concurrency: true,
+  ttlSeconds: true,
+  batchCompletions: true,
+  onError: true,
+};
 const ADD_MANY_OPTIONS: OptionNames<DuplicateOption & CallOptions> = { onDuplicate: true, signal: true };
 
 export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
@@ -169,7 +174,9 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
 
   work(handler: (job: Job<T, Result>) => unknown, options: WorkOptions<T> = {}): Worker<T, Result> {
     warnOfUnknownOptions('work', options, WORK_OPTIONS);
-    const { concurrency = 1, ttlSeconds = 10, onError } = options;
+    const { concurrency = 1, ttlSeconds = 10, batchCompletions = false, onError } = options;
+    if (typeof batchCompletions !== 'boolean')
+      throw new InvalidArgumentError(`batchCompletions must be true or false: got ${describe(batchCompletions)}`);
     const { name, timeoutMs, rateLimit, groupConcurrency } = this.#settings;
     const worker: Worker<T> = new QueueWorker<T>(this.#store, this.#keys, {
       label: describeRecipe(this.#store, 'queue', name),
@@ -179,6 +186,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
       concurrency: positive(concurrency, 'concurrency'),
       ttlSeconds: positive(ttlSeconds, 'ttlSeconds'),
       groupConcurrency,
+      batchCompletions,
       timeoutMs,
       limiter: rateLimit && new QueueLimiter(this.#store, this.#keys, rateLimit),
     });

@@ -17,6 +17,20 @@ async function handleOne<T, R>(queue: Queue<T>, handler: (job: Job<T>) => Promis
 
 /** The part of the queue suite for `queue.in(tx)` and `job.transact`. */
 export function transactionCases(current: () => Store): void {
+  it('concurrent completions with writes each get their own revision', async () => {
+    const store = current();
+    const queue = store.queue<number>('tx-revisions');
+    const ids = await queue.addMany(numbers(8).map((value) => ({ value })));
+    const handler = (job: Job<number>): Promise<void> => {
+      const key = `tx-invoices/${job.value}`;
+      return job.value % 2 === 0 ? job.transact((tx) => tx.put(key, '')) : job.done(op.put(key, ''));
+    };
+    await using _worker = queue.work(handler, { concurrency: ids.length });
+    await Promise.all(ids.map((id) => queue.result(id)));
+    const revisions = await Array.fromAsync(store.range({ prefix: 'tx-invoices/' }), (kv) => kv.modRevision);
+    assert.equal(new Set(revisions).size, ids.length);
+  });
+
   it('a transaction adds its jobs once, with their options, and none if it throws', async () => {
     const store = current();
     const [pay, ship] = [store.queue<string>('tx-pay'), store.queue<string>('tx-ship')];

@@ -31,6 +31,7 @@ const TASK_AFTER = {
 } as const;
 
 export interface WorkerSessionOptions<T> extends WorkerSettings<T> {
+  readonly batchCompletions: boolean;
   /** Whether the worker lost its previous lease in an outage. */
   readonly isAfterOutage: boolean;
   /** Adds the job to `running`, and passes it to `JobRunner.run`. */
@@ -74,6 +75,7 @@ export class WorkerSession<T> {
         lease,
         worker,
         onError,
+        batchCompletions: options.batchCompletions,
         stepMs: () => turns.stepMs,
         wake: () => this.wake(),
       }),

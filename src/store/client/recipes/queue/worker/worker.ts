@@ -57,6 +57,7 @@ export interface WorkerConfig<T> extends RunnerConfig<T> {
   readonly concurrency: number;
   readonly ttlSeconds: number;
   readonly groupConcurrency?: number;
+  readonly batchCompletions?: boolean;
   /**
    * The id of the one job that this worker is meant to run, such as its own cron schedule. By default it takes any job.
    */
@@ -210,6 +211,7 @@ export class QueueWorker<T> implements Worker<T> {
       concurrency,
       completion,
       groupConcurrency = 1,
+      batchCompletions = false,
       limiter = null,
       dedicatedTo = '',
     } = this.#config;
@@ -219,6 +221,7 @@ export class QueueWorker<T> implements Worker<T> {
       completion,
       concurrency,
       groupConcurrency,
+      batchCompletions,
       limiter,
       dedicatedTo,
       closing,

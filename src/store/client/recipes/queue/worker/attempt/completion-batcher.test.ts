@@ -43,7 +43,7 @@ async function runJobs(t, store, end, onBatch = (send) => send()) {
       if (++ended === JOBS) allEnded.resolve();
     }
   };
-  const worker = queue.work(handler, { concurrency: JOBS, onError: () => {} });
+  const worker = queue.work(handler, { concurrency: JOBS, batchCompletions: true, onError: () => {} });
   await allEnded.promise;
   await store.clock.wait(2_000); // late requests arrive
   await worker.close();
@@ -67,6 +67,11 @@ test('completions that write different keys share a transaction', (t) =>
   calm(async ({ store }) => {
     assert.deepEqual(await runJobs(t, store, incrementOwnKey), { outcomes: ALL_DONE, sizes: [JOBS] });
     assert.deepEqual(await counters(store), [1, 1, 1, 1, 1, 1]);
+  }));
+
+test('batchCompletions must be a boolean', () =>
+  calm(async ({ store }) => {
+    assert.throws(() => store.queue('q').work(() => {}, { batchCompletions: 'false' }), /must be true or false/);
   }));
 
 const READS = {

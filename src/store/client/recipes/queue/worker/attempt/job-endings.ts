@@ -12,7 +12,8 @@
  * commit later, if a key that the body found missing is deleted again. So that copy is revoked before the body runs again:
  * the transaction requires that its receipt's key is unchanged, and the revocation overwrites that key.
  *
- * The completions of `job.transact` and `job.done` share transactions (`completion-batcher.ts`), which commit all or none,
+ * A handler's writes get a revision of their own, on which feeds rely that resume from the next revision. Completions
+ * without any, and all with `batchCompletions`, share transactions (`completion-batcher.ts`). These commit all or none,
  * so that the totals stay exact. A shared transaction is never repeated. It is revoked if its answer is lost or slow, as
  * when a shard is down. Once it cannot commit any more, each completion goes on by itself, and so fails alone.
  */
@@ -95,6 +96,8 @@ export interface EndingsContext {
   readonly keys: JobKeys;
   readonly lease: Lease;
   readonly worker: string;
+  /** Whether completions may share a transaction even if they have operations. */
+  readonly batchCompletions: boolean;
   /** Returns the duration of a few round trips, in milliseconds; see `WorkerTurns`. */
   stepMs(): number;
   /** Called when an ending waits for the loop. */
@@ -131,8 +134,12 @@ export class Endings {
    * Commits an ending without the worker's loop. Resolves with false if the job was cancelled.
    * @throws LeaseLostError or RefusedError if nothing was written, and UnknownOutcomeError if that cannot be known
    */
-  async commit(ending: Ending): Promise<boolean> {
-    if (ending.total !== 'completed') return this.#commitAlone(ending);
+  commit(ending: Ending): Promise<boolean> {
+    const mayShare = ending.total === 'completed' && (ending.operations.length === 0 || this.#context.batchCompletions);
+    return mayShare ? this.#commitWithOthers(ending) : this.#commitAlone(ending);
+  }
+
+  async #commitWithOthers(ending: Ending): Promise<boolean> {
     for (let attempt = 1; attempt <= SHARED_ATTEMPTS_MAX; attempt += 1) {
       const outcome = await this.#batcher.submit(ending, sharedPart(ending));
       if (typeof outcome === 'boolean') return outcome;
