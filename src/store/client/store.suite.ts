@@ -6,6 +6,7 @@ import { watchUntilRefused } from './kv/compaction.fixture.ts';
 import { keysSuite } from './kv/keys.suite.ts';
 import { additionSuite } from './kv/transact/addition.suite.ts';
 import { largeTransactionsSuite } from './kv/transact/large-transactions.suite.ts';
+import { watchCursorsSuite } from './kv/watch-cursors.suite.ts';
 
 /** Gives an empty store of its own, and takes it down again. */
 export interface StoreFixture {
@@ -29,6 +30,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
     afterEach(() => fixture.tearDown());
 
     keysSuite(() => store);
+    watchCursorsSuite(() => store);
     additionSuite(() => store);
     largeTransactionsSuite(() => store);
 

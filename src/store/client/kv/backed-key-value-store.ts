@@ -1,6 +1,5 @@
 import { renewed } from '../../../kernel/data/renewed.ts';
 import type { Permission } from '../../api/auth_pb.ts';
-import { compareBytes } from '../../api/byte-string.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import { withoutIndexedValues } from '../../api/index-keys.ts';
@@ -21,7 +20,6 @@ import {
 } from '../../api/lease_pb.ts';
 import { isRefused } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
-import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { compact } from '../../machine/requests.ts';
 import { findDuplicateKey } from '../../machine/txn/overlap.ts';
 import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
@@ -30,7 +28,7 @@ import { Backups } from './backups/backups.ts';
 import { toSink } from './backups/sinks.ts';
 import { type Bytes, describe, toText } from './bytes.ts';
 import { rejectForCaller, withCallerStack } from './caller-stack.ts';
-import { type Change, WATCH_OPTIONS, type WatchOptions } from './change.ts';
+import type { Change, WatchOptions } from './change.ts';
 import type { Clock } from './clock.ts';
 import {
   type ConditionResult,
@@ -42,7 +40,7 @@ import {
   withOutcome,
 } from './conditional-writes.ts';
 import { type ReadSender, rangePages, readKey } from './direct-reads.ts';
-import { ClosedError, InvalidArgumentError, RefusedError, UnknownOutcomeError } from './errors.ts';
+import { ClosedError, RefusedError, UnknownOutcomeError } from './errors.ts';
 import { getMany } from './get-many.ts';
 import { requireOwnOperations } from './handles.ts';
 import { Counters } from './increment.ts';
@@ -82,6 +80,7 @@ import { hasTtl, SharedLeases } from './ttl.ts';
 import { TxnBuilder } from './txn-builder.ts';
 import { warnOnce } from './warnings.ts';
 import { watchChanges } from './watch.ts';
+import { toWatchSpec, type WatchSpec } from './watch-spec.ts';
 
 /** Implements all of `Store` but the recipes on top of a `Backend`, which decides where requests are executed. */
 export class BackedKeyValueStore implements KeyValueStore, ReadSender {
@@ -145,31 +144,17 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
   }
 
   watch(keys: Bytes | Selection, options: WatchOptions = {}): AsyncIterable<Change> {
-    warnOfUnknownOptions('watch', options, WATCH_OPTIONS);
-    const range = toKeyRange(keys);
-    const revision = wholeNumber(options.revision, 'revision');
-    if (range.end.length > 0 && !isUnbounded(range.end) && compareBytes(range.key, range.end) >= 0) {
-      throw new InvalidArgumentError(
-        `watch range is empty: "from" must be less than "to" (got "${toText(range.key)}" and "${toText(range.end)}")`,
-      );
-    }
-    if (revision > 0 && options.initial) {
-      throw new InvalidArgumentError(
-        `watch options "initial" and "revision" cannot be combined (got revision ${revision}): pass only one`,
-      );
-    }
-    return { [Symbol.asyncIterator]: () => this.#watch({ ...options, range, revision }) };
+    const spec = toWatchSpec(this, keys, options);
+    return { [Symbol.asyncIterator]: () => this.#watch(spec, options.signal) };
   }
 
-  async *#watch(
-    options: WatchOptions & { readonly range: KeyRange; readonly revision: number },
-  ): AsyncGenerator<Change> {
+  async *#watch(spec: WatchSpec, signal: AbortSignal | undefined): AsyncGenerator<Change> {
     const ended = new AbortController();
     this.#watches.add(ended);
-    const changes = watchChanges(this, this.#backend, options, ended.signal);
+    const changes = watchChanges(this, this.#backend, spec, ended.signal);
     try {
       for (;;) {
-        const { done, value } = await this.#guarded(options.signal, true, () => changes.next());
+        const { done, value } = await this.#guarded(signal, true, () => changes.next());
         if (done) return;
         yield value;
       }

@@ -13,6 +13,12 @@ export interface WatchOptions extends CallOptions {
   readonly initial?: boolean;
   /** First revision to deliver, which may be in the past. Default: only changes made after the watch starts. */
   readonly revision?: number;
+  /**
+   * Resumes after the change that had this `cursor`, in a watch of the same keys and namespace. If the history that it
+   * needs is compacted, the watch rejects with `compacted`, also with `initial`. Cannot be combined with `revision`.
+   * Default, and for null or '': start as the other options say.
+   */
+  readonly after?: string | null | undefined;
   /** Includes the key's previous value in each change, unless that value has been compacted. Default: false. */
   readonly previous?: boolean;
 }
@@ -20,7 +26,13 @@ export interface WatchOptions extends CallOptions {
 /** An option of our own watches, which has the store leave out all puts. */
 export const DELETES_ONLY: unique symbol = Symbol('deletesOnly');
 
-export const WATCH_OPTIONS: OptionNames<WatchOptions> = { initial: true, revision: true, previous: true, signal: true };
+export const WATCH_OPTIONS: OptionNames<WatchOptions> = {
+  initial: true,
+  revision: true,
+  after: true,
+  previous: true,
+  signal: true,
+};
 
 /** A watch event. `kv` is the new key and value after a put, and null after a delete. */
 export type Change = {
@@ -29,6 +41,11 @@ export type Change = {
   readonly keyText: string;
   /** Revision of the change. Changes made by one transaction share a revision. */
   readonly revision: number;
+  /**
+   * Pass this as `after` to resume after this change. It is opaque, and safe in a URL or an HTTP header. It is not
+   * enumerable, so a copy of the change and its JSON lack it.
+   */
+  readonly cursor: string;
   /** The key before the change. Null if it did not exist, was compacted, or the `previous` option was not set. */
   readonly previous: KeyValue | null;
 } & ({ readonly type: 'put'; readonly kv: KeyValue } | { readonly type: 'delete'; readonly kv: null });

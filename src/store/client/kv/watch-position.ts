@@ -4,7 +4,7 @@ import { refuse } from '../../api/refusal.ts';
 import { RefusedError } from './errors.ts';
 
 /** Keys are cut to this length, so that a checkpoint fits into an HTTP header. */
-export const CHECKPOINT_KEY_BYTES_MAX = 256;
+const CHECKPOINT_KEY_BYTES_MAX = 256;
 
 /** A position at one moment. */
 export interface Checkpoint {

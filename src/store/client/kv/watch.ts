@@ -1,10 +1,11 @@
 import { compareBytes, fromByteString, toByteString } from '../../api/byte-string.ts';
 import { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import { refuse } from '../../api/refusal.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Event, WatchCreate, type WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend } from '../backends/backend.ts';
 import { bytesToJson, toText } from './bytes.ts';
-import { type Change, DELETES_ONLY, type WatchOptions } from './change.ts';
+import type { Change } from './change.ts';
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
@@ -12,14 +13,9 @@ import { toKeyValue } from './results.ts';
 import type { Selection } from './selection.ts';
 import { StoppedError, watchStopped } from './stopped.ts';
 import { backgroundIterator } from './traces.ts';
-import { type Checkpoint, startOf, WatchCompactedError, WatchPosition } from './watch-position.ts';
-
-interface WatchSpec extends WatchOptions {
-  readonly range: KeyRange;
-  /** First revision to deliver, or 0 to start at the current revision. */
-  readonly revision: number;
-  readonly [DELETES_ONLY]?: boolean;
-}
+import { withCursor } from './watch-cursor.ts';
+import { type Checkpoint, WatchCompactedError, WatchPosition } from './watch-position.ts';
+import type { WatchSpec } from './watch-spec.ts';
 
 /** Initial delay before reconnecting. It doubles after each attempt that gets no response. */
 const BACKOFF_MS_MIN = 20;
@@ -55,15 +51,15 @@ class ChangeStream {
     this.#backend = backend;
     this.#spec = spec;
     this.#signal = signal;
-    this.#position = new WatchPosition(startOf(spec.initial ? 'initial' : 'events', spec.revision));
-    this.#known = spec.initial ? new Map() : null;
+    this.#position = new WatchPosition(spec.start);
+    this.#known = spec.start.phase === 'initial' && !spec.isResumed ? new Map() : null;
   }
 
   async *changes(): AsyncGenerator<Change, void> {
     const position = this.#position;
     while (!this.#signal.aborted) {
       try {
-        await this.#fixRevision();
+        await this.#locate();
         if (position.checkpoint.phase === 'initial') yield* this.#readKeys();
         if (position.checkpoint.phase === 'reread') yield* this.#rereadKeys();
         for await (const response of this.#openStream()) for (const change of this.#changesIn(response)) yield change;
@@ -76,13 +72,15 @@ class ChangeStream {
     }
   }
 
-  async #fixRevision(): Promise<void> {
-    const { phase, revision } = this.#position.checkpoint;
-    if (revision === 0) this.#position.enter(phase, await this.#fetchNextRevision());
-  }
-
-  async #fetchNextRevision(): Promise<number> {
-    return (await currentRevision(this.#backend, this.#spec.range, this.#signal)) + 1;
+  /** Finds the revision at which the watch starts, or checks that of its cursor. */
+  async #locate(): Promise<void> {
+    const { range, start, isResumed } = this.#spec;
+    const { checkpoint } = this.#position;
+    const isAtCursor = isResumed && checkpoint === start;
+    if (!isAtCursor && checkpoint.revision > 0) return;
+    const current = await currentRevision(this.#backend, range, this.#signal);
+    if (isAtCursor) requireResumable(checkpoint, current);
+    else this.#position.enter(checkpoint.phase, current + 1);
   }
 
   async *#readKeys(): AsyncGenerator<Change, void> {
@@ -111,7 +109,7 @@ class ChangeStream {
   }
 
   #openStream(): AsyncIterable<WatchResponse> {
-    const { range, previous = false, [DELETES_ONLY]: deletesOnly } = this.#spec;
+    const { range, previous, deletesOnly } = this.#spec;
     const request = WatchCreate.of({
       ...range,
       previous,
@@ -148,7 +146,9 @@ class ChangeStream {
   #toChange(key: Uint8Array, fields: ChangeFields): Change {
     if (fields.type === 'put') this.#known?.set(toByteString(key), fields.revision);
     else this.#known?.delete(toByteString(key));
-    return createChange(key, fields);
+    const { cursors } = this.#spec;
+    const { checkpoint } = this.#position;
+    return withCursor(createChange(key, fields), () => cursors.encode(checkpoint));
   }
 
   /** Throws unless the watch can go on. */
@@ -156,9 +156,26 @@ class ChangeStream {
     if (error instanceof StoppedError) throw watchStopped(error.cause);
     if (error instanceof UnavailableError) return;
     if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
+    if (this.#spec.isResumed) throw cannotResume();
     if (this.#known === null) throw error;
     this.#position.enter('reread', 0);
   }
+}
+
+function requireResumable({ phase, revision, count }: Checkpoint, current: number): void {
+  if (phase === 'reread') throw cannotResume();
+  // The watch would otherwise skip all changes until the store has reached that revision.
+  const seen = phase === 'events' && count > 0 ? revision : revision - 1;
+  if (seen <= current) return;
+  throw new InvalidArgumentError(
+    `"after" comes from another store: it has revision ${seen}, and this store is at ${current}. Leave it out to start again`,
+  );
+}
+
+function cannotResume(): RefusedError {
+  const { code, message } = refuse('compacted');
+  const remedy = 'discard what it has delivered, and watch with `initial: true` and without "after"';
+  return new RefusedError(code, `${message}: a resumed watch cannot know what was deleted meanwhile; ${remedy}`);
 }
 
 async function* joinFragments(
@@ -209,7 +226,7 @@ function existing(kv: KeyValue): ChangeFields {
 }
 
 /** Creates a change whose JSON form encodes the key as `KeyValue.toJSON` does. */
-function createChange(key: Uint8Array, fields: ChangeFields): Change {
+function createChange(key: Uint8Array, fields: ChangeFields): ChangeFields & Pick<Change, 'key' | 'keyText'> {
   const toJSON = (): object => ({ ...bytesToJson('key', key), ...fields });
   return Object.defineProperty({ key, keyText: toText(key), ...fields }, 'toJSON', { value: toJSON });
 }

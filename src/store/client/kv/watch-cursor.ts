@@ -1,0 +1,87 @@
+/**
+ * A watch's cursor is a checkpoint as text: `VERSION.PHASE.REVISION.COUNT.KEY.CHECKSUM`. Programs store cursors, so this
+ * form must stay readable.
+ *
+ * The checksum also covers the namespace and the range, because a count means nothing in another range. It detects
+ * mistakes, and is no signature: a forged cursor can choose any position, but only within the watched range.
+ */
+import { createHash } from 'node:crypto';
+import { toByteString } from '../../api/byte-string.ts';
+import type { KeyRange } from '../../api/span.ts';
+import { describe } from './bytes.ts';
+import { InvalidArgumentError } from './errors.ts';
+import type { Checkpoint } from './watch-position.ts';
+
+const PHASE_CODES = { initial: 'i', reread: 'r', events: 'e' } as const;
+const PHASES = ['initial', 'reread', 'events'] as const;
+const CURSOR_V1 = /^1\.(\w)\.([1-9]\d{0,15})\.(\d{1,15})\.([\w-]*)\.[\w-]+$/;
+const CHECKSUM_LENGTH = 11;
+
+/** Writes and reads the cursors of one range in one namespace. */
+export class CursorCodec {
+  readonly #scope: readonly Uint8Array[];
+
+  constructor(namespacePrefix: Uint8Array, { key, end }: KeyRange) {
+    this.#scope = [namespacePrefix, key, end];
+  }
+
+  encode({ phase, revision, count, key }: Checkpoint): string {
+    const body = `1.${PHASE_CODES[phase]}.${revision}.${count}.${Buffer.from(key, 'latin1').toString('base64url')}`;
+    const covered = JSON.stringify([body, ...this.#scope.map(toByteString)]);
+    return `${body}.${createHash('sha256').update(covered).digest('base64url').slice(0, CHECKSUM_LENGTH)}`;
+  }
+
+  /** Returns null if there is no cursor. */
+  decode(cursor: unknown): Checkpoint | null {
+    if (cursor === undefined || cursor === null || cursor === '') return null;
+    if (typeof cursor !== 'string') {
+      const remedy = 'Pass change.cursor, or use the option "revision" to start at a revision';
+      throw new InvalidArgumentError(`"after" must be a string: got ${describe(cursor)}. ${remedy}`);
+    }
+    const checkpoint = parse(cursor);
+    if (checkpoint !== null && this.encode(checkpoint) === cursor) return checkpoint;
+    throw new InvalidArgumentError(
+      '"after" must be the cursor of a change from a watch of the same keys in the same namespace: leave it out to start again',
+    );
+  }
+}
+
+function parse(cursor: string): Checkpoint | null {
+  const [, code, revision, count, encodedKey = ''] = CURSOR_V1.exec(cursor) ?? [];
+  const phase = PHASES.find((each) => PHASE_CODES[each] === code);
+  if (phase === undefined) return null;
+  const key = Buffer.from(encodedKey, 'base64url').toString('latin1');
+  return { phase, revision: Number(revision), count: Number(count), key };
+}
+
+const ENCODE: unique symbol = Symbol('encodeCursor');
+
+interface LazyCursor {
+  readonly [ENCODE]: () => string;
+}
+
+/** All changes share one getter, so that they also share a hidden class. */
+const CURSOR_PROPERTY: PropertyDescriptor = {
+  get(this: LazyCursor): string {
+    return this[ENCODE]();
+  },
+  // Older programs may put a `cursor` of their own on a change.
+  set(this: object, value: unknown): void {
+    Object.defineProperty(this, 'cursor', { value, writable: true, enumerable: true });
+  },
+  configurable: true,
+};
+
+/**
+ * Adds a `cursor` that is not enumerable, because programs compare and serialize changes. It is encoded on demand,
+ * because most watches never read it.
+ */
+export function withCursor<T extends object>(change: T, encode: () => string): T & { readonly cursor: string } {
+  Object.defineProperty(change, ENCODE, { value: encode });
+  return Object.defineProperty(change, 'cursor', CURSOR_PROPERTY) as T & { readonly cursor: string };
+}
+
+/** Gives `change` the cursor of `source`, without keeping the values of `source` in memory. */
+export function withCursorOf<T extends object>(change: T, source: object): T & { readonly cursor: string } {
+  return withCursor(change, (source as LazyCursor)[ENCODE]);
+}

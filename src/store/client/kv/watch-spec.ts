@@ -1,0 +1,48 @@
+/** Checks the arguments of a watch. */
+import { compareBytes } from '../../api/byte-string.ts';
+import { isUnbounded, type KeyRange } from '../../api/span.ts';
+import { type Bytes, toText } from './bytes.ts';
+import { DELETES_ONLY, WATCH_OPTIONS, type WatchOptions } from './change.ts';
+import { InvalidArgumentError } from './errors.ts';
+import { wholeNumber } from './operations.ts';
+import { warnOfUnknownOptions } from './options/unknown-options.ts';
+import { prefixOf } from './scope.ts';
+import { type Selection, toKeyRange } from './selection.ts';
+import { CursorCodec } from './watch-cursor.ts';
+import { type Checkpoint, startOf } from './watch-position.ts';
+
+export interface WatchSpec {
+  readonly range: KeyRange;
+  readonly start: Checkpoint;
+  /** Whether `start` comes from a cursor. */
+  readonly isResumed: boolean;
+  readonly previous: boolean;
+  readonly deletesOnly: boolean;
+  readonly cursors: CursorCodec;
+}
+
+export function toWatchSpec(
+  store: object,
+  keys: Bytes | Selection,
+  options: WatchOptions & { readonly [DELETES_ONLY]?: boolean },
+): WatchSpec {
+  warnOfUnknownOptions('watch', options, WATCH_OPTIONS);
+  const { initial = false, previous = false, [DELETES_ONLY]: deletesOnly = false } = options;
+  const range = toKeyRange(keys);
+  const revision = wholeNumber(options.revision, 'revision');
+  if (range.end.length > 0 && !isUnbounded(range.end) && compareBytes(range.key, range.end) >= 0) {
+    throw new InvalidArgumentError(
+      `watch range is empty: "from" must be less than "to" (got "${toText(range.key)}" and "${toText(range.end)}")`,
+    );
+  }
+  const cursors = new CursorCodec(prefixOf(store), range);
+  const after = cursors.decode(options.after);
+  if (revision > 0 && (initial || after !== null)) {
+    const other = initial ? 'initial' : 'after';
+    throw new InvalidArgumentError(
+      `watch options "${other}" and "revision" cannot be combined (got revision ${revision}): pass only one`,
+    );
+  }
+  const start = after ?? startOf(initial ? 'initial' : 'events', revision);
+  return { range, start, isResumed: after !== null, previous, deletesOnly, cursors };
+}

@@ -1,0 +1,158 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { op, open, UnavailableError } from '../../../exports/coterie.ts';
+import { BackedStore } from '../backed-store.ts';
+import { EmbeddedBackend } from '../backends/embedded.ts';
+import { outliving } from '../recipes/embedded.fixture.ts';
+import { toKeyRange } from './selection.ts';
+import { take } from './take.fixture.ts';
+import { CursorCodec } from './watch-cursor.ts';
+
+const ALL = { prefix: '' };
+const INVALID = { code: 'invalidArgument' };
+const putAll = (store, keys) => store.commit({ success: keys.map((key) => op.put(key, '')) });
+const keysOf = (changes) => changes.map(({ keyText }) => keyText);
+
+/** Opens a store whose watch responses pass through `relay`. */
+async function openRelayed(relay) {
+  const backend = await EmbeddedBackend.start(null, 'a');
+  async function* watch(request, signal) {
+    for await (const response of backend.watch(request, signal)) yield* relay(response);
+  }
+  return new BackedStore({ ...outliving(backend), isEmbedded: true, watch, close: () => backend.close() });
+}
+
+test('a cursor shows in no copy, comparison or JSON of a change, unless a program assigns its own', async () => {
+  await using store = await open(':memory:');
+  await store.put('a', '');
+  const [change] = await take(store.watch(ALL, { initial: true }), 1);
+  const { key, kv } = change;
+  assert.deepEqual(change, { key, keyText: 'a', type: 'put', revision: 2, kv, previous: null });
+  assert.doesNotMatch(JSON.stringify(change), /cursor/);
+  assert.equal({ ...Object.assign(change, { cursor: 7 }) }.cursor, 7);
+});
+
+test('stored cursors stay valid', async () => {
+  await using store = await open(':memory:');
+  await putAll(store, ['b', 'a', 'c']);
+  assert.deepEqual(keysOf(await take(store.watch(ALL, { after: '1.i.3.1.YQ.FoTk9iDuxn8' }), 2)), ['b', 'c']);
+  assert.deepEqual(keysOf(await take(store.watch(ALL, { after: '1.e.2.1.Yg.1cKPvCSxqZe' }), 2)), ['a', 'c']);
+});
+
+test('a cursor is refused if it is malformed, or of another range or namespace', async () => {
+  await using store = await open(':memory:');
+  const tenant = store.namespace('t/');
+  await tenant.put('a', '');
+  const [{ cursor }] = await take(tenant.watch(ALL, { initial: true }), 1);
+  const changed = [...cursor].map((old, at, all) => all.with(at, old === '2' ? '3' : '2').join(''));
+  const truncated = [...cursor].map((_, at) => cursor.slice(0, at)).slice(1);
+  for (const after of [...changed, ...truncated, `${cursor}\n`, 'undefined', 0, 7, [cursor], {}])
+    assert.throws(() => tenant.watch(ALL, { after }), INVALID);
+  for (const other of [store, store.namespace('u/'), tenant.namespace('a/')])
+    assert.throws(() => other.watch(ALL, { after: cursor }), INVALID);
+  for (const keys of ['a', { prefix: 'a' }]) assert.throws(() => tenant.watch(keys, { after: cursor }), INVALID);
+  assert.throws(() => tenant.watch(ALL, { after: cursor, revision: 1 }), /"after" and "revision" cannot be combined/);
+  for (const after of [undefined, null, ''])
+    assert.deepEqual(keysOf(await take(tenant.watch(ALL, { after, initial: true }), 1)), ['a']);
+});
+
+test('a cursor that is ahead of the store is refused', async () => {
+  await using store = await open(':memory:');
+  await using empty = await open(':memory:');
+  await putAll(store, ['a', 'b']);
+  for (const start of [{ initial: true }, { revision: 1 }])
+    for (const { cursor } of await take(store.watch(ALL, start), 2))
+      await assert.rejects(take(empty.watch(ALL, { after: cursor }), 1), { ...INVALID, message: /another store/ });
+});
+
+test('a forged cursor cannot leave the range', async () => {
+  await using store = await open(':memory:');
+  await putAll(store, ['a', 'm1', 'z']);
+  const { revision } = await store.put('m2', '');
+  const codec = new CursorCodec(new Uint8Array(), toKeyRange({ prefix: 'm' }));
+  for (const [key, next] of Object.entries({ a: 'm1', z: 'm2' })) {
+    const after = codec.encode({ phase: 'initial', revision, count: 0, key });
+    assert.deepEqual(keysOf(await take(store.watch({ prefix: 'm' }, { after }), 1)), [next]);
+  }
+});
+
+test('cursors stay short and exact with long keys, and for a single key', async () => {
+  await using store = await open(':memory:');
+  const long = 'é'.repeat(5_000);
+  const keys = ['a', `${long}1`, `${long}2`, `${long}3`, 'ü'];
+  const cases = [
+    [ALL, keys],
+    [{ from: keys[2] }, keys.slice(2)],
+    [keys[2], [keys[2]]],
+  ];
+  await putAll(store, keys);
+  for (const [range, selected] of cases) {
+    const seen = await take(store.watch(range, { initial: true }), 1);
+    await putAll(store, keys);
+    while (seen.length < 2 * selected.length)
+      seen.push(...(await take(store.watch(range, { after: seen.at(-1).cursor }), 1)));
+    assert.deepEqual(keysOf(seen), [...selected, ...selected]);
+    assert.equal(new Set(seen.map(({ revision }) => revision)).size, 2);
+    assert.ok(seen.every(({ cursor }) => cursor.length < 400));
+  }
+});
+
+test('a reread yields the differences, and only the cursors after it can be resumed', async () => {
+  await using store = await open(':memory:');
+  await putAll(store, ['changed', 'deleted', 'kept']);
+  const changes = store.watch(ALL, { initial: true })[Symbol.asyncIterator]();
+  const next = async () => (await changes.next()).value;
+  for (let count = 0; count < 3; count += 1) await next();
+  await store.delete('deleted');
+  await store.compact((await store.put('changed', '')).revision);
+  for (const expected of ['put changed', 'delete deleted']) {
+    const { type, keyText, cursor } = await next();
+    assert.equal(`${type} ${keyText}`, expected);
+    await assert.rejects(take(store.watch(ALL, { after: cursor, initial: true }), 1), { code: 'compacted' });
+  }
+  await putAll(store, ['x', 'y']);
+  assert.deepEqual(keysOf(await take(store.watch(ALL, { after: (await next()).cursor }), 1)), ['y']);
+});
+
+test('a watch goes on after a disconnect within a revision that is too large to collect', async () => {
+  let cuts = 0;
+  await using store = await openRelayed(function* (response) {
+    cuts += 1;
+    const large = response.events.map((event) => ({ ...event, kv: { ...event.kv, value: new Uint8Array(9 << 20) } }));
+    yield { ...response, events: large.slice(0, cuts), fragment: true };
+    throw new UnavailableError('disconnected');
+  });
+  await putAll(store, ['c', 'a', 'b']);
+  const changes = await take(store.watch(ALL, { revision: 1 }), 3);
+  assert.deepEqual(keysOf(changes), ['c', 'a', 'b']);
+  assert.deepEqual(keysOf(await take(store.watch(ALL, { after: changes[0].cursor }), 2)), ['a', 'b']);
+});
+
+test('a watch rejects instead of skipping changes if its revision has lost events', async () => {
+  let lost = 0;
+  await using store = await openRelayed((response) => [{ ...response, events: response.events.slice(lost) }]);
+  await putAll(store, ['a', 'b', 'c', 'd']);
+  const [, { cursor }] = await take(store.watch(ALL, { revision: 1 }), 2);
+  for (lost = 1; lost <= 4; lost += 1)
+    await assert.rejects(take(store.watch(ALL, { after: cursor }), 1), { code: 'compacted' });
+});
+
+test('an idle initial watch does not keep the values that it has delivered', async () => {
+  setFlagsFromString('--expose-gc');
+  await using store = await open(':memory:');
+  await putAll(store, ['a', 'b', 'c']);
+  const changes = store.watch(ALL, { initial: true })[Symbol.asyncIterator]();
+  const nextValue = async () => new WeakRef((await changes.next()).value.kv.value);
+  const values = [await nextValue(), await nextValue(), await nextValue()];
+  await putAll(store, ['d', 'last']);
+  values.push(await nextValue());
+  await nextValue();
+  const idle = changes.next();
+  await setImmediate();
+  runInNewContext('gc')();
+  assert.equal(values.filter((value) => value.deref() !== undefined).length, 0);
+  await Promise.all([idle, store.put('e', '')]);
+});
