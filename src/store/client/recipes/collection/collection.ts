@@ -1,8 +1,6 @@
-import { describe } from '../../kv/bytes.ts';
-import { WATCH_OPTIONS, type WatchOptions } from '../../kv/change.ts';
+import type { WatchOptions } from '../../kv/change.ts';
 import { expectedRead } from '../../kv/conditional-writes.ts';
 import { type ReadSender, readKey, readSenderOf } from '../../kv/direct-reads.ts';
-import { InvalidArgumentError } from '../../kv/errors.ts';
 import { getMany } from '../../kv/get-many.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op, RANGE_OPTIONS, type RangeOptions } from '../../kv/operations.ts';
@@ -28,16 +26,21 @@ import type { CollectionIndex, CollectionOptions, IndexBuildOptions } from './in
 import { IndexedWriter } from './indexes/writer.ts';
 import { keyOrdering, keyTarget } from './key-ordering.ts';
 import { KeyWriteOrder } from './key-write-order.ts';
-import { parseQuery, type QueryCall } from './parse-query.ts';
 import { type EntryCountOptions, keyListCall, type Page, type PageOptions, Queries } from './queries.ts';
 import type { Bounds } from './query-range.ts';
 import { snapshotsOf } from './snapshot.ts';
+import { type EntryChange, watchEntries } from './watch-entries.ts';
 import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
 
-export type { CollectionInTransaction, ConditionOptions, Entry, EntryPutOptions, InvalidEntryOptions, UpdateOptions };
-
-/** A change to a collection: the new entry, or `value: null` if the key was deleted. */
-export type EntryChange<T> = Entry<T> | { readonly key: string; readonly value: null; readonly revision: number };
+export type {
+  CollectionInTransaction,
+  ConditionOptions,
+  Entry,
+  EntryChange,
+  EntryPutOptions,
+  InvalidEntryOptions,
+  UpdateOptions,
+};
 
 /**
  * JSON values under a key prefix, validated against a schema on every read and write.
@@ -87,11 +90,6 @@ const DELETE_OPTIONS: OptionNames<ConditionOptions> = { if: true, signal: true }
 const PUT_OPTIONS: OptionNames<EntryPutOptions> = { ttlMs: true, lease: true, ifAbsent: true, ...DELETE_OPTIONS };
 const UPDATE_OPTIONS: OptionNames<UpdateOptions> = { lease: true, ttlMs: true, repair: true, signal: true };
 const LIST = keyListCall('collection.list', RANGE_OPTIONS);
-const WATCH: QueryCall = {
-  name: 'collection.watch',
-  optionNames: { ...WATCH_OPTIONS, onInvalid: true },
-  unknownOptions: 'warn',
-};
 
 export class StoredCollection<Input, Output, Indexes> implements Collection<Input, Output, Indexes> {
   readonly #store: KeyValueStore;
@@ -215,27 +213,7 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
   }
 
   watch(options: WatchOptions & Bounds & InvalidEntryOptions = {}): AsyncIterable<EntryChange<Output>> {
-    return { [Symbol.asyncIterator]: () => this.#changes(options) };
-  }
-
-  async *#changes(query: WatchOptions & Bounds & InvalidEntryOptions): AsyncGenerator<EntryChange<Output>> {
-    const { range, options } = parseQuery(keyOrdering(this.#codec), WATCH, query);
-    const { onInvalid, ...watchOptions } = options;
-    if (range.keys === null) {
-      const bounds = [query.from, query.to, query.prefix].map(describe).join(', ');
-      throw new InvalidArgumentError(`watch range is empty: no key fits "from", "to" and "prefix" (got ${bounds})`);
-    }
-    // Request previous values, because a delete event alone does not show whether the key was an entry or a lock's key
-    // under the same prefix.
-    const changes = this.#store.watch(range.keys, { ...watchOptions, previous: true });
-    for await (const { keyText, revision, kv, previous } of changes) {
-      if (kv !== null) {
-        const entry = await this.#codec.readListed(kv, onInvalid);
-        if (entry !== null) yield entry;
-      } else if (previous === null || !(await this.#codec.isLock(previous))) {
-        yield { key: keyText.slice(this.#prefix.length), value: null, revision };
-      }
-    }
+    return { [Symbol.asyncIterator]: () => watchEntries(this.#store, this.#codec, options) };
   }
 
   #bulk(target: BulkTarget): BulkWrites<Input, Output> {

@@ -2,6 +2,7 @@
 import { describe } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import { adviceFor, unknownNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
+import { FILTER_ADVICE, ignoredFilterCheck, type ValueCheck } from './ignored-filters.ts';
 import { isFields } from './merge-update.ts';
 import type { QueryRange, UncheckedQuery } from './query-range.ts';
 
@@ -21,7 +22,7 @@ export interface QueryCall {
   readonly optionNames: KnownNames;
   /**
    * An unknown option may be a filter, without which one user would get the entries of another. So it is refused, except
-   * by the calls that have always accepted one. Those refuse only `FILTERS`.
+   * by the calls that have always accepted one. Those refuse only `FILTERS`, and what `checkValue` finds.
    */
   readonly unknownOptions: 'refuse' | 'warn';
 }
@@ -30,11 +31,10 @@ export interface ParsedQuery<Options> {
   readonly range: QueryRange;
   /** The call's own options, without the unknown ones and those that select entries. */
   readonly options: Partial<Options>;
+  readonly checkValue: ValueCheck;
 }
 
 const FILTERS = ['where', 'filter'];
-const FILTER_ADVICE =
-  'to select by a field, use index(name).list({ where }). To select by key, pass { prefix } or { from, to }. Otherwise, filter the results yourself';
 
 export function parseQuery<Options extends object>(
   target: QueryTarget,
@@ -46,7 +46,8 @@ export function parseQuery<Options extends object>(
   else refuseFilters(call.name, given, known);
   const query: UncheckedQuery = pick(given, known);
   checkOrder(call, query.order);
-  return { range: target.rangeOf(query), options: pick(given, call.optionNames) };
+  const checkValue = ignoredFilterCheck(call.name, given, known);
+  return { range: target.rangeOf(query), options: pick(given, call.optionNames), checkValue };
 }
 
 function checkOrder({ unknownOptions }: QueryCall, order: unknown): void {

@@ -66,8 +66,8 @@ test('every call by key refuses a filter, and a Date as a bound', async () => {
 
 test('list and watch accept a filter that excludes nothing, and warn of other options without applying them', async (t) => {
   const warnings = collectWarnings(t);
-  for (const call of lenient) assert.equal((await call({ where: {}, filter: undefined, owner: 'bob' }))[0], 'ada/1');
-  assert.equal(warnings.filter(({ message }) => message.includes('"owner"')).length, 3);
+  for (const call of lenient) assert.equal((await call({ where: {}, filter: undefined, user: 'bob' }))[0], 'ada/1');
+  assert.equal(warnings.filter(({ message }) => message.includes('"user"')).length, 3);
   for (const call of lenient) assert.equal((await call({ filter: false, order: 'none' }))[0], 'ada/1');
   assert.deepEqual(await watched({ order: 'descend', cursor: 'x' }), ['ada/1', 'ada/2']);
   for (const call of strict) await assert.rejects(call({ owner: 'bob' }), /no option "owner"/);

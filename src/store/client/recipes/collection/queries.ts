@@ -118,7 +118,7 @@ export class Queries<Output> {
   }
 
   async *#list(query: ListOptions, call: QueryCall): AsyncGenerator<Entry<Output>> {
-    const { range, options } = this.#parse(call, query);
+    const { range, options, checkValue } = this.#parse(call, query);
     const shape = this.#listShape(options);
     const limit = wholeNumber(options.limit, 'limit');
     if (range.keys === null) return;
@@ -127,6 +127,7 @@ export class Queries<Output> {
       for (const { kv, json } of matches) {
         const entry = await this.#codec.readListed(kv, options.onInvalid, json);
         if (entry === null) continue;
+        checkValue(entry.value);
         yield entry;
         count += 1;
         if (count === limit) return;
