@@ -1,0 +1,74 @@
+/**
+ * Live updates in a browser, with server-sent events. Each event's id is a watch cursor. After a disconnect the browser
+ * sends the last one as `Last-Event-ID`, and gets exactly what it has missed. Open two tabs, and restart the server.
+ *
+ *     npm run -s example examples/live-updates/serve.ts [directory] [port]
+ */
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { pipeline } from 'node:stream/promises';
+import { isCoterieError, open } from 'coterie';
+
+const PREFIX = 'votes/';
+const [directory = './.coterie-data/live-updates', port = '3000'] = process.argv.slice(2);
+const store = await open(directory, { keepHistory: '1h' });
+const page = await readFile(new URL('index.html', import.meta.url));
+
+async function* events(after: string | undefined, signal: AbortSignal): AsyncGenerator<string> {
+  // The empty id makes the browser forget its cursor together with its state.
+  if (!after) yield 'event: reset\nid:\ndata:\n\n';
+  try {
+    for await (const { keyText, kv, cursor } of store.watch({ prefix: PREFIX }, { initial: true, after, signal })) {
+      const data = { name: keyText.slice(PREFIX.length), votes: kv?.json() ?? null };
+      yield `id: ${cursor}\ndata: ${JSON.stringify(data)}\n\n`;
+    }
+  } catch (error) {
+    const isUnusableCursor = isCoterieError(error, 'compacted', 'invalidArgument');
+    if (!after || !isUnusableCursor) throw error;
+    yield* events(undefined, signal);
+  }
+}
+
+async function sendEvents(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const closed = new AbortController();
+  response.on('close', () => closed.abort());
+  response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' }).flushHeaders();
+  const after = request.headersDistinct['last-event-id']?.[0];
+  // A pipeline takes the next change only when the browser keeps up.
+  await pipeline(events(after, closed.signal), response, { end: false }).catch((error) => {
+    if (!closed.signal.aborted) throw error;
+  });
+}
+
+async function route(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { pathname, searchParams } = new URL(request.url ?? '/', 'http://localhost');
+  const key = PREFIX + (searchParams.get('name') ?? '');
+  switch (`${request.method} ${pathname}`) {
+    case 'GET /':
+      response.setHeader('content-type', 'text/html; charset=utf-8').write(page);
+      break;
+    case 'GET /events':
+      await sendEvents(request, response);
+      break;
+    case 'POST /votes':
+      await store.increment(key);
+      break;
+    case 'DELETE /votes':
+      await store.delete(key);
+      break;
+    default:
+      response.writeHead(404);
+  }
+  response.end();
+}
+
+const server = createServer((request, response) => {
+  route(request, response).catch((error) => {
+    console.error(error);
+    response.destroy();
+  });
+});
+await once(server.listen(Number(port), '127.0.0.1'), 'listening');
+console.log(`open http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
