@@ -22,8 +22,8 @@ function minutePrefix(keys: JobKeys, timeMs: number): string {
 /** One for each worker. */
 export class ThroughputCounter {
   readonly #keys: JobKeys;
-  /** The minute in which this worker last deleted old counts. */
-  #prunedIn = '';
+  /** The minute of the last count. The first count of each minute deletes the old ones. */
+  #minute = { number: Number.NaN, prefix: '' };
 
   constructor(keys: JobKeys) {
     this.#keys = keys;
@@ -31,10 +31,11 @@ export class ThroughputCounter {
 
   /** Returns the writes that count `jobs` endings. */
   count(kind: Kind, jobs: number, nowMs: number): Operation[] {
-    const minute = minutePrefix(this.#keys, nowMs);
-    const put = op.put(`${minute}${kind}/${jobs}`, '');
-    if (minute === this.#prunedIn) return [put];
-    this.#prunedIn = minute;
+    const number = Math.floor(nowMs / MINUTE_MS);
+    const isNewMinute = number !== this.#minute.number;
+    if (isNewMinute) this.#minute = { number, prefix: minutePrefix(this.#keys, nowMs) };
+    const put = op.put(`${this.#minute.prefix}${kind}/${jobs}`, '');
+    if (!isNewMinute) return [put];
     const to = minutePrefix(this.#keys, nowMs - MINUTES_KEPT * MINUTE_MS);
     return [put, op.delete({ from: this.#keys.minutes, to })];
   }

@@ -18,6 +18,7 @@
  * when a shard is down. Once it cannot commit any more, each completion goes on by itself, and so fails alone.
  */
 import type { Compare, Operation, TxnRequest } from '../../../../../api/kv_pb.ts';
+import { toKey } from '../../../../kv/bytes.ts';
 import { LeaseLostError, RefusedError, UnknownOutcomeError } from '../../../../kv/errors.ts';
 import type { KeyValueStore } from '../../../../kv/key-value-store.ts';
 import type { Lease } from '../../../../kv/lease.ts';
@@ -60,7 +61,9 @@ export interface EndingBatch {
 
 /** A key for receipts. It is used again once no copy of an earlier request can write it. */
 interface ReceiptKey {
-  readonly key: string;
+  readonly key: Uint8Array;
+  /** The reads for `#hasReceipt`. */
+  readonly reads: readonly Operation[];
   /** The revision of the latest answer to a request with this key, which is at least the key's mod revision. */
   revision: number;
 }
@@ -74,8 +77,8 @@ type SharedFailure =
 /** The transaction of one or more endings. */
 interface EndingRequest {
   readonly txn: TxnRequest;
-  /** Makes the late copies of `txn` fail, unless one has committed. */
-  readonly revoke: TxnRequest;
+  /** One of the compares of `txn`. */
+  readonly isNotRevoked: Compare;
   readonly isGuarded: boolean;
   readonly receipt: ReceiptKey;
   /** The receipt's value, because its key is used again. */
@@ -239,20 +242,19 @@ export class Endings {
 
   /** Takes a receipt key, which the caller returns once no copy of the request can commit. */
   #prepare(endings: readonly Ending[]): EndingRequest {
-    const { keys, lease, worker } = this.#context;
+    const { lease } = this.#context;
     const receipt = this.#freeReceipts.pop() ?? this.#newReceipt();
     this.#transactions += 1;
     const serial = String(this.#transactions);
     const own = [op.put(receipt.key, serial, { lease }), ...this.#countTotals(endings)];
     const isNotRevoked = compare.modRevision(receipt.key).lessThan(receipt.revision + 1);
-    const failure = [op.get(receipt.key), op.get(keys.worker(worker))];
     return {
       txn: op.txn({
         compares: [...endings.map(({ holds }) => holds), isNotRevoked],
         success: successOf(endings, own),
-        failure,
+        failure: receipt.reads,
       }),
-      revoke: op.txn({ compares: [isNotRevoked], success: [op.put(receipt.key, '', { lease })], failure }),
+      isNotRevoked,
       isGuarded: endings.some(({ guards }) => guards.length > 0),
       receipt,
       serial,
@@ -264,18 +266,21 @@ export class Endings {
   #newReceipt(): ReceiptKey {
     const { keys, worker } = this.#context;
     this.#receiptCount += 1;
-    return { key: keys.receipt(worker, this.#receiptCount - 1), revision: 0 };
+    const key = toKey(keys.receipt(worker, this.#receiptCount - 1));
+    return { key, reads: [op.get(key), op.get(keys.worker(worker))], revision: 0 };
   }
 
   #countTotals(endings: readonly Ending[]): Operation[] {
     const { store, keys } = this.#context;
     if (!keys.isQueue) return [];
-    return (['completed', 'failed'] as const).flatMap((total) => {
+    const writes: Operation[] = [];
+    for (const total of ['completed', 'failed'] as const) {
       const { length } = endings.filter((ending) => ending.total === total);
-      if (length === 0) return [];
+      if (length === 0) continue;
       const perMinute = this.#throughput.count(total, length, store.clock.date().getTime());
-      return [op.put(`${keys.totals}${total}/${length}`, ''), ...perMinute];
-    });
+      writes.push(op.put(`${keys.totals}${total}/${length}`, ''), ...perMinute);
+    }
+    return writes;
   }
 
   /** Resolves with whether the request has committed, given the response to its first copy. */
@@ -295,10 +300,13 @@ export class Endings {
 
   /** Resolves once no unanswered copy can commit any more, with whether one has. */
   async #revoke(request: EndingRequest): Promise<boolean> {
-    const { revoke } = request;
+    const { store, lease } = this.#context;
+    const { isNotRevoked, receipt } = request;
+    const success = [op.put(receipt.key, '', { lease })];
+    const revoke = op.txn({ compares: [isNotRevoked], success, failure: receipt.reads });
     request.isInDoubt = true;
     try {
-      const result = await this.#repeatUntilAnswered(request, revoke, this.#context.store.commit(revoke));
+      const result = await this.#repeatUntilAnswered(request, revoke, store.commit(revoke));
       return !result.succeeded && this.#hasReceipt(request, result);
     } catch (error) {
       throw unknownOutcome(error);
@@ -342,9 +350,13 @@ export class Endings {
 
 /** Returns the operations that end the attempts, beside the transaction's `own` receipt and totals. */
 function successOf(endings: readonly Ending[], own: readonly Operation[]): readonly Operation[] {
-  const operations = endings.flatMap((ending) => ending.operations);
+  const operations: Operation[] = [];
+  const writes = [...own];
+  for (const ending of endings) {
+    for (const operation of ending.operations) operations.push(operation);
+    writes.push(...ending.writes);
+  }
   if (operations.length > 0 && endings.length > 1) return [...endings.map(sharedPart), op.txn({ success: own })];
-  const writes = [...own, ...endings.flatMap((ending) => ending.writes)];
   // With two nested lists, the store's limit on operations leaves the most for the handler.
   return operations.length === 0 ? inChunks(writes) : [op.txn({ success: operations }), op.txn({ success: writes })];
 }
