@@ -1,6 +1,7 @@
 /** The read-ahead of a queue's only worker. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { KeyValue } from '../../../../../../exports/coterie.ts';
 import { simulate } from '../../../../../../exports/testing.ts';
 
 const URGENT_JOBS = 5;
@@ -24,3 +25,65 @@ for (const [what, end] of Object.entries(HANDLERS)) {
       assert.ok(count <= 2 * URGENT_JOBS, `${count} ordinary jobs started first`);
     }));
 }
+
+const BACKLOG = 200;
+const numbers = Array.from({ length: BACKLOG }, (_, number) => number);
+
+/** Works through a backlog, too slowly to use a read twice. Resolves with the values in the order of their starts. */
+async function workBacklog(store, queue, onJob = () => {}) {
+  await queue.addMany(numbers.map((value) => ({ value, id: `job-${value}` })));
+  const started = [];
+  const ended = Promise.withResolvers();
+  const handler = async ({ value }) => {
+    started.push(value);
+    await Promise.all([onJob(value), store.clock.wait(150)]);
+    if (value === BACKLOG - 1) ended.resolve();
+  };
+  await using _worker = queue.work(handler, { concurrency: 10 });
+  await ended.promise;
+  return started;
+}
+
+function waitingKeysIn({ results = [], kvs = [] }) {
+  return [...kvs.filter(({ keyText }) => keyText.includes('/waiting/')), ...results.flatMap(waitingKeysIn)];
+}
+
+for (const [what, options] of Object.entries({ without: {}, with: { deadLetter: 'dead' } })) {
+  test(`the jobs of a backlog ${what} dead letters are read about once`, (t) =>
+    simulate({ seed: 1, members: 1, faults: [] }, async ({ store }) => {
+      const { mock } = t.mock.method(store, 'commit');
+      assert.deepEqual(await workBacklog(store, store.queue('q', options)), numbers);
+      const { length } = (await Promise.all(mock.calls.map(({ result }) => result))).flatMap(waitingKeysIn);
+      assert.ok(length >= BACKLOG && length <= 1.25 * BACKLOG, `${length} keys were read`);
+    }));
+}
+
+test('no claim is lost if the store executes the read after the claim beside it', (t) =>
+  simulate({ seed: 1, members: 1, faults: [] }, async ({ store }) => {
+    const commit = store.commit.bind(store);
+    let last = Promise.resolve();
+    const { mock } = t.mock.method(store, 'commit', (txn) => {
+      last = last.then(() => commit(txn));
+      return last;
+    });
+    assert.deepEqual(await workBacklog(store, store.queue('q')), numbers);
+    const responses = await Promise.all(mock.calls.map(({ result }) => result));
+    assert.equal(responses.filter(({ results }) => results.at(-1)?.succeeded === false).length, 0);
+  }));
+
+test('a job that appears among those that were read ahead keeps its place, and a cancelled one does not start', () =>
+  simulate({ seed: 1, members: 1, faults: [] }, async ({ store }) => {
+    const queue = store.queue('q');
+    let late: KeyValue;
+    const started = await workBacklog(store, queue, async (value) => {
+      if (value === 0) {
+        const waiting = await Array.fromAsync(store.range({ prefix: 'queue/q/waiting/' }));
+        late = waiting.find(({ keyText }) => keyText.endsWith('/job-95'));
+        await store.delete(late.key);
+      }
+      // This is what the commit of a slow producer looks like.
+      if (value === 60) await store.put(late.key, late.value);
+      if (value === 120) await queue.cancel('job-150');
+    });
+    assert.deepEqual(started, numbers.toSpliced(150, 1));
+  }));

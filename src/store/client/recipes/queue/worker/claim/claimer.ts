@@ -24,6 +24,7 @@ import type { KeyValue } from '../../../../kv/key-value.ts';
 import { keysRead, type OperationResult, type TxnResult } from '../../../../kv/results.ts';
 import { isTooLarge } from '../../../../kv/transact/commit-if.ts';
 import { LIMITS } from '../../limits.ts';
+import type { StateKey } from '../../records/job-keys.ts';
 import type { EndingBatch } from '../attempt/job-endings.ts';
 import type { Registration } from '../registration.ts';
 import type { SessionContext } from '../session-context.ts';
@@ -43,6 +44,7 @@ import {
   type Share,
   toHead,
 } from './queue-head.ts';
+import { readAhead } from './read-ahead.ts';
 
 /** Due jobs must be in the queue for their priority to count, but claims wait for at most this many pages of them. */
 const DUE_PAGES_MAX = 10;
@@ -52,7 +54,7 @@ const BUSY_CLAIMS = 4;
 const BACKLOG_KEYS = 16;
 /** The time that a worker has to report an outage, in TTLs after the end of its lease. */
 const GRACE_TTLS = 2;
-/** A hint is read for at most this many jobs, unless the claim beside it is larger. */
+/** The largest burst of freed slots that a hint allows for. A queue's only worker reads this many jobs further. */
 const HINT_JOBS = 32;
 const HINT_REUSE_MS = 100;
 
@@ -103,7 +105,7 @@ export class Claimer {
 
     const sentAtMs = store.clock.now();
     const committing = this.#commit(batch, claim);
-    const reading = this.#nextHint(head, batch?.ids.length ?? 0, claim?.jobs.length ?? 0);
+    const reading = this.#nextHint(head, batch?.ids.length ?? 0, claim?.jobs ?? []);
     const result = await committing;
     if (result === null) return true;
 
@@ -151,7 +153,7 @@ export class Claimer {
     turns.take();
     const { results, revision } = await store.commit({ success: permits ? [...reads, permits.query] : reads });
     permits?.observe(keysRead(results.at(-1)));
-    return toHead(store.clock, keys, options, results.slice(0, reads.length), revision);
+    return toHead(store.clock, keys, options, results.slice(0, reads.length).map(keysRead), revision);
   }
 
   #headOptions(count: number, share: Share | null): HeadOptions {
@@ -270,7 +272,11 @@ export class Claimer {
   }
 
   /** Resolves with null after an error, or if a hint is of no use: a cron's next run is far off, and permits change. */
-  async #nextHint(head: QueueHead | null, endingCount: number, claimedCount: number): Promise<QueueHead | null> {
+  async #nextHint(
+    head: QueueHead | null,
+    endingCount: number,
+    claimed: readonly StateKey[],
+  ): Promise<QueueHead | null> {
     const { store, keys, limiter, concurrency, peers } = this.#session;
     if (!keys.isQueue || limiter !== null) return null;
     // The next claim is probably as large as this one could be. Slots that are freed outside the loop come in bursts.
@@ -278,12 +284,12 @@ export class Claimer {
     const count = Math.max(burst, this.#freeSlots(endingCount));
     // Without other workers, one read serves several small claims. But it would not show the groups that these free.
     const mayReuse = peers.count === 1 && !this.#hasClaimedFromGroup;
-    if (mayReuse && head !== null && this.#servesAgain(head, claimedCount + count)) return head;
+    if (mayReuse && head !== null && this.#servesAgain(head, claimed.length + count)) return head;
 
-    const { share, limit } = this.#headOptions(mayReuse ? Math.max(count, HINT_JOBS) : count, this.#contention.share);
-    const options = { share, limit: limit + claimedCount };
-    const response = await store.commit({ success: headReads(keys, options) }).catch(() => null);
-    return response && toHead(store.clock, keys, options, response.results, response.revision);
+    const { share, limit } = this.#headOptions(mayReuse ? count + HINT_JOBS : count, this.#contention.share);
+    // Only a claim finds out that a job is gone, so a first job that was passed over must be read again.
+    const mayContinue = mayReuse && claimed[0]?.key === head?.waiting[0]?.key;
+    return readAhead(store, keys, { share, limit: limit + claimed.length }, mayContinue ? head : null);
   }
 
   /** A head that is used again does not show the jobs that are added to groups, so it must be recent. */

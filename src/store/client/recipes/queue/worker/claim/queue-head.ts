@@ -1,10 +1,10 @@
 /** Reads the head of a queue: all that a worker must know for a claim. */
-import type { Operation } from '../../../../../api/kv_pb.ts';
+import type { RangeRequest } from '../../../../../api/kv_pb.ts';
 import { toKey, toText } from '../../../../kv/bytes.ts';
 import type { Clock } from '../../../../kv/clock.ts';
 import type { KeyValue } from '../../../../kv/key-value.ts';
 import { op } from '../../../../kv/operations.ts';
-import { keysRead, type OperationResult, type TxnResult } from '../../../../kv/results.ts';
+import type { TxnResult } from '../../../../kv/results.ts';
 import { firstKeys } from '../../batches.ts';
 import { LIMITS } from '../../limits.ts';
 import type { JobKeys, StateKey } from '../../records/job-keys.ts';
@@ -22,6 +22,8 @@ export interface QueueHead {
   readonly isPaused: boolean;
   /** The first waiting jobs, in order. The store may have left out those of other workers' shares. */
   readonly waiting: readonly KeyValue[];
+  /** Whether `waiting` starts with the jobs of an earlier head, which may be gone at `revision`. */
+  readonly isContinued: boolean;
   /** The share for which `waiting` was read, or null. */
   readonly share: Share | null;
   /** After a read for a share, the first waiting jobs of any share. */
@@ -50,7 +52,7 @@ export interface HeadOptions {
   readonly share: Share | null;
 }
 
-export function headReads(keys: JobKeys, { limit, share }: HeadOptions): Operation[] {
+export function headReads(keys: JobKeys, { limit, share }: HeadOptions): RangeRequest[] {
   const { isQueue } = keys;
   return [
     op.get(keys.paused),
@@ -61,17 +63,17 @@ export function headReads(keys: JobKeys, { limit, share }: HeadOptions): Operati
   ];
 }
 
-/** @param results  of `headReads` */
+/** @param found  the keys that each of `headReads` has returned */
 export function toHead(
   clock: Clock,
   keys: JobKeys,
   { limit, share }: HeadOptions,
-  results: readonly OperationResult[],
+  found: readonly (readonly KeyValue[])[],
   revision: number,
 ): QueueHead {
   const { isQueue } = keys;
   const [paused = [], requestsOrWorkers = [], delayed = [], newerDelayed = [], waiting = [], newer = [], ...first] =
-    results.map(keysRead);
+    found;
   const position = ({ keyText }: KeyValue): string => keys.parse(keyText).ownerOrTime;
   const both =
     newer.length === 0 ? waiting : [...waiting, ...newer].sort((a, b) => (position(a) < position(b) ? -1 : 1));
@@ -81,6 +83,7 @@ export function toHead(
     revision,
     isPaused: paused.length > 0,
     waiting: [...due, ...both.slice(0, limit)],
+    isContinued: false,
     share,
     first: first.flat(),
     startAtMs: clock.now() + Math.max(0, ...due.map((kv) => dueMs(keys, kv) - nowMs)),
@@ -96,8 +99,11 @@ export function toHead(
  * after the read, because some of its jobs may still be waiting, and no job must overtake those.
  */
 export function afterClaim(head: QueueHead, jobs: readonly StateKey[], result: TxnResult): QueueHead | null {
-  if (head.revision >= result.revision) return head;
+  if (head.revision >= result.revision && !head.isContinued) return head;
   if (!result.succeeded) return null;
+  // A head that is used again or continued has the very keys of the claim, and usually starts with them.
+  if (jobs.every(({ key }, at) => key === head.waiting[at]?.key))
+    return { ...head, waiting: head.waiting.slice(jobs.length) };
   const claimed = new Set(jobs.map(({ key }) => toText(toKey(key))));
   return { ...head, waiting: head.waiting.filter(({ keyText }) => !claimed.has(keyText)) };
 }
