@@ -109,3 +109,27 @@ test('the outcomes of many jobs have several leases', () =>
     const outcomes = await Array.fromAsync(store.range({ prefix: 'queue/q/completed/' }));
     for (const { length } of Map.groupBy(outcomes, ({ lease }) => lease).values()) assert.ok(length < 1_100);
   }));
+
+test('a write with many distinct TTLs asks about each lease once, and about all at the same time', (t) =>
+  calm(async ({ store }) => {
+    const secondsLeft = store.secondsLeft.bind(store);
+    const queries = [];
+    t.mock.method(store, 'secondsLeft', (id) => {
+      queries.push({ id, atMs: store.clock.now() });
+      return secondsLeft(id);
+    });
+    const write = () =>
+      store.transact((tx) => {
+        for (let n = 0; n < 100; n += 1) tx.put(`k/${n}`, '', { ttlMs: HOUR_MS + n * 10_000 });
+      });
+    const roundTrips = () => new Set(queries.map(({ atMs }) => atMs)).size;
+    await write();
+    const leases = new Set(await Array.fromAsync(store.range({ prefix: 'k/' }), ({ lease }) => lease));
+    assert.ok(leases.size > 1);
+    assert.deepEqual([queries.length, roundTrips()], [leases.size, 1]);
+
+    // A refused write first has to find the lease that is gone.
+    await store.queryLeases({ type: 'leaseRevoke', id: queries.splice(0)[0].id });
+    await write();
+    assert.deepEqual([roundTrips(), await store.count({ prefix: 'k/' })], [2, 100]);
+  }));

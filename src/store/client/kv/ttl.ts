@@ -158,11 +158,11 @@ export class SharedLeases {
           if (await untilAborted(this.#dropUnusable(assignment, error), signal)) continue;
         } else if (!(error instanceof UnavailableError)) {
           // The write may have been applied. The caller gets its error whether or not the renewal succeeds.
-          this.#renewIfShort(assignment, ttls).catch(() => {});
+          this.#confirmTtls(assignment, ttls).catch(() => {});
         }
         throw error;
       }
-      await untilAborted(this.#renewIfShort(assignment, addTtls(new Map(), request, response)), signal);
+      await untilAborted(this.#confirmTtls(assignment, addTtls(new Map(), request, response)), signal);
       return response;
     }
     const message = `not executed, the lease for ttlMs ended before the write ${ATTEMPTS_MAX} times: retry`;
@@ -235,17 +235,31 @@ export class SharedLeases {
     return (Math.max(monotonicAgeMs, wallAgeMs) + ttlMs) * DRIFT_FACTOR <= leaseMs;
   }
 
-  async #renewIfShort(assignment: Assignment, written: PutsByTtl): Promise<void> {
+  /** Checks the leases concurrently, so that any number of TTLs takes one round trip. */
+  async #confirmTtls(assignment: Assignment, written: PutsByTtl): Promise<void> {
+    const unconfirmed = new Map<SharedLease, { readonly id: bigint; readonly ttlsMs: number[] }>();
     for (const [ttlMs, { lease, id }] of assignment) {
       const puts = written.get(ttlMs);
       if (puts === undefined) continue;
       lease.hasKeys = true;
       if (puts.every((put) => put.trustsClocks) && this.#covers(lease, ttlMs + ROUNDING_MS)) continue;
-      const wasInTime = this.#covers(lease, ttlMs);
-      const seconds = await this.#secondsLeft(lease, id);
-      if (seconds === null ? wasInTime : seconds * 1_000 >= ttlMs * STORE_DRIFT_FACTOR) continue;
-      this.#drop(lease);
-      if (await this.#calls.renew(id).catch(() => false)) continue;
+      const group = unconfirmed.get(lease) ?? { id, ttlsMs: [] };
+      group.ttlsMs.push(ttlMs);
+      unconfirmed.set(lease, group);
+    }
+    await Promise.all(Array.from(unconfirmed, ([lease, { id, ttlsMs }]) => this.#renewIfShort(lease, id, ttlsMs)));
+  }
+
+  async #renewIfShort(lease: SharedLease, id: bigint, ttlsMs: readonly number[]): Promise<void> {
+    const ttls = ttlsMs.map((ttlMs) => ({ ttlMs, wasInTime: this.#covers(lease, ttlMs) }));
+    const seconds = await this.#secondsLeft(lease, id);
+    const uncovered = ttls.filter(({ ttlMs, wasInTime }) =>
+      seconds === null ? !wasInTime : seconds * 1_000 < ttlMs * STORE_DRIFT_FACTOR,
+    );
+    if (uncovered.length === 0) return;
+    this.#drop(lease);
+    if (await this.#calls.renew(id).catch(() => false)) return;
+    for (const { ttlMs, wasInTime } of uncovered) {
       if (wasInTime && !this.#covers(lease, ttlMs)) continue; // only the query was slow
       const message = `the write was so slow that its key may expire before its ttlMs of ${ttlMs}`;
       throw asOutageOf(this.#calls.store, new UnknownOutcomeError(message));
@@ -266,16 +280,16 @@ export class SharedLeases {
 
   /** Forgets the leases that may have caused a refusal. Returns whether there were any, so that a retry can succeed. */
   async #dropUnusable(assignment: Assignment, { code }: RefusedError): Promise<boolean> {
-    let hasDropped = false;
-    for (const { lease, id } of assignment.values()) {
+    const ids = new Map(Array.from(assignment.values(), ({ lease, id }) => [lease, id]));
+    const dropIfUnusable = async ([lease, id]: [SharedLease, bigint]): Promise<boolean> => {
       const isGone = code === 'leaseNotFound' && (await this.#calls.secondsLeft(id)) <= 0;
       // The user may have lost access to an earlier key on the lease.
       const isForbidden = code === 'permissionDenied' && lease.hasKeys;
-      if (!isGone && !isForbidden) continue;
+      if (!isGone && !isForbidden) return false;
       this.#drop(lease);
-      hasDropped = true;
-    }
-    return hasDropped;
+      return true;
+    };
+    return (await Promise.all(Array.from(ids, dropIfUnusable))).includes(true);
   }
 
   #drop(lease: SharedLease): void {

@@ -24,8 +24,6 @@ import { EntryLineError, isSameJson, type ParsedEntryLine, toLineText } from './
 import { reservedFor } from './reserved-keys.ts';
 import { SeenKeys } from './seen-keys.ts';
 
-/** A TTL is rounded up by at most this share. Each distinct TTL in a transaction costs a request. */
-const TTL_STEP_SHARE = 1 / 32;
 const TOO_LARGE = 'the entry and its index rows must fit one transaction, which normally has at most 1.5 MiB';
 
 /** A line, or a document that starts on that line. */
@@ -252,13 +250,8 @@ async function writerFor(store: KeyValueStore, prefix: string, options: ImportOp
 }
 
 function toPut({ text, json, expiresAtMs }: ParsedEntryLine, nowMs: number): EntryPut {
-  const ttlMs = expiresAtMs === null ? undefined : ttlOrForever(roundedUp(Math.max(1, expiresAtMs - nowMs)));
+  const ttlMs = expiresAtMs === null ? undefined : ttlOrForever(Math.max(1, expiresAtMs - nowMs));
   return { text, json, output: json, expiry: { ttlMs } };
-}
-
-function roundedUp(ttlMs: number): number {
-  const stepMs = 2 ** Math.floor(Math.log2(ttlMs)) * TTL_STEP_SHARE;
-  return Math.ceil(ttlMs / stepMs) * stepMs;
 }
 
 function hasValue(stored: KeyValue, text: string): boolean {
