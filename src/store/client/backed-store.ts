@@ -10,8 +10,11 @@ import { CALL_OPTIONS, type CallOptions } from './kv/options/call-options.ts';
 import { warnOfUnknownOptions } from './kv/options/unknown-options.ts';
 import { describePrefix, prefixOf, setScope } from './kv/scope.ts';
 import { backgroundIterator, traced } from './kv/traces.ts';
+import { asWrite } from './kv/transact/outside-writes.ts';
 import { warnOnce } from './kv/warnings.ts';
-import { nestedPrefix, OpenNamespaces } from './namespaces.ts';
+import { type ClearOptions, clearNamespace } from './namespaces/clear.ts';
+import { nestedPrefix, OpenNamespaces } from './namespaces/open-namespaces.ts';
+import { OverlapWarnings } from './namespaces/overlaps.ts';
 import { type Collection, StoredCollection } from './recipes/collection/collection.ts';
 import type { AnyIndexDefinition, CollectionOptions } from './recipes/collection/indexes/types.ts';
 import { type CronOptions, cron, type Run } from './recipes/cron/cron.ts';
@@ -43,6 +46,7 @@ interface Shared {
   /** The root's backend, which adds no prefix. */
   readonly backend: Backend;
   readonly namespaces: OpenNamespaces<BackedStore>;
+  readonly overlaps: OverlapWarnings;
 }
 
 /** Implements `Store` by adding namespaces and the recipes to the key-value client. */
@@ -53,7 +57,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   /** @param shared  only for a namespace */
   constructor(backend: Backend, shared?: Shared) {
     super(backend);
-    this.#shared = shared ?? { root: this, backend, namespaces: new OpenNamespaces() };
+    this.#shared = shared ?? { root: this, backend, namespaces: new OpenNamespaces(), overlaps: new OverlapWarnings() };
   }
 
   /** The whole prefix of a namespace, or no bytes for a store. It is not part of `Store`. */
@@ -63,7 +67,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
 
   namespace(prefix: Bytes): BackedStore {
     const whole = nestedPrefix(this.prefix, prefix);
-    const { namespaces } = this.#shared;
+    const { namespaces, overlaps } = this.#shared;
     if (this.isClosed) {
       // As with a queue or a collection of a closed store, it is the calls that fail.
       const closed = new BackedNamespace(this.#shared, whole);
@@ -74,6 +78,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     if (open !== undefined) return open;
     const created = new BackedNamespace(this.#shared, whole);
     namespaces.add(whole, created);
+    overlaps.onOpened(whole);
     return created;
   }
 
@@ -88,6 +93,14 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     return this.#shared.root;
   }
 
+  async clear(options: ClearOptions = {}): Promise<number> {
+    if (this === this.root)
+      throw new InvalidArgumentError(
+        'clear() empties only a namespace, not the whole store: call it on the result of namespace(prefix)',
+      );
+    return await asWrite(this, 'namespace.clear()', () => clearNamespace(this, options));
+  }
+
   override close(): Promise<void> {
     // A second call must not close the views that have replaced these.
     if (!this.isClosed) for (const view of this.#shared.namespaces.within(this.prefix)) view.#closeAlone();
@@ -96,7 +109,8 @@ export class BackedStore extends BackedKeyValueStore implements Store {
 
   /** A namespace stops its work at once, and has no connection to wait for. */
   #closeAlone(): void {
-    this.#shared.namespaces.delete(this.prefix, this);
+    const { namespaces, overlaps } = this.#shared;
+    if (namespaces.delete(this.prefix, this)) overlaps.onClosed(this.prefix);
     void super.close();
   }
 
@@ -149,10 +163,12 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   }
 
   queue<T, Result = unknown>(name: string, options: QueueOptions = {}): Queue<T, Result> {
+    this.#checkOverlaps('queue/');
     return new StoredQueue<T, Result>(this, name, options);
   }
 
   cron(name: string, pattern: string, work: (run: Run) => unknown, options: CronOptions = {}): Promise<Worker> {
+    this.#checkOverlaps('cron/');
     return cron(this, name, pattern, work, options);
   }
 
@@ -173,10 +189,12 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   }
 
   rateLimiter(name: string, options: RateLimit): RateLimiter {
+    this.#checkOverlaps('limiter/');
     return this.#rateLimiters.named(name, options);
   }
 
   topic<T>(name: string, options: TopicOptions = {}): Topic<T> {
+    this.#checkOverlaps('topic/');
     return new StoredTopic(this, name, options);
   }
 
@@ -189,7 +207,14 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     schema: StandardSchema<Input, Output>,
     options?: CollectionOptions<Indexes>,
   ): Collection<Input, Output, Indexes> {
-    return new StoredCollection(this, prefix, schema, options);
+    const collection = new StoredCollection(this, prefix, schema, options);
+    this.#checkOverlaps(prefix);
+    if (options?.indexes !== undefined) this.#checkOverlaps('_coterie/');
+    return collection;
+  }
+
+  #checkOverlaps(usedPrefix: string): void {
+    this.#shared.overlaps.onUsed(this.prefix, usedPrefix);
   }
 }
 
@@ -197,7 +222,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
 class BackedNamespace extends BackedStore {
   constructor(shared: Shared, prefix: Uint8Array) {
     super(new PrefixedBackend(shared.backend, prefix), shared);
-    setScope(this, { root: shared.root, prefix });
+    setScope(this, { root: shared.root, prefix, isClosed: () => this.isClosed });
   }
 
   override async compact(): Promise<never> {

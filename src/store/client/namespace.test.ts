@@ -139,10 +139,9 @@ test('a transaction refuses the handles of another namespace, and writes nothing
     await using lock = await owner.lock('l');
     const adds = owner.queue('q').adds(1);
     const { revision } = await store.status();
+    const foreignRecipes = user === store ? [] : [owner.queue('q'), owner.topic('t'), owner.collection('c/', anyValue)];
     for (const call of [
-      () => user.transact((tx) => owner.queue('q').in(tx)),
-      () => user.transact((tx) => owner.topic('t').in(tx)),
-      () => user.transact((tx) => owner.collection('c/', anyValue).in(tx)),
+      ...foreignRecipes.map((recipe) => () => user.transact((tx) => recipe.in(tx))),
       () => user.transact(() => assert.fail('the function ran'), { if: lock.holds }),
       () => user.txn().if(lock.holds).then(op.put('k', '')).commit(),
       () => user.commit({ failure: [op.txn({ compares: [lock.holds] })] }),
@@ -185,12 +184,14 @@ test('a condition is valid in every view with its prefix, and a lease in every n
     assert.equal(await store.get('b/k'), null);
   }));
 
-test('a recipe of a closed view takes no part in the transactions of its successor', async () => {
+test('a recipe of a closed view takes no part in the transactions of its successor or of the store', async () => {
   await using store = await open(':memory:');
   const queue = store.namespace('a/').queue('q');
   await store.namespace('a/').close();
   const call = store.namespace('a/').transact((tx) => queue.in(tx));
   await assert.rejects(call, { code: 'invalidArgument', message: /one of which is closed/ });
+  const outer = store.transact((tx) => queue.in(tx));
+  await assert.rejects(outer, { code: 'closed', message: /closed view of namespace "a\/"/ });
 });
 
 test('a write through any view of the store is a write outside the transaction', async (t) => {
@@ -239,4 +240,23 @@ test("a worker's warning names its namespace", async (t) => {
   await using _worker = queue.work(() => Promise.reject(new Error('no')));
   await assert.rejects(queue.result(await queue.add(1, { id: 'one' })), { code: 'jobFailed' });
   assert.match(warnings[0].message, /^job "one" of queue "q" in namespace "a\/" failed/);
+});
+
+test('errors about indexes name their namespace', async () => {
+  await using store = await open(':memory:');
+  const view = store.namespace('t/').namespace('a/');
+  const declare = (field) => view.collection('c/', anyValue, { indexes: { n: { fields: [field], unique: true } } });
+  const rejects = (code, call) => assert.rejects(async () => call(), { code, message: / in namespace "t\/a\/"/ });
+  const entries = declare('n');
+  for (const key of ['c/1', 'c/2']) await view.put(key, '{"n":1}');
+  await rejects('indexNotReady', () => entries.index('n').get(1));
+  await rejects('indexBuildFailed', () => entries.index('n').build());
+  await rejects('uniqueViolation', () => entries.put('3', { n: 1 }));
+  await rejects('invalidValue', () => entries.put('3', { n: {} }));
+  await rejects('invalidArgument', () => entries.index('other'));
+  await rejects('indexMismatch', () => declare('m').put('3', {}));
+  await entries.dropIndex('n');
+  await rejects('indexDropped', () => entries.index('n').get(1));
+  await view.put('_coterie/index/c%2F/definitions', 'overwritten');
+  await rejects('indexMismatch', () => entries.put('3', {}));
 });

@@ -7,6 +7,7 @@ import { keysSuite } from './kv/keys.suite.ts';
 import { additionSuite } from './kv/transact/addition.suite.ts';
 import { largeTransactionsSuite } from './kv/transact/large-transactions.suite.ts';
 import { watchCursorsSuite } from './kv/watch-cursors.suite.ts';
+import { tenantsSuite } from './namespaces/tenants.suite.ts';
 
 /** Gives an empty store of its own, and takes it down again. */
 export interface StoreFixture {
@@ -33,6 +34,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
     watchCursorsSuite(() => store);
     additionSuite(() => store);
     largeTransactionsSuite(() => store);
+    tenantsSuite(() => store);
 
     function assertRevision(revision: number, dense: number): void {
       assert.equal(fixture.hasGaps ? Math.min(revision, dense) : revision, dense);

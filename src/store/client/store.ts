@@ -238,7 +238,8 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * prefix in the store, also those of its indexes, queues and locks. So one permission covers a namespace, and one
    * shard can hold it.
    *
-   * The call makes no request. It returns the same view for the same prefix, until that view is closed.
+   * The call makes no request. It returns the same view for the same prefix, until that view is closed. A transaction
+   * can use the collections, queues and topics of the namespaces inside its own.
    *
    * @example
    * ```ts
@@ -249,6 +250,28 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * ```
    */
   namespace(prefix: Bytes): Namespace;
+
+  /**
+   * Deletes every key of a namespace, also those of its indexes, queues, locks and inner namespaces, and resolves with
+   * their number. It works in small batches, so that other writes go on, and revokes no lease.
+   *
+   * The call is not atomic, and can miss keys that are written meanwhile. Stop the namespace's writers first, and call it
+   * again after an interruption.
+   * @throws InvalidArgumentError if it is called on the store itself
+   *
+   * @example
+   * ```ts
+   * const trial = store.namespace('tenants/trial/');
+   * await trial.put('plan', 'free');
+   * console.log(await trial.clear()); // 1
+   * ```
+   */
+  clear(
+    options?: CallOptions & {
+      /** Called, and awaited, after each batch, with the number of keys deleted so far. */
+      readonly onProgress?: ((progress: { readonly deleted: number }) => unknown) | undefined;
+    },
+  ): Promise<number>;
 
   /**
    * Discards history older than `revision`. Reads and watches at earlier revisions then fail with `compacted`. Current

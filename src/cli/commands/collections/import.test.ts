@@ -143,3 +143,11 @@ test('a file of another format is a usage error, and nothing is imported', async
   assert.match((await cli('collection import a/ one two')).stderr, /takes PREFIX and FILE: unexpected 'two'/);
   assert.equal(await store.count({ prefix: '' }), 0);
 });
+
+test('--entries-per-second makes the batches smaller, and must be positive', async () => {
+  const input = () => stdin(Buffer.from('{"key":"a","value":1}\n{"key":"b","value":2}\n'));
+  assert.equal((await cli('collection import paced/ --entries-per-second 0', input())).code, 2);
+  await cli('collection import paced/ --entries-per-second 50', input());
+  const [a, b] = await store.getMany(['paced/a', 'paced/b']);
+  assert.ok(a.modRevision < b.modRevision);
+});

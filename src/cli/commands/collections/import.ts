@@ -26,6 +26,7 @@ import type { Terminal } from '../../terminal.ts';
 import { type ImportFormat, parseImportFormat } from './import-formats.ts';
 
 const CHUNK_BYTES = 256 * 1024;
+const ENTRIES_PER_SECOND_MAX = 1_000_000;
 /** A file that starts with this many malformed lines has another format. */
 const MALFORMED_START_MAX = 10;
 
@@ -41,6 +42,7 @@ interface ImportRequest {
   readonly prefix: string;
   readonly input: Input;
   readonly format: ImportFormat;
+  readonly entriesPerSecond: number | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -53,6 +55,10 @@ export const importCommand: Command = {
     'key-field': { value: 'FIELD', help: 'Read plain documents, whose key is in this field, such as _id' },
     overwrite: { help: 'Replace entries that exist with another value, and their TTLs' },
     'assume-unindexed': { help: 'Import even if the user may not read whether the collection has indexes' },
+    'entries-per-second': {
+      value: 'N',
+      help: 'Limit the rate, so that other requests stay quick (default: unlimited)',
+    },
     ...DATA_FLAGS,
   },
   notes: `
@@ -81,6 +87,7 @@ Example:
   async run(given, terminal) {
     const prefix = parseTransferredPrefix(given);
     const format = parseImportFormat(given, terminal);
+    const entriesPerSecond = given.number('entries-per-second', { min: 1, max: ENTRIES_PER_SECOND_MAX });
     const signal = interruptionSignal(given, terminal, 'the import is incomplete');
     const file = parseFile(given);
     const name = `'${file}'`;
@@ -89,7 +96,7 @@ Example:
     await using spooled = (await needsSpooling(given, source)) ? await spool(readChunks(source, signal)) : null;
     const input = spooled === null ? source : await fileInput(spooled, source.name);
     const run = (store: Namespace): Promise<ImportCounts> =>
-      importInto(store, { prefix, input, format, signal }, given, terminal);
+      importInto(store, { prefix, input, format, entriesPerSecond, signal }, given, terminal);
     const counts = await withNamespace(given, terminal, run, { signal });
     await printResult(given, terminal, counts, `${summary(counts, format)}\n`);
     return counts.refused === 0 ? EXIT.ok : EXIT.failed;
@@ -122,7 +129,7 @@ function standardInput(terminal: Terminal): Input {
 
 async function importInto(
   store: Namespace,
-  { prefix, input, format, signal }: ImportRequest,
+  { prefix, input, format, entriesPerSecond, signal }: ImportRequest,
   given: Arguments,
   terminal: Terminal,
 ): Promise<ImportCounts> {
@@ -133,6 +140,7 @@ async function importInto(
   let problemCount = 0;
   const running: EntryImport = await EntryImport.start(store, prefix, {
     signal,
+    entriesPerSecond,
     overwrite: given.has('overwrite'),
     assumeUnindexed: given.has('assume-unindexed'),
     parse: format.parse,

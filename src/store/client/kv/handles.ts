@@ -40,11 +40,11 @@ export function requireOwnOperations(store: object, operations: readonly Operati
 }
 
 function requireOwn(store: object, origin: Origin | undefined): void {
-  if (origin !== undefined) requireSamePrefix(origin.name, origin.prefix, prefixOf(store));
+  if (origin === undefined || compareBytes(origin.prefix, prefixOf(store)) === 0) return;
+  const problem = describeMismatch(origin.name, origin.prefix, prefixOf(store));
+  throw new InvalidArgumentError(`${problem}: it is valid only in its own namespace, so get both from the same one`);
 }
 
-export function requireSamePrefix(name: string, handlePrefix: Uint8Array, transactionPrefix: Uint8Array): void {
-  if (compareBytes(handlePrefix, transactionPrefix) === 0) return;
-  const problem = `${name} belongs to ${describePrefix(handlePrefix)}, but this transaction to ${describePrefix(transactionPrefix)}`;
-  throw new InvalidArgumentError(`${problem}: a transaction stays in one namespace, so get both from the same one`);
+export function describeMismatch(name: string, ownPrefix: Uint8Array, transactionPrefix: Uint8Array): string {
+  return `${name} belongs to ${describePrefix(ownPrefix)}, but this transaction to ${describePrefix(transactionPrefix)}`;
 }

@@ -6,6 +6,7 @@ export interface Scope {
   readonly root: object;
   /** The prefix in the root, with those of the outer namespaces. Empty for the root itself. */
   readonly prefix: Uint8Array;
+  isClosed(): boolean;
 }
 
 const scopes = new WeakMap<object, Scope>();
@@ -23,6 +24,10 @@ export function prefixOf(store: object): Uint8Array {
   return scopes.get(store)?.prefix ?? NO_PREFIX;
 }
 
+export function isClosedNamespace(store: object): boolean {
+  return scopes.get(store)?.isClosed() ?? false;
+}
+
 /** Names a store or a namespace in an error. */
 export function describePrefix(prefix: Uint8Array): string {
   return prefix.length === 0 ? 'the whole store' : `namespace "${toText(prefix)}"`;
@@ -30,6 +35,10 @@ export function describePrefix(prefix: Uint8Array): string {
 
 /** Names a queue, cron or topic in a warning, such as `queue "mail"`. Many namespaces may have one of that name. */
 export function describeRecipe(store: object, kind: 'queue' | 'cron' | 'topic', name: string): string {
-  const prefix = prefixOf(store);
-  return prefix.length === 0 ? `${kind} "${name}"` : `${kind} "${name}" in ${describePrefix(prefix)}`;
+  return inNamespace(`${kind} "${name}"`, toText(prefixOf(store)));
+}
+
+/** Adds a namespace to the name of something in it. The empty prefix adds nothing. */
+export function inNamespace(name: string, prefix: string): string {
+  return prefix === '' ? name : `${name} in namespace "${prefix}"`;
 }

@@ -28,6 +28,7 @@ export type WarningCode =
   | 'defaultNotStored'
   | 'strippedField'
   | 'suspiciousKey'
+  | 'namespaceOverlap'
   | 'indexSkipped'
   | 'indexMissesDefault'
   | 'indexHidesEntries'

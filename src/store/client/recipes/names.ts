@@ -2,6 +2,15 @@ import { namePrefix } from '../../api/queue-keys.ts';
 import { toKey } from '../kv/bytes.ts';
 import type { Clock } from '../kv/clock.ts';
 
+/** The prefixes that a store and each of its namespaces reserve, with what they hold. */
+export const RESERVED_PREFIXES: ReadonlyMap<string, string> = new Map([
+  ['_coterie/', "Coterie's own keys"],
+  ['queue/', 'queues'],
+  ['cron/', 'crons'],
+  ['limiter/', 'rate limiters'],
+  ['topic/', 'topics'],
+]);
+
 /** Validates the name of a cron, rate limiter, queue or topic, and returns its key prefix. */
 export function keyPrefix(kind: 'cron' | 'limiter' | 'queue' | 'topic', name: string): string {
   toKey(name, 'a name');

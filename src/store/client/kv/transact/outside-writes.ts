@@ -17,6 +17,7 @@ const ADVICE = {
   'store.txn(), store.commit() or a recipe that writes':
     'write tx.put(key, value), tx.delete(key) or queue.in(tx).add(value), or move the call out of the function',
   'a nested transact()': 'pass the outer tx to that code, and write tx.put(key, value)',
+  'namespace.clear()': 'call it after the transaction',
   'queue.add()': 'write queue.in(tx).add(value)',
   'queue.addMany()': 'write queue.in(tx).addMany(jobs)',
   'topic.publish()': 'write topic.in(tx).publish(value)',

@@ -4,17 +4,19 @@
  * another write succeeded, so the system as a whole always makes progress. `turns.ts` shares that progress fairly.
  */
 
+import { compareBytes } from '../../../api/byte-string.ts';
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { describe } from '../bytes.ts';
 import { withCallerStack } from '../caller-stack.ts';
-import { ConditionFailedError, InvalidArgumentError, RefusedError, UnavailableError } from '../errors.ts';
-import { requireOwnConditions, requireSamePrefix } from '../handles.ts';
+import { ClosedError, ConditionFailedError, InvalidArgumentError, RefusedError, UnavailableError } from '../errors.ts';
+import { describeMismatch, requireOwnConditions } from '../handles.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
 import type { OptionNames } from '../options/unknown-options.ts';
-import { prefixOf, rootOf } from '../scope.ts';
+import { describePrefix, isClosedNamespace, prefixOf, rootOf } from '../scope.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { commitIf, isTooLarge, WRITES_MAX } from './commit-if.ts';
 import { asBody, asWrite, isCalledByBody, nestingDepth, warnOfOutsideWrite } from './outside-writes.ts';
+import { prefixedTransaction } from './prefixed-transaction.ts';
 import { Attempt, type OpenTransaction } from './transact-attempt.ts';
 import type { Transaction, TransactOptions } from './transaction.ts';
 import { Turn, TurnQueue } from './turns.ts';
@@ -140,26 +142,39 @@ async function requireConflict(
 /**
  * Lets a recipe take part in a transaction. Call it in `in(tx)`.
  * @param recipe  names the recipe in errors, such as `queue "mail"`
- * @throws InvalidArgumentError unless `transaction` is an open transaction of `store`
+ * @throws InvalidArgumentError unless `transaction` is an open transaction of `store`, or of a view around it
  */
 export function joinTransaction(store: KeyValueStore, transaction: Transaction, recipe: string): OpenTransaction {
   if (!(transaction instanceof Attempt)) {
     const expected = 'the tx that store.transact() or job.transact() passes to its function';
     throw new InvalidArgumentError(`in() of ${recipe} takes ${expected}: got ${describe(transaction)}`);
   }
-  if (transaction.store !== store) refuseOtherStore(store, transaction.store, recipe);
-  transaction.checkOpen();
-  return transaction;
+  const isOwn = transaction.store === store;
+  const joined = isOwn ? transaction : prefixedTransaction(transaction, innerPrefix(store, transaction.store, recipe));
+  joined.checkOpen();
+  return joined;
 }
 
-function refuseOtherStore(ofRecipe: object, ofTransaction: object, recipe: string): never {
+/** Returns the prefix of a recipe's view, relative to the transaction's. Throws unless it is an open, inner view. */
+function innerPrefix(ofRecipe: object, ofTransaction: object, recipe: string): Uint8Array {
   if (rootOf(ofRecipe) !== rootOf(ofTransaction)) {
     const remedy = 'create both from the same result of open() or connect()';
     throw new InvalidArgumentError(`${recipe} belongs to another store than this transaction: ${remedy}`);
   }
-  requireSamePrefix(recipe, prefixOf(ofRecipe), prefixOf(ofTransaction));
-  const problem = `${recipe} and this transaction belong to different views of a namespace, one of which is closed`;
-  throw new InvalidArgumentError(`${problem}: create both from the view that is open`);
+  const [inner, outer] = [prefixOf(ofRecipe), prefixOf(ofTransaction)];
+  if (compareBytes(inner.subarray(0, outer.length), outer) !== 0) {
+    const remedy = 'start the transaction on the store, or on a namespace that contains both';
+    throw new InvalidArgumentError(`${describeMismatch(recipe, inner, outer)}: ${remedy}`);
+  }
+  if (inner.length === outer.length) {
+    const problem = `${recipe} and this transaction belong to different views of a namespace, one of which is closed`;
+    throw new InvalidArgumentError(`${problem}: create both from the view that is open`);
+  }
+  if (isClosedNamespace(ofRecipe))
+    throw new ClosedError(
+      `${recipe} belongs to a closed view of ${describePrefix(inner)}: create it from an open view`,
+    );
+  return inner.slice(outer.length);
 }
 
 /** Rejects the transactions that wait for their turn. Call it when the store closes. */

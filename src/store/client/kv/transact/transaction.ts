@@ -18,7 +18,7 @@ export type TransactionRangeOptions = Pick<RangeOptions, 'limit' | 'order' | 'ke
 
 /**
  * The reads and writes of one `Store.transact` or `Job.transact` call. Writes are buffered until the body returns. Queues,
- * collections and topics take part through their `in(tx)`.
+ * collections and topics take part through their `in(tx)`, also those of the namespaces inside the transaction's own.
  */
 export interface Transaction {
   /**

@@ -5,9 +5,9 @@
 
 import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
-import type { CallOptions } from '../../kv/options/call-options.ts';
 import { isTooLarge } from '../../kv/transact/commit-if.ts';
 import { type OpenTransaction, retryOnConflict } from '../../kv/transact/transact.ts';
+import { type PaceOptions, Pacer } from './pacer.ts';
 
 /** The sizes of the entries are unknown until the first batch has read some. */
 const FIRST_ITEMS = 8;
@@ -31,16 +31,19 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
   store: KeyValueStore,
   items: AsyncIterable<Item> | Iterable<Item>,
   body: (transaction: OpenTransaction, batch: readonly Item[]) => Promise<Result>,
-  { signal, firstItems = FIRST_ITEMS }: CallOptions & { readonly firstItems?: number | undefined },
+  { signal, entriesPerSecond, firstItems = FIRST_ITEMS }: PaceOptions & { readonly firstItems?: number | undefined },
 ): AsyncGenerator<Result> {
   const waiting: Item[] = [];
-  let size = firstItems;
+  const pacer = new Pacer(store.clock, { signal, entriesPerSecond });
+  let size = Math.min(firstItems, pacer.batchEntriesMax);
   let growth = 2;
+  let lastCommitted = 0;
   const halve = (): void => {
     size = Math.ceil(Math.min(size, waiting.length) / 2);
     growth = CAUTIOUS_GROWTH;
   };
   const commitFirst = async (): Promise<Result> => {
+    await pacer.afterBatch(lastCommitted);
     for (;;) {
       let runs = 0;
       const run = (transaction: OpenTransaction): Promise<Result> => {
@@ -53,8 +56,9 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
       try {
         const result = await retryOnConflict(store, run, { signal });
         const { length } = waiting.splice(0, size);
+        lastCommitted = length;
         const fitting = Math.floor((TARGET_BYTES * length) / Math.max(1, result.bytes));
-        size = Math.max(1, Math.min(Math.ceil(size * growth), fitting, ITEMS_MAX));
+        size = Math.max(1, Math.min(Math.ceil(size * growth), fitting, ITEMS_MAX, pacer.batchEntriesMax));
         return result;
       } catch (error) {
         if (!(error instanceof RefusedError)) throw error;
@@ -70,4 +74,5 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
     while (waiting.length >= size) yield await commitFirst();
   }
   while (waiting.length > 0) yield await commitFirst();
+  await pacer.afterBatch(lastCommitted);
 }

@@ -9,6 +9,7 @@ import { expectedRead } from '../../kv/conditional-writes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { OptionNames } from '../../kv/options/unknown-options.ts';
 import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
+import { wholeTransaction } from '../../kv/transact/prefixed-transaction.ts';
 import type { OpenTransaction } from '../../kv/transact/transact.ts';
 import type { TransactionRangeOptions } from '../../kv/transact/transaction.ts';
 import { type Entry, type EntryCodec, jsonOrText } from './entry-codec.ts';
@@ -49,7 +50,8 @@ export interface CollectionInTransaction<Input, Output = Input, Indexes = unknow
 }
 
 interface WriteOrder {
-  readonly transaction: OpenTransaction;
+  /** All namespaces of a transaction have one order, or updates that read each other's collections would deadlock. */
+  readonly transaction: object;
   /** Resolves when the latest write has ended, in any way. */
   last: Promise<unknown>;
   /** Number of writes that have not ended. */
@@ -68,7 +70,7 @@ const LIST = keyListCall('collection.in(tx).list', { pageSize: true });
 /** The types lack these methods, but JavaScript can call them. */
 const BULK_REFUSALS = { deleteMany: refuseBulkCall, updateMany: refuseBulkCall };
 
-const orders = new WeakMap<OpenTransaction, WriteOrder>();
+const orders = new WeakMap<object, WriteOrder>();
 /** Calls that the function of an `update` makes have their own order, or they would wait for that `update` forever. */
 const orderInUpdate = new AsyncLocalStorage<WriteOrder>();
 
@@ -163,7 +165,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     };
     return this.#write(prepare(), async () => {
       const kv = await read();
-      const inner: WriteOrder = { transaction, last: Promise.resolve(), pending: 0 };
+      const inner: WriteOrder = { transaction: wholeTransaction(transaction), last: Promise.resolve(), pending: 0 };
       const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, change, repair));
       await inner.last;
       await this.#writer.write(transaction, key, { ...encoded, expiry: { lease, ttlMs } });
@@ -196,7 +198,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
   }
 
   #order(): WriteOrder {
-    const transaction = this.#transaction;
+    const transaction = wholeTransaction(this.#transaction);
     const inner = orderInUpdate.getStore();
     if (inner?.transaction === transaction) return inner;
     const order = orders.get(transaction) ?? { transaction, last: Promise.resolve(), pending: 0 };

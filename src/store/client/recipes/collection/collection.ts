@@ -85,7 +85,7 @@ export interface Collection<Input, Output = Input, Indexes = unknown> extends Bu
 }
 
 const COLLECTION_OPTIONS: OptionNames<CollectionOptions<unknown>> = { indexes: true };
-const BUILD_OPTIONS: OptionNames<IndexBuildOptions> = { onProblem: true, signal: true };
+const BUILD_OPTIONS: OptionNames<IndexBuildOptions> = { onProblem: true, entriesPerSecond: true, signal: true };
 const DELETE_OPTIONS: OptionNames<ConditionOptions> = { if: true, signal: true };
 const PUT_OPTIONS: OptionNames<EntryPutOptions> = { ttlMs: true, lease: true, ifAbsent: true, ...DELETE_OPTIONS };
 const UPDATE_OPTIONS: OptionNames<UpdateOptions> = { lease: true, ttlMs: true, repair: true, signal: true };
@@ -113,7 +113,7 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     this.#sender = readSenderOf(store);
     this.#prefix = prefix;
     this.#codec = new EntryCodec(prefix, schema);
-    this.#definitions = new IndexDefinitions(this.#codec, options?.indexes);
+    this.#definitions = new IndexDefinitions(this.#codec, options?.indexes, store);
     this.#writer =
       options?.indexes === undefined ? plainWriter(prefix) : new IndexedWriter(this.#codec, this.#definitions);
     this.#byKey = new Queries(snapshotsOf(store), this.#codec, keyOrdering(this.#codec));

@@ -46,7 +46,7 @@ export class IndexBuild {
     codec: EntryCodec<unknown, unknown>,
     definitions: IndexDefinitions,
     name: string,
-    { signal, onProblem }: IndexBuildOptions,
+    { signal, onProblem, entriesPerSecond }: IndexBuildOptions,
   ) {
     assert(!definitions.isAdopted, 'a build needs the schema: without it, only checkIndex() may repair an index');
     this.#store = store;
@@ -54,7 +54,7 @@ export class IndexBuild {
     this.#definitions = definitions;
     this.#index = definitions.named(name);
     this.#options = { signal };
-    this.#scan = new IndexScan(store, codec, definitions, this.#index, this.#options);
+    this.#scan = new IndexScan(store, codec, definitions, this.#index, { signal, entriesPerSecond });
     this.#onProblem = onProblem;
   }
 

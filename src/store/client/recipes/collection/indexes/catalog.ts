@@ -10,6 +10,7 @@ import type { RawKeyValue } from '../../../kv/direct-reads.ts';
 import { IndexError, RefusedError } from '../../../kv/errors.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
+import { prefixOf } from '../../../kv/scope.ts';
 import { type Selection, toKeyRange } from '../../../kv/selection.ts';
 import type { StandardSchema } from '../../standard-schema.ts';
 import { type Collection, StoredCollection } from '../collection.ts';
@@ -58,7 +59,9 @@ export async function readCollection(
   prefix: string,
   { signal }: CallOptions = {},
 ): Promise<IndexedCollection> {
-  return described('', prefix, await store.getMany(definitionKeys(prefix), { signal }));
+  const kvs = await store.getMany(definitionKeys(prefix), { signal });
+  // Messages name the view's namespace, but the field is relative to the view.
+  return { ...described(toText(prefixOf(store)), prefix, kvs), namespace: '' };
 }
 
 /**
@@ -178,7 +181,9 @@ function collectionAmong(kvs: readonly RawKeyValue[], namespace: string, prefix:
 
 function described(namespace: string, prefix: string, kvs: readonly (RawKeyValue | null)[]): IndexedCollection {
   try {
-    const indexes = parseDefinitions(kvs).map((definition) => new IndexLayout(prefix, definition));
+    const indexes = parseDefinitions(kvs, namespace).map(
+      (definition) => new IndexLayout(prefix, definition, namespace),
+    );
     return { namespace, prefix, indexes, error: null };
   } catch (error) {
     if (error instanceof IndexError) return { namespace, prefix, indexes: [], error };

@@ -41,7 +41,7 @@ export async function checkIndex(
   { repair, onFault, onProgress, signal }: CheckOptions,
 ): Promise<CheckResult> {
   const codec = new EntryCodec(prefix, ANY_JSON);
-  const definitions = new IndexDefinitions(codec, new AdoptedIndexes(indexes));
+  const definitions = new IndexDefinitions(codec, new AdoptedIndexes(indexes), store);
   const index = definitions.named(name);
   const scan = new IndexScan(store, codec, definitions, index, { signal });
   const state = index.definition.state === 'ready' ? 'ready' : 'building';

@@ -3,19 +3,19 @@ import { INDEXES_PREFIX } from '../../../../api/index-keys.ts';
 import { describe } from '../../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../../kv/errors.ts';
 import { isFields } from '../merge-update.ts';
-import { IndexLayout, type StoredIndex } from './layout.ts';
+import type { StoredIndex } from './layout.ts';
 
 const EXAMPLE = "{ fields: ['email'], unique: true }";
 
-export function parseDeclarations(prefix: string, option: unknown): Map<string, IndexLayout> {
-  if (option === undefined) return new Map();
+export function parseDeclarations(prefix: string, option: unknown): StoredIndex[] {
+  if (option === undefined) return [];
   if (!isFields(option))
     throw new InvalidArgumentError(`indexes must be an object such as { email: ${EXAMPLE} }: got ${describe(option)}`);
   if (!canHaveIndexes(prefix))
     throw new InvalidArgumentError(
       `a collection with indexes must not overlap '${INDEXES_PREFIX}': got the prefix '${prefix}'`,
     );
-  return new Map(Object.entries(option).map(([name, given]) => [name, new IndexLayout(prefix, parse(name, given))]));
+  return Object.entries(option).map(([name, given]) => parse(name, given));
 }
 
 export function canHaveIndexes(prefix: string): boolean {

@@ -10,6 +10,7 @@
 import { describe, toText } from '../../../kv/bytes.ts';
 import type { RawKeyValue } from '../../../kv/direct-reads.ts';
 import { IndexError, InvalidArgumentError } from '../../../kv/errors.ts';
+import { inNamespace, prefixOf } from '../../../kv/scope.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
 import type { Reader } from '../snapshot.ts';
@@ -19,11 +20,10 @@ import { IndexWarnings } from './warnings.ts';
 
 /** As the option `indexes`, declares the indexes that the store has, for a program that does not know the schema. */
 export class AdoptedIndexes {
-  readonly byName: ReadonlyMap<string, IndexLayout>;
+  readonly live: readonly StoredIndex[];
 
   constructor(stored: readonly IndexLayout[]) {
-    const live = stored.filter(({ definition }) => definition.state !== 'dropped');
-    this.byName = new Map(live.map((index) => [index.definition.name, index]));
+    this.live = stored.map(({ definition }) => definition).filter(({ state }) => state !== 'dropped');
   }
 }
 
@@ -38,9 +38,9 @@ class ParsedDefinitions {
   readonly #values: readonly (Buffer | null)[];
   readonly #byDeclared = new Map<IndexLayout, StoredIndex | undefined>();
 
-  constructor(collection: string, kvs: StoredDefinitions) {
-    this.stored = parseDefinitions(kvs);
-    this.live = liveLayouts(collection, this.stored);
+  constructor(collection: string, kvs: StoredDefinitions, namespace: string) {
+    this.stored = parseDefinitions(kvs, namespace);
+    this.live = liveLayouts(collection, this.stored, namespace);
     this.#values = kvs.map((kv) => kv && Buffer.from(kv.value));
   }
 
@@ -63,14 +63,17 @@ export class IndexDefinitions {
   readonly isAdopted: boolean;
   readonly warnings: IndexWarnings;
   readonly #codec: EntryCodec<unknown, unknown>;
+  readonly #namespace: string;
   #latest: ParsedDefinitions | null = null;
 
-  constructor(codec: EntryCodec<unknown, unknown>, option: unknown) {
+  constructor(codec: EntryCodec<unknown, unknown>, option: unknown, store: object) {
+    this.#codec = codec;
+    this.#namespace = toText(prefixOf(store));
     this.keys = definitionKeys(codec.prefix);
     this.isAdopted = option instanceof AdoptedIndexes;
-    this.declared = option instanceof AdoptedIndexes ? option.byName : parseDeclarations(codec.prefix, option);
+    const declared = option instanceof AdoptedIndexes ? option.live : parseDeclarations(codec.prefix, option);
+    this.declared = new Map(declared.map((each) => [each.name, this.#layoutOf(each)]));
     this.warnings = new IndexWarnings(codec.parse, this.isAdopted ? [] : this.declared.values());
-    this.#codec = codec;
     if (this.declared.size > 0 && !this.isAdopted) codec.onRead = (entry, json) => this.warnings.onRead(entry, json);
   }
 
@@ -78,9 +81,8 @@ export class IndexDefinitions {
     const index = this.declared.get(name);
     if (index !== undefined) return index;
     const names = [...this.declared.keys()].join(', ') || 'none';
-    throw new InvalidArgumentError(
-      `the index must be declared in collection('${this.#codec.prefix}', schema, { indexes }), which has ${names}: got ${describe(name)}`,
-    );
+    const call = inNamespace(`collection('${this.#codec.prefix}', schema, { indexes })`, this.#namespace);
+    throw new InvalidArgumentError(`the index must be declared in ${call}, which has ${names}: got ${describe(name)}`);
   }
 
   isDeclared(index: IndexLayout): boolean {
@@ -113,7 +115,7 @@ export class IndexDefinitions {
     const after = all.map((each) => this.warnings.withDefaulted(each));
     transaction.initializes = definitionsKey(this.#codec.prefix, 1);
     this.#save(transaction, kvs, after);
-    return liveLayouts(this.#codec.prefix, after);
+    return liveLayouts(this.#codec.prefix, after, this.#namespace);
   }
 
   async markReady(transaction: OpenTransaction, index: IndexLayout): Promise<void> {
@@ -134,7 +136,7 @@ export class IndexDefinitions {
     const all = declared === undefined || stored.some((each) => each.name === name) ? stored : [...stored, declared];
     const after = all.map((each): StoredIndex => (each.name === name ? { ...each, state: 'dropped' } : each));
     this.#save(transaction, kvs, after);
-    return all.filter((each) => each.name === name).map((each) => new IndexLayout(this.#codec.prefix, each));
+    return all.filter((each) => each.name === name).map((each) => this.#layoutOf(each));
   }
 
   stateOf(index: IndexLayout, kvs: StoredDefinitions): 'unregistered' | 'building' | 'ready' {
@@ -165,8 +167,12 @@ export class IndexDefinitions {
     return true;
   }
 
+  #layoutOf(definition: StoredIndex): IndexLayout {
+    return new IndexLayout(this.#codec.prefix, definition, this.#namespace);
+  }
+
   #parse(kvs: StoredDefinitions): ParsedDefinitions {
-    if (!this.#latest?.isParsedFrom(kvs)) this.#latest = new ParsedDefinitions(this.#codec.prefix, kvs);
+    if (!this.#latest?.isParsedFrom(kvs)) this.#latest = new ParsedDefinitions(this.#codec.prefix, kvs, this.#namespace);
     // A transaction's own write has revision 0, and may never commit.
     if (kvs.every((kv) => kv?.modRevision !== 0)) this.warnings.onDefinitions(this.#latest.stored, revisionOf(kvs));
     return this.#latest;
@@ -174,7 +180,7 @@ export class IndexDefinitions {
 
   /** Writes the keys whose definitions have changed. */
   #save(transaction: OpenTransaction, kvs: StoredDefinitions, after: readonly StoredIndex[]): void {
-    const before = parseDefinitions(kvs);
+    const before = parseDefinitions(kvs, this.#namespace);
     // The new definitions are later than every entry that has been read.
     transaction.afterCommit(() => this.warnings.onDefinitions(after, Number.POSITIVE_INFINITY));
     for (const version of VERSIONS) {
@@ -189,19 +195,20 @@ export function definitionKeys(collection: string): string[] {
   return VERSIONS.map((version) => definitionsKey(collection, version));
 }
 
-export function parseDefinitions(kvs: StoredDefinitions): StoredIndex[] {
+export function parseDefinitions(kvs: StoredDefinitions, namespace: string): StoredIndex[] {
   return VERSIONS.flatMap((expected, at) => {
     const kv = kvs[at] ?? null;
     if (kv === null) return [];
     const { version, indexes } = Object(jsonOrText(kv));
     if (version === expected && Array.isArray(indexes)) return indexes;
-    const problem = `"${toText(kv.key)}" has no index definitions of version ${expected}`;
+    const key = inNamespace(`"${toText(kv.key)}"`, namespace);
+    const problem = `${key} has no index definitions of version ${expected}`;
     throw new IndexError('indexMismatch', '', `${problem}: upgrade Coterie, or restore the key if it was overwritten`);
   });
 }
 
-function liveLayouts(collection: string, stored: readonly StoredIndex[]): IndexLayout[] {
-  return stored.filter(({ state }) => state !== 'dropped').map((each) => new IndexLayout(collection, each));
+function liveLayouts(collection: string, stored: readonly StoredIndex[], namespace: string): IndexLayout[] {
+  return stored.filter(({ state }) => state !== 'dropped').map((each) => new IndexLayout(collection, each, namespace));
 }
 
 function revisionOf(kvs: StoredDefinitions): number {

@@ -15,6 +15,7 @@ import type { CallOptions } from '../../../kv/options/call-options.ts';
 import type { Selection } from '../../../kv/selection.ts';
 import { commitIf, isTooLarge } from '../../../kv/transact/commit-if.ts';
 import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
+import { type PaceOptions, Pacer } from '../pacer.ts';
 import { lastKeyRead, type Reader, snapshotsOf } from '../snapshot.ts';
 import type { IndexDefinitions, StoredDefinitions } from './definitions.ts';
 import { compareEntries, compareRows, type Differences, isUnchanged } from './differences.ts';
@@ -52,19 +53,21 @@ export class IndexScan {
   readonly #definitions: IndexDefinitions;
   readonly #index: IndexLayout;
   readonly #options: CallOptions;
+  readonly #pacer: Pacer;
 
   constructor(
     store: KeyValueStore,
     codec: EntryCodec<unknown, unknown>,
     definitions: IndexDefinitions,
     index: IndexLayout,
-    options: CallOptions,
+    options: PaceOptions,
   ) {
     this.#store = store;
     this.#codec = codec;
     this.#definitions = definitions;
     this.#index = index;
-    this.#options = options;
+    this.#options = { signal: options.signal };
+    this.#pacer = new Pacer(store.clock, options);
   }
 
   /** Finds the stale rows, and those with a wrong lease. */
@@ -116,7 +119,8 @@ export class IndexScan {
     const last = await lastKeyRead(this.#store, { prefix: pass.prefix }, shape);
     if (last === null) return;
     let from = start;
-    let limit = BATCH_KEYS_MAX;
+    const limitMax = Math.min(BATCH_KEYS_MAX, this.#pacer.batchEntriesMax);
+    let limit = limitMax;
     for (;;) {
       const batch = await snapshotsOf(this.#store).run(this.#options, (reader) =>
         this.#read(reader, pass, { from, to: successor(last) }, limit),
@@ -127,7 +131,8 @@ export class IndexScan {
         const { length } = batch.kvs;
         const fitting = Math.ceil((BATCH_BYTES_MAX * length) / Math.max(1, batch.bytes));
         from = batch.next;
-        limit = Math.min(2 * length, fitting, BATCH_KEYS_MAX);
+        limit = Math.min(2 * length, fitting, limitMax);
+        await this.#pacer.afterBatch(length);
       } else if (outcome === 'failed') {
         if (limit === 1) await this.#store.clock.wait(RETRY_MS, this.#options.signal);
         limit = Math.ceil(limit / 2);

@@ -20,6 +20,7 @@ import { INDEXES_PREFIX } from '../../../../api/index-keys.ts';
 import { joinBytes, toBytes } from '../../../kv/bytes.ts';
 import type { RawKeyValue } from '../../../kv/direct-reads.ts';
 import { IndexError, type IndexErrorCode } from '../../../kv/errors.ts';
+import { inNamespace } from '../../../kv/scope.ts';
 import { jsonOrText } from '../entry-codec.ts';
 import { ownField } from '../merge-update.ts';
 import type { Reader } from '../snapshot.ts';
@@ -80,13 +81,14 @@ export class IndexLayout {
   readonly title: string;
   readonly #collection: Uint8Array;
 
-  constructor(collection: string, definition: StoredIndex) {
+  /** @param namespace  the whole prefix of the collection's namespace, which only messages use */
+  constructor(collection: string, definition: StoredIndex, namespace: string) {
     const name = encodeURIComponent(definition.name);
     const version = versionOf(definition);
     this.definition = definition;
     this.rowPrefix = `${metadataPrefix(collection)}v${version}/${name}/`;
     this.progressKey = `${metadataPrefix(collection)}progress${suffixOf(version)}/${name}`;
-    this.title = `the index '${definition.name}' of '${collection}'`;
+    this.title = inNamespace(`the index '${definition.name}' of '${collection}'`, namespace);
     this.#collection = toBytes(collection, 'a prefix');
   }
 

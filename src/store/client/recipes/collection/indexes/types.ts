@@ -151,6 +151,8 @@ export interface CollectionIndex<T, Definition, Input = never>
 export interface IndexBuildOptions extends CallOptions {
   /** Called, and awaited, for each problem. If it corrects or deletes the entry, the problem does not fail the build. */
   readonly onProblem?: (problem: IndexProblem) => unknown;
+  /** Limits the rate, and makes the batches smaller, so that other requests stay quick. Default: unlimited. */
+  readonly entriesPerSecond?: number | undefined;
 }
 
 /** Why the entry `key` cannot be indexed as it is stored. */

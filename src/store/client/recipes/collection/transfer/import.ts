@@ -9,7 +9,6 @@
 import { IndexError, InvalidValueError, RefusedError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
-import type { CallOptions } from '../../../kv/options/call-options.ts';
 import { isTooLarge } from '../../../kv/transact/commit-if.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { ttlOrForever } from '../../../kv/ttl.ts';
@@ -20,6 +19,7 @@ import { type EntryPut, type EntryWriter, plainWriter } from '../entry-writer.ts
 import { ANY_JSON, findCollections, type IndexedCollection, readCollection } from '../indexes/catalog.ts';
 import { AdoptedIndexes, IndexDefinitions } from '../indexes/definitions.ts';
 import { IndexedWriter } from '../indexes/writer.ts';
+import type { PaceOptions } from '../pacer.ts';
 import { EntryLineError, isSameJson, type ParsedEntryLine, toLineText } from './entry-line.ts';
 import { reservedFor } from './reserved-keys.ts';
 import { SeenKeys } from './seen-keys.ts';
@@ -72,7 +72,7 @@ export interface ImportCounts {
   refused: number;
 }
 
-export interface ImportOptions extends CallOptions {
+export interface ImportOptions extends PaceOptions {
   readonly overwrite: boolean;
   /** Goes on without indexes if the user may not read their definitions. Otherwise `start` then rejects. */
   readonly assumeUnindexed: boolean;
@@ -136,7 +136,8 @@ export class EntryImport {
     const waiting = lines.map((line): Item => ({ ...this.#parse(line), element: line.element }));
     const body = (transaction: OpenTransaction, batch: readonly Item[]) => this.#writeBatch(transaction, batch);
     while (waiting.length > 0) {
-      const options = { signal: this.#options.signal, firstItems: this.#batchSize };
+      const { signal, entriesPerSecond } = this.#options;
+      const options = { signal, entriesPerSecond, firstItems: this.#batchSize };
       try {
         let largest = 0;
         for await (const { outcomes } of commitInBatches(this.#store, [...waiting], body, options)) {
@@ -241,7 +242,7 @@ async function writerFor(store: KeyValueStore, prefix: string, options: ImportOp
     if (error !== null) throw error;
     // Also without indexes, because one may be added during the import.
     const codec = new EntryCodec(prefix, ANY_JSON);
-    return new IndexedWriter(codec, new IndexDefinitions(codec, new AdoptedIndexes(indexes)));
+    return new IndexedWriter(codec, new IndexDefinitions(codec, new AdoptedIndexes(indexes), store));
   } catch (error) {
     const isHidden = error instanceof RefusedError && error.code === 'permissionDenied';
     if (isHidden && options.assumeUnindexed) return plainWriter(prefix);

@@ -1,12 +1,5 @@
 import { INDEXES_PREFIX } from '../../../../api/index-keys.ts';
-
-const OWNERS: readonly (readonly [prefix: string, owner: string])[] = [
-  ['_coterie/', "Coterie's own keys"],
-  ['queue/', 'queues'],
-  ['cron/', 'crons'],
-  ['limiter/', 'rate limiters'],
-  ['topic/', 'topics'],
-];
+import { RESERVED_PREFIXES } from '../../names.ts';
 
 /**
  * Returns what a key or a prefix is reserved for, or null if it may be an entry. Such keys refer to each other, to
@@ -14,5 +7,6 @@ const OWNERS: readonly (readonly [prefix: string, owner: string])[] = [
  */
 export function reservedFor(key: string): string | null {
   if (key.includes(`/${INDEXES_PREFIX}`)) return 'the indexes of a namespace';
-  return OWNERS.find(([prefix]) => key.startsWith(prefix))?.[1] ?? null;
+  for (const [prefix, owner] of RESERVED_PREFIXES) if (key.startsWith(prefix)) return owner;
+  return null;
 }

@@ -1,7 +1,7 @@
-import { toByteString } from '../api/byte-string.ts';
-import { prefixProblem } from '../api/namespace-prefix.ts';
-import { type Bytes, toBytes, toText } from './kv/bytes.ts';
-import { InvalidArgumentError } from './kv/errors.ts';
+import { toByteString } from '../../api/byte-string.ts';
+import { prefixProblem } from '../../api/namespace-prefix.ts';
+import { type Bytes, toBytes, toText } from '../kv/bytes.ts';
+import { InvalidArgumentError } from '../kv/errors.ts';
 
 /** Validates the argument of `namespace()`, and returns a copy that follows the prefix of the outer namespace. */
 export function nestedPrefix(outer: Uint8Array, prefix: Bytes): Uint8Array {
@@ -32,23 +32,24 @@ export class OpenNamespaces<View> {
 
   add(prefix: Uint8Array, view: View): void {
     this.#views.set(toByteString(prefix), view);
-    for (const outer of enclosingPrefixes(prefix))
+    for (const outer of enclosingPrefixes(toByteString(prefix)))
       this.#within.set(outer, (this.#within.get(outer) ?? new Set<View>()).add(view));
   }
 
-  delete(prefix: Uint8Array, view: View): void {
-    if (this.get(prefix) !== view) return;
+  /** Returns whether the view was open. */
+  delete(prefix: Uint8Array, view: View): boolean {
+    if (this.get(prefix) !== view) return false;
     this.#views.delete(toByteString(prefix));
-    for (const outer of enclosingPrefixes(prefix)) {
+    for (const outer of enclosingPrefixes(toByteString(prefix))) {
       const views = this.#within.get(outer);
       views?.delete(view);
       if (views?.size === 0) this.#within.delete(outer);
     }
+    return true;
   }
 }
 
 /** For `a/b/`, returns the empty string, `a/` and `a/b/`. */
-function enclosingPrefixes(prefix: Uint8Array): string[] {
-  const text = toByteString(prefix);
+export function enclosingPrefixes(text: string): string[] {
   return ['', ...Array.from(text.matchAll(/\//g), ({ index }) => text.slice(0, index + 1))];
 }

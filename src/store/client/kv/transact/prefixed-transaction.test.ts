@@ -1,0 +1,63 @@
+/** `namespaces/tenants.suite.ts` has the cases that run on every kind of store. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { open } from '../../../../exports/coterie.ts';
+import { ANY_JSON } from '../../recipes/collection/indexes/catalog.ts';
+import { collectWarnings } from '../warnings.fixture.ts';
+
+const indexes = { n: { fields: ['n'] } };
+
+test("updates in two namespaces can read each other's collections", { timeout: 60_000 }, async () => {
+  await using store = await open(':memory:');
+  const [a, b] = [store, store.namespace('b/')].map((view) => view.collection('c/', ANY_JSON));
+  await store.transact((tx) => {
+    const oneMoreThan = (other) => async () => ((await other.in(tx).get('k'))?.value ?? 0) + 1;
+    return Promise.all([a.in(tx).update('k', oneMoreThan(b)), b.in(tx).update('k', oneMoreThan(a))]);
+  });
+  assert.deepEqual([(await a.get('k')).value, (await b.get('k')).value], [1, 2]);
+});
+
+test('a collection without a prefix stays inside its namespace, and shares its keys with the transaction', async () => {
+  await using store = await open(':memory:');
+  const all = store.namespace('t/').collection('', ANY_JSON);
+  const ended = await store.transact(async (tx) => {
+    for (const key of ['t', 't/', 't/k', 't0']) tx.put(key, '1');
+    assert.deepEqual(await Array.fromAsync(all.in(tx).list(), ({ key }) => key), ['k']);
+    await assert.rejects(all.in(tx).put('', 1), { code: 'invalidArgument' });
+    return tx;
+  });
+  assert.throws(() => all.in(ended), { code: 'invalidArgument', message: /after its body returned/ });
+});
+
+test('prefixes that differ only in bytes that are not text keep their jobs apart', async () => {
+  await using store = await open(':memory:');
+  const queues = [0xfe, 0xff].map((byte) => store.namespace(Uint8Array.of(byte, 0x2f)).queue('q'));
+  await store.transact((tx) => queues.map((queue) => queue.in(tx).add(1, { id: 'one' })));
+  for (const queue of queues) assert.equal((await queue.counts()).waiting, 1);
+});
+
+test("tenants' first writes do not wait for each other, and take the leases of the view that commits", async () => {
+  await using store = await open(':memory:');
+  let runs = 0;
+  const signUp = async (prefix) => {
+    await store.transact((tx) => {
+      runs += 1;
+      return store.namespace(prefix).collection('c/', ANY_JSON, { indexes }).in(tx).put('k', { n: 1 }, { ttlMs: 1e10 });
+    });
+    return (await store.get(`${prefix}c/k`)).lease;
+  };
+  const leases = new Set(await Promise.all(['a/', 'b/', 'c/'].map(signUp)));
+  assert.deepEqual([runs, leases.size, leases.has(0n)], [3, 1, false]);
+});
+
+test("a transaction that is too large with a tenant's undeclared index commits without it", async (t) => {
+  await using store = await open(':memory:');
+  const warnings = collectWarnings(t);
+  await store.namespace('t/').collection('c/', ANY_JSON, { indexes }).index('n').build();
+  const older = store.namespace('t/').collection('c/', ANY_JSON, { indexes: {} });
+  await store.transact((tx) => {
+    for (let n = 0; n < 520; n += 1) void older.in(tx).put(`${n}`, { n });
+  });
+  assert.equal(await older.count(), 520);
+  assert.match(warnings[0].message, /has skipped the index 'n' of 'c\/' in namespace "t\/"/);
+});

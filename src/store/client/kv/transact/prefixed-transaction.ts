@@ -1,0 +1,157 @@
+/**
+ * A transaction as the recipes of an inner namespace see it. It does for a transaction what `PrefixedBackend` does for a
+ * backend: keys get the prefix on their way in, and lose it on their way out. All state stays in the outer transaction.
+ */
+import { concatBytes } from '../../../../kernel/data/concat-bytes.ts';
+import { toByteString } from '../../../api/byte-string.ts';
+import type { Operation } from '../../../api/kv_pb.ts';
+import { prefixedOperation, prefixedRange } from '../../backends/prefixed.ts';
+import { type Bytes, toKey } from '../bytes.ts';
+import { KeyValue } from '../key-value.ts';
+import type { PutShape } from '../operations.ts';
+import type { IncrementOptions } from '../options/call-options.ts';
+import { type Selection, toKeyRange } from '../selection.ts';
+import type { AddOptions } from './addition.ts';
+import type { OpenTransaction } from './transact-attempt.ts';
+import type { TransactionRangeOptions } from './transaction.ts';
+
+type Reader = Awaited<ReturnType<OpenTransaction['view']>>;
+
+/** Each transaction's views, by their prefix as a byte string. */
+const views = new WeakMap<OpenTransaction, Map<string, OpenTransaction>>();
+
+/**
+ * Returns the same view for the same prefix, because recipes keep state by the transaction object.
+ * @param prefix  relative to the transaction's namespace
+ */
+export function prefixedTransaction(outer: OpenTransaction, prefix: Uint8Array): OpenTransaction {
+  const byPrefix = views.get(outer) ?? new Map<string, OpenTransaction>();
+  const name = toByteString(prefix);
+  const view = byPrefix.get(name) ?? new PrefixedTransaction(outer, prefix);
+  views.set(outer, byPrefix.set(name, view));
+  return view;
+}
+
+/** Returns the object that a transaction has in common with all its views. */
+export function wholeTransaction(transaction: OpenTransaction): object {
+  return transaction instanceof PrefixedTransaction ? transaction.outer : transaction;
+}
+
+class PrefixedTransaction implements OpenTransaction {
+  readonly outer: OpenTransaction;
+  readonly #prefix: Uint8Array;
+  /** Starts the names in `append` and `initializes`. A byte string, because distinct prefixes can decode to equal text. */
+  readonly #namePrefix: string;
+
+  constructor(outer: OpenTransaction, prefix: Uint8Array) {
+    this.outer = outer;
+    this.#prefix = prefix;
+    this.#namePrefix = toByteString(prefix);
+  }
+
+  get initializes(): string | null {
+    const name = this.outer.initializes;
+    return name?.startsWith(this.#namePrefix) ? name.slice(this.#namePrefix.length) : null;
+  }
+
+  set initializes(name: string | null) {
+    this.outer.initializes = name === null ? null : this.#namePrefix + name;
+  }
+
+  get mayDropOptionalWrites(): boolean {
+    return this.outer.mayDropOptionalWrites;
+  }
+
+  set mayDropOptionalWrites(mayDrop: boolean) {
+    this.outer.mayDropOptionalWrites = mayDrop;
+  }
+
+  async get(key: Bytes): Promise<KeyValue | null> {
+    const kv = await this.outer.get(this.#key(key));
+    return kv && this.#withoutPrefix(kv);
+  }
+
+  getMany(keys: readonly Bytes[]): Promise<(KeyValue | null)[]> {
+    return this.#getMany(this.outer, keys);
+  }
+
+  range(keys: Selection, options?: TransactionRangeOptions): AsyncIterable<KeyValue> {
+    const kvs = this.outer.range(this.#selection(keys), options);
+    return { [Symbol.asyncIterator]: () => this.#eachWithoutPrefix(kvs) };
+  }
+
+  async view(): Promise<Reader> {
+    const reader = await this.outer.view();
+    return {
+      getMany: (keys) => this.#getMany(reader, keys),
+      range: (keys, options) => this.#eachWithoutPrefix(reader.range(this.#selection(keys), options)),
+    };
+  }
+
+  peek(keys: Selection): AsyncIterable<KeyValue> {
+    return this.#eachWithoutPrefix(this.outer.peek(this.#selection(keys)));
+  }
+
+  put(key: Bytes, value: Bytes, options?: Pick<PutShape, 'ttlMs' | 'lease'>): void {
+    this.outer.put(this.#key(key), value, options);
+  }
+
+  delete(key: Bytes): void {
+    this.outer.delete(this.#key(key));
+  }
+
+  deleteIfValue(key: Uint8Array, value: Uint8Array): void {
+    this.outer.deleteIfValue(this.#key(key), value);
+  }
+
+  increment(key: Bytes, by?: number, options?: Pick<IncrementOptions, 'ttlMs'>): Promise<number> {
+    return this.outer.increment(this.#key(key), by, options);
+  }
+
+  add(key: Bytes, by: number, options?: AddOptions): void {
+    this.outer.add(this.#key(key), by, options);
+  }
+
+  append(name: string, build: () => Operation): boolean {
+    return this.outer.append(this.#namePrefix + name, () => prefixedOperation(this.#prefix, build()));
+  }
+
+  markOptional(keys: readonly Uint8Array[], onDropped: () => void): void {
+    const prefixed = keys.map((key) => this.#key(key));
+    this.outer.markOptional(prefixed, onDropped);
+  }
+
+  checkOpen(): void {
+    this.outer.checkOpen();
+  }
+
+  waitFor<T>(work: Promise<T>): Promise<T> {
+    return this.outer.waitFor(work);
+  }
+
+  afterCommit(listener: () => void): void {
+    this.outer.afterCommit(listener);
+  }
+
+  async #getMany(reader: Pick<Reader, 'getMany'>, keys: readonly Bytes[]): Promise<(KeyValue | null)[]> {
+    const kvs = await reader.getMany(keys.map((key) => this.#key(key)));
+    return kvs.map((kv) => kv && this.#withoutPrefix(kv));
+  }
+
+  #key(key: Bytes): Uint8Array {
+    return concatBytes([this.#prefix, toKey(key)]);
+  }
+
+  #selection(keys: Selection): Selection {
+    const { key, end } = prefixedRange(this.#prefix, toKeyRange(keys));
+    return end.length === 0 ? { key } : { from: key, to: end };
+  }
+
+  async *#eachWithoutPrefix(kvs: AsyncIterable<KeyValue>): AsyncGenerator<KeyValue> {
+    for await (const kv of kvs) yield this.#withoutPrefix(kv);
+  }
+
+  #withoutPrefix(kv: KeyValue): KeyValue {
+    return new KeyValue({ ...kv, key: kv.key.slice(this.#prefix.length) });
+  }
+}
