@@ -23,6 +23,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
       question: 'Do lookups, index builds, imports and bulk deletes slow down as a collection grows?',
       nodeFlags: ['--expose-gc'],
     },
+    tenants: { question: "Does one tenant's sign-up, index build, export, import or removal slow down the others?" },
     startup: { question: 'What do a command, an import and an idle store cost?', peer: 'etcd' },
     shared: { question: 'What does a shared directory cost, and how long does a takeover take?' },
     recording: {

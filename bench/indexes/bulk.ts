@@ -14,11 +14,10 @@ import { Cluster } from '../etcd/cluster.ts';
 import { median } from '../etcd/quantile.ts';
 import { figure } from '../markdown.ts';
 import type { CallName } from './client-process.ts';
-import { indexes, keyOf, OWNERS, PREFIX, Ticket, ticket } from './tickets.ts';
+import { chunksOfLines, indexes, keyOf, OWNERS, PREFIX, Ticket, ticket } from './tickets.ts';
 
 const COUNTED_ENTRIES = 10_000;
 const COUNT_ROUNDS = 15;
-const LINES_PER_CHUNK = 1_000;
 const HOUR_MS = 3_600_000;
 /** A module that makes a process end its standard error with its peak resident memory, in KiB. */
 const REPORT_MEMORY =
@@ -59,13 +58,6 @@ export async function measureBulkCalls(size: number, record: Recorder): Promise<
   await step('Import with both indexes', await importFile(address, file), size, build);
   await step('`deleteMany` by index', await call(address, 'deleteByIndex'), 0, build);
   for (const [label, ms] of counts) record(`${label}, median ms`, figure(ms));
-}
-
-function* chunksOfLines(size: number): Generator<string> {
-  for (let first = 0; first < size; first += LINES_PER_CHUNK) {
-    const numbers = Array.from({ length: Math.min(LINES_PER_CHUNK, size - first) }, (_, at) => first + at);
-    yield numbers.map((number) => `${JSON.stringify({ key: keyOf(number), value: ticket(number) })}\n`).join('');
-  }
 }
 
 /** Returns each count's label and median duration in milliseconds. */

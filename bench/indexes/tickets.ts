@@ -1,8 +1,9 @@
-/** The collection of the benchmark `indexes`. */
+/** The collection of the benchmarks `indexes` and `tenants`. */
 import { z } from 'zod';
 
 export const PREFIX = 'tickets/';
 export const OWNERS = 100;
+const LINES_PER_CHUNK = 1_000;
 
 interface TicketFields {
   readonly code: string;
@@ -28,4 +29,12 @@ export function keyOf(number: number): string {
 
 export function ticket(number: number): TicketFields {
   return { code: `T-${number}`, owner: number % OWNERS, createdAt: number, subject: 'x'.repeat(100) };
+}
+
+/** Yields a file for `coterie collection import`. */
+export function* chunksOfLines(size: number): Generator<string> {
+  for (let first = 0; first < size; first += LINES_PER_CHUNK) {
+    const numbers = Array.from({ length: Math.min(LINES_PER_CHUNK, size - first) }, (_, at) => first + at);
+    yield numbers.map((number) => `${JSON.stringify({ key: keyOf(number), value: ticket(number) })}\n`).join('');
+  }
 }
