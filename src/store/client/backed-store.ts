@@ -103,14 +103,18 @@ export class BackedStore extends BackedKeyValueStore implements Store {
 
   override close(): Promise<void> {
     // A second call must not close the views that have replaced these.
-    if (!this.isClosed) for (const view of this.#shared.namespaces.within(this.prefix)) view.#closeAlone();
+    if (this.isClosed) return super.close();
+    const { root, namespaces, overlaps } = this.#shared;
+    for (const view of namespaces.within(this.prefix)) {
+      view.#closeAlone();
+      if (this !== root) overlaps.onClosed(view.prefix);
+    }
     return super.close();
   }
 
   /** A namespace stops its work at once, and has no connection to wait for. */
   #closeAlone(): void {
-    const { namespaces, overlaps } = this.#shared;
-    if (namespaces.delete(this.prefix, this)) overlaps.onClosed(this.prefix);
+    this.#shared.namespaces.delete(this.prefix, this);
     void super.close();
   }
 

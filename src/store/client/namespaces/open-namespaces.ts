@@ -36,16 +36,14 @@ export class OpenNamespaces<View> {
       this.#within.set(outer, (this.#within.get(outer) ?? new Set<View>()).add(view));
   }
 
-  /** Returns whether the view was open. */
-  delete(prefix: Uint8Array, view: View): boolean {
-    if (this.get(prefix) !== view) return false;
+  delete(prefix: Uint8Array, view: View): void {
+    if (this.get(prefix) !== view) return;
     this.#views.delete(toByteString(prefix));
     for (const outer of enclosingPrefixes(toByteString(prefix))) {
       const views = this.#within.get(outer);
       views?.delete(view);
       if (views?.size === 0) this.#within.delete(outer);
     }
-    return true;
   }
 }
 
