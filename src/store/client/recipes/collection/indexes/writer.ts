@@ -16,7 +16,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { toByteString } from '../../../../api/byte-string.ts';
-import type { Bytes } from '../../../kv/bytes.ts';
+import { type Bytes, toText } from '../../../kv/bytes.ts';
 import { InvalidValueError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import { leaseId } from '../../../kv/operations.ts';
@@ -276,8 +276,9 @@ async function checkExistingRows(
   // A duplicate that is older than the index stays writable, and the build reports it.
   if (state === 'building' && rows.oldRows.some((row) => isSameKey(row, holder.key)))
     return withoutRows(rows, existing);
-  const duplicate = `'${key}' would have the same ${fields.join(' and ')} as '${holder.valueText}'`;
-  throw index.error('uniqueViolation', `is unique, but ${duplicate}`, holder.valueText);
+  const otherKey = toText(holder.value);
+  const duplicate = `'${key}' would have the same ${fields.join(' and ')} as '${otherKey}'`;
+  throw index.error('uniqueViolation', `is unique, but ${duplicate}`, otherKey);
 }
 
 /** A TTL gets its lease at the commit. So the lease of the transaction's own write, which has revision 0, is unknown. */
