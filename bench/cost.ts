@@ -10,7 +10,7 @@ import type { CountingCalls } from './cost/counting-process.ts';
 import { type Costs, type Pair, printReport } from './cost/report.ts';
 import { entryPoint, extractCommit, WORKING_TREE } from './cost/sources.ts';
 import { parseEntries, parseRows, startDatabaseProcess } from './embedded/setup.ts';
-import { BATCH_ORDERS, WORKLOADS, type WorkloadName } from './embedded/workloads.ts';
+import { WORKLOADS, type WorkloadName } from './embedded/workloads.ts';
 import { parseFlags, positiveInteger, positiveNumber, someOf } from './flags.ts';
 
 const flags = parseFlags({
@@ -71,7 +71,7 @@ async function measureCpu(): Promise<void> {
     const directory = started.use(mkdtempDisposableSync(join(tmpdir(), 'coterie-bench-')));
     const side = started.use(startDatabaseProcess());
     await side.call('open', entryPoint(tree, '.'), directory.path, entries, 0);
-    await side.call('run', 'load', entries / BATCH_ORDERS);
+    await side.call('addOrders');
     // Reopen the store, so that both sides read from the disk, whenever they last flushed.
     await side.call('close');
     await side.call('open', entryPoint(tree, '.'), directory.path, entries, entries);

@@ -1,7 +1,8 @@
 /** The process that places orders and runs their jobs. Each system has its own, so that they share no heap and no JIT. */
 import { connect, open } from '../../src/exports/coterie.ts';
 import { Random } from '../../src/exports/kernel.ts';
-import type { Database, Replies, Request, Turn } from './application.ts';
+import { serveParent } from '../child.ts';
+import type { ApplicationCalls, Database, Replies, Request, Turn } from './application.ts';
 import { coterieShop, shopInNamespaces } from './coterie-shop.ts';
 import { postgresShop } from './postgres-shop.ts';
 import { inTurn, newOrder, numbersBelow, requireTotals, type Shop } from './shop.ts';
@@ -21,9 +22,7 @@ let products = 0;
 let placed = 0;
 let paid = 0;
 
-process.on('disconnect', () => process.exit());
-// A failed checkout is an unhandled rejection, which ends this process and so the benchmark.
-process.on('message', async (request: Request) => process.send?.(await handle(request)));
+serveParent<ApplicationCalls>({ handle });
 
 async function handle(request: Request): Promise<Replies[Request['type']]> {
   switch (request.type) {

@@ -1,6 +1,6 @@
-import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { Child } from '../child.ts';
 
 /** Time for a request, beyond the duration of a turn. */
 const REPLY_MS_MAX = 120_000;
@@ -33,11 +33,14 @@ export interface Replies {
   readonly audit: 'done';
 }
 
+export interface ApplicationCalls {
+  handle(request: Request): Promise<Replies[Request['type']]>;
+}
+
 /** Starts and controls an `application-process.ts`. */
 export class Application implements AsyncDisposable {
   readonly name: string;
-  readonly #child: ChildProcess = fork(join(import.meta.dirname, 'application-process.ts'));
-  readonly #exited = once(this.#child, 'exit');
+  readonly #child = new Child<ApplicationCalls>(join(import.meta.dirname, 'application-process.ts'));
   readonly #interrupted: AbortSignal;
 
   constructor(name: string, interrupted: AbortSignal) {
@@ -48,16 +51,17 @@ export class Application implements AsyncDisposable {
   async ask<Asked extends Request>(request: Asked): Promise<Replies[Asked['type']]> {
     const timeoutMs = Math.ceil(REPLY_MS_MAX + (request.type === 'turn' ? request.durationMs : 0));
     const signal = AbortSignal.any([this.#interrupted, AbortSignal.timeout(timeoutMs)]);
-    const replied = once(this.#child, 'message', { signal }).catch(() => null);
-    this.#child.send(request);
-    const reply = await Promise.race([replied, this.#exited.then(() => null)]);
-    if (reply !== null) return reply[0];
-    const failure = signal.aborted ? `did not finish within ${timeoutMs} ms` : 'failed';
-    throw new Error(`the application of ${this.name} ${failure} in the step "${request.type}"`);
+    const step = `the step "${request.type}" of the application of ${this.name}`;
+    signal.throwIfAborted();
+    const replied = this.#child.call('handle', request).catch((cause: unknown) => {
+      throw new Error(`${step} failed`, { cause });
+    });
+    const reply = await Promise.race([replied, once(signal, 'abort').then(() => null)]);
+    if (reply === null) throw new Error(`${step} did not finish within ${timeoutMs} ms`);
+    return reply as Replies[Asked['type']];
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#child.kill('SIGKILL');
-    await this.#exited;
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#child[Symbol.asyncDispose]();
   }
 }

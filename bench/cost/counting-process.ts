@@ -7,7 +7,7 @@ import v8 from 'node:v8';
 import type * as Testing from '../../src/exports/testing.ts';
 import { serveParent } from '../child.ts';
 import { coterieDatabase } from '../embedded/coterie-database.ts';
-import { BATCH_ORDERS, WORKLOADS, type WorkloadName, Workloads } from '../embedded/workloads.ts';
+import { WORKLOADS, type WorkloadName, Workloads } from '../embedded/workloads.ts';
 
 /** For one operation. */
 export interface Counts {
@@ -40,7 +40,7 @@ serveParent<CountingCalls>({
     return simulate({ seed: 1, members: 1, faults: [], shrink: false, withinMs: 3_600_000 }, async ({ store }) => {
       const workloads = new Workloads(coterieDatabase(store), ENTRIES, 0);
       await workloads.addProducts();
-      await workloads.run('load', ENTRIES / BATCH_ORDERS);
+      await workloads.addOrders();
       await workloads.run(name, Math.ceil(calls / 4));
       return countWork(() => workloads.run(name, calls));
     });

@@ -34,7 +34,10 @@ export function coterieDatabase(store: Store): Database {
     },
     checkout: (order) =>
       store.transact(async (tx) => {
-        tx.add(`stock/${order.product}`, -1, { min: 0 });
+        const stock = `stock/${order.product}`;
+        // Release 0.5 lacks `add`.
+        if (tx.add === undefined) await tx.increment(stock, -1);
+        else tx.add(stock, -1, { min: 0 });
         await orders.in(tx).put(order.id, order);
         queues.payments.in(tx).add(order.id);
       }),

@@ -18,6 +18,7 @@ export interface Turn {
 export interface DatabaseCalls {
   /** @param library  the URL of Coterie's entry point, or null for SQLite */
   open(library: string | null, directory: string, size: number, written: number): Promise<Turn>;
+  addOrders(): Promise<void>;
   run(name: WorkloadName, calls: number): Promise<Turn>;
   /** For SQLite only. */
   groupCommits(isOn: boolean): Promise<void>;
@@ -45,6 +46,7 @@ serveParent<DatabaseCalls>({
       await (written === 0 ? workloads.addProducts() : workloads.run('get', 1));
       return 1;
     }),
+  addOrders: () => opened().workloads.addOrders(),
   run: (name, calls) => measure(() => opened().workloads.run(name, calls)),
   async groupCommits(isOn) {
     const { system } = opened();

@@ -5,6 +5,8 @@ import { CALLERS, CHECKOUT_SHOP, type Database, type Order, PAGE_ORDERS, type Qu
 
 /** Orders in one transaction of a bulk load. */
 export const BATCH_ORDERS = 250;
+/** Orders or products in one transaction of the set-up. Release 0.5 allows only 128 writes. */
+const SETUP_BATCH = 40;
 const SHOP_ORDERS_MAX = 10_000;
 const PRODUCTS_MAX = 10_000;
 /** Callers wait while this many jobs are unfinished, so that they cannot outrun the worker. */
@@ -61,7 +63,7 @@ export class Workloads {
   #backlog = 0;
   #choices = 0;
 
-  /** @param written  number of orders that the database has. The workload `load` adds the rest of `size` */
+  /** @param written  number of orders that the database has. `addOrders` or the workload `load` adds the rest of `size` */
   constructor(database: Database, size: number, written: number) {
     this.#database = database;
     this.#size = size;
@@ -72,7 +74,11 @@ export class Workloads {
 
   async addProducts(): Promise<void> {
     const products = numbersBelow(this.#products);
-    while (products.length > 0) await this.#database.addProducts(products.splice(0, BATCH_ORDERS));
+    while (products.length > 0) await this.#database.addProducts(products.splice(0, SETUP_BATCH));
+  }
+
+  async addOrders(): Promise<void> {
+    while (this.#written < this.#size) await this.#load(Math.min(SETUP_BATCH, this.#size - this.#written));
   }
 
   /** Makes so many calls, and waits for their jobs. Resolves with the number of operations. */
@@ -124,7 +130,7 @@ export class Workloads {
       });
       assert.equal(seen, this.#written);
     },
-    load: () => this.#database.putMany(Array.from({ length: BATCH_ORDERS }, () => this.#newOrder())),
+    load: () => this.#load(BATCH_ORDERS),
     put: () => this.#database.put(this.#newOrder()),
     puts: () => this.#database.put(this.#newOrder()),
     job: async () => {
@@ -150,6 +156,10 @@ export class Workloads {
     const shop = this.#choose(this.#shops);
     const expected = Math.ceil((this.#size - shop) / this.#shops);
     assert.equal(await this.#database.count(this.#shopOf(shop), verify), expected);
+  }
+
+  #load(length: number): Promise<void> {
+    return this.#database.putMany(Array.from({ length }, () => this.#newOrder()));
   }
 
   #newOrder(): Order {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { coterieDatabase } from '../../bench/embedded/coterie-database.ts';
-import { BATCH_ORDERS, Workloads } from '../../bench/embedded/workloads.ts';
+import { Workloads } from '../../bench/embedded/workloads.ts';
 import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { EmbeddedBackend } from '../../src/store/client/backends/embedded.ts';
 
@@ -33,7 +33,7 @@ test('each operation of an embedded store takes exactly its requests, rows writt
   await using store = new BackedStore(backend);
   const workloads = new Workloads(coterieDatabase(store), ENTRIES, 0);
   await workloads.addProducts();
-  await workloads.run('load', ENTRIES / BATCH_ORDERS);
+  await workloads.addOrders();
   const runAndSettle = async (name, calls) => {
     await workloads.run(name, calls);
     await new Promise((resolve) => realSetImmediate(resolve));
