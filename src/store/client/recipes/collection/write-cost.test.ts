@@ -1,35 +1,28 @@
 /** The runs of the schema, the requests and the index rows that a write takes. */
 import assert from 'node:assert/strict';
-import { after, beforeEach, test } from 'node:test';
+import { after, beforeEach, mock, test } from 'node:test';
 import { z } from 'zod';
 import { BackedStore } from '../../backed-store.ts';
 import { EmbeddedBackend } from '../../backends/embedded.ts';
-import { outliving } from '../embedded.fixture.ts';
 
 const backend = await EmbeddedBackend.start(null, 'a');
-const other = new BackedStore(backend);
-let requests = 0;
-const store = new BackedStore({
-  ...outliving(backend),
-  call(request, signal) {
-    requests += 1;
-    return backend.call(request, signal);
-  },
-});
-after(() => other.close());
-beforeEach(() => other.delete({ prefix: '' }));
+const call = mock.method(backend, 'call');
+const store = new BackedStore(backend);
+after(() => store.close());
+beforeEach(() => store.delete({ prefix: '' }));
 
 const indexes = { email: { fields: ['email'], unique: true }, tag: { fields: ['tags'], arrayField: 'tags' } };
 const User = z.object({ email: z.string(), tags: z.array(z.string()), visits: z.number() });
 const users = store.collection('u/', User, { indexes });
 const userOf = (email) => ({ email, tags: ['a', 'b'], visits: 0 });
 const visit = (user) => ({ ...user, visits: user.visits + 1 });
-const rows = () => Array.fromAsync(other.range({ prefix: '_coterie/index/u%2F/v' }));
+const rows = () => Array.fromAsync(store.range({ prefix: '_coterie/index/u%2F/v' }));
 
 async function costOf(work) {
-  const { revision } = await other.put('now', '');
-  requests = 0;
+  const { revision } = await store.put('now', '');
+  call.mock.resetCalls();
   await work();
+  const requests = call.mock.callCount();
   return { requests, rows: (await rows()).filter(({ modRevision }) => modRevision > revision).length };
 }
 
@@ -76,14 +69,14 @@ test('a write skips the rows that it has read and that are right', async () => {
 });
 
 test('updateMany repairs a row that is missing, or has another value or lease', async () => {
-  const lease = await other.lease(3_600);
+  const lease = await store.lease(3_600);
   const contents = async () => (await rows()).map((row) => [row.keyText, row.valueText, row.lease]);
   await users.put('k', userOf('k'), { lease });
   const expected = await contents();
   for (const damage of [
-    (key) => other.delete(key),
-    (key) => other.put(key, 'x', { lease }),
-    (key) => other.put(key, 'k'),
+    (key) => store.delete(key),
+    (key) => store.put(key, 'x', { lease }),
+    (key) => store.put(key, 'k'),
   ]) {
     for (const [key] of expected) await damage(key);
     await users.updateMany({ all: true }, visit);
