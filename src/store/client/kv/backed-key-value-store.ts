@@ -80,6 +80,7 @@ import { hasTtl, SharedLeases } from './ttl.ts';
 import { TxnBuilder } from './txn-builder.ts';
 import { warnOnce } from './warnings.ts';
 import { watchChanges } from './watch.ts';
+import type { WithCursor } from './watch-cursor.ts';
 import { toWatchSpec, type WatchSpec } from './watch-spec.ts';
 
 /** Implements all of `Store` but the recipes on top of a `Backend`, which decides where requests are executed. */
@@ -143,12 +144,12 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
     return response.count;
   }
 
-  watch(keys: Bytes | Selection, options: WatchOptions = {}): AsyncIterable<Change> {
+  watch(keys: Bytes | Selection, options: WatchOptions = {}): AsyncIterable<WithCursor<Change>> {
     const spec = toWatchSpec(this, keys, options);
     return { [Symbol.asyncIterator]: () => this.#watch(spec, options.signal) };
   }
 
-  async *#watch(spec: WatchSpec, signal: AbortSignal | undefined): AsyncGenerator<Change> {
+  async *#watch(spec: WatchSpec, signal: AbortSignal | undefined): AsyncGenerator<WithCursor<Change>> {
     const ended = new AbortController();
     this.#watches.add(ended);
     const changes = watchChanges(this, this.#backend, spec, ended.signal);

@@ -42,10 +42,10 @@ export type Change = {
   /** Revision of the change. Changes made by one transaction share a revision. */
   readonly revision: number;
   /**
-   * Pass this as `after` to resume after this change. It is opaque, and safe in a URL or an HTTP header. It is not
-   * enumerable, so a copy of the change and its JSON lack it.
+   * Pass this as `after` to resume after this change. It is opaque, and safe in a URL or an HTTP header. Every change
+   * from a watch has it, but it is not enumerable, so a copy of the change and its JSON lack it.
    */
-  readonly cursor: string;
+  readonly cursor?: string;
   /** The key before the change. Null if it did not exist, was compacted, or the `previous` option was not set. */
   readonly previous: KeyValue | null;
 } & ({ readonly type: 'put'; readonly kv: KeyValue } | { readonly type: 'delete'; readonly kv: null });

@@ -79,7 +79,7 @@ export interface KeyValueStore {
    * }
    * ```
    */
-  watch(keys: Bytes | Selection, options?: WatchOptions): AsyncIterable<Change>;
+  watch(keys: Bytes | Selection, options?: WatchOptions): AsyncIterable<Change & { readonly cursor: string }>;
 
   /**
    * Creates or overwrites one key, optionally with a TTL or under a condition.

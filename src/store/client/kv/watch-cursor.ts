@@ -54,6 +54,8 @@ function parse(cursor: string): Checkpoint | null {
   return { phase, revision: Number(revision), count: Number(count), key };
 }
 
+export type WithCursor<T> = T & { readonly cursor: string };
+
 const ENCODE: unique symbol = Symbol('encodeCursor');
 
 interface LazyCursor {
@@ -76,12 +78,12 @@ const CURSOR_PROPERTY: PropertyDescriptor = {
  * Adds a `cursor` that is not enumerable, because programs compare and serialize changes. It is encoded on demand,
  * because most watches never read it.
  */
-export function withCursor<T extends object>(change: T, encode: () => string): T & { readonly cursor: string } {
+export function withCursor<T extends object>(change: T, encode: () => string): WithCursor<T> {
   Object.defineProperty(change, ENCODE, { value: encode });
-  return Object.defineProperty(change, 'cursor', CURSOR_PROPERTY) as T & { readonly cursor: string };
+  return Object.defineProperty(change, 'cursor', CURSOR_PROPERTY) as WithCursor<T>;
 }
 
 /** Gives `change` the cursor of `source`, without keeping the values of `source` in memory. */
-export function withCursorOf<T extends object>(change: T, source: object): T & { readonly cursor: string } {
+export function withCursorOf<T extends object>(change: T, source: object): WithCursor<T> {
   return withCursor(change, (source as LazyCursor)[ENCODE]);
 }

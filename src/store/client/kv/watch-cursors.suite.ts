@@ -25,7 +25,7 @@ export function watchCursorsSuite(current: () => Store): void {
       if (changes.length === 2 * KEYS.length) await store.commit({ success: [op.delete('k3'), op.delete(RANGE)] });
       if (changes.length === 3 * KEYS.length) await store.put('end', '');
     }
-    for (const [at, { cursor }] of changes.slice(0, -1).entries()) {
+    for (const [at, { cursor = '' }] of changes.slice(0, -1).entries()) {
       assert.match(cursor, /^[\w.-]+$/);
       const rest = changes.slice(at + 1);
       const resumed = await take(store.watch(RANGE, { after: cursor, initial: at % 2 === 0 }), rest.length);

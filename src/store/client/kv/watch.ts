@@ -13,7 +13,7 @@ import { toKeyValue } from './results.ts';
 import type { Selection } from './selection.ts';
 import { StoppedError, watchStopped } from './stopped.ts';
 import { backgroundIterator } from './traces.ts';
-import { withCursor } from './watch-cursor.ts';
+import { type WithCursor, withCursor } from './watch-cursor.ts';
 import { type Checkpoint, WatchCompactedError, WatchPosition } from './watch-position.ts';
 import type { WatchSpec } from './watch-spec.ts';
 
@@ -29,7 +29,7 @@ export function watchChanges(
   backend: Backend,
   watched: WatchSpec,
   signal: AbortSignal,
-): AsyncGenerator<Change, void> {
+): AsyncGenerator<WithCursor<Change>, void> {
   return backgroundIterator(new ChangeStream(store, backend, watched, signal).changes());
 }
 
@@ -55,7 +55,7 @@ class ChangeStream {
     this.#known = spec.start.phase === 'initial' && !spec.isResumed ? new Map() : null;
   }
 
-  async *changes(): AsyncGenerator<Change, void> {
+  async *changes(): AsyncGenerator<WithCursor<Change>, void> {
     const position = this.#position;
     while (!this.#signal.aborted) {
       try {
@@ -83,7 +83,7 @@ class ChangeStream {
     else this.#position.enter(checkpoint.phase, current + 1);
   }
 
-  async *#readKeys(): AsyncGenerator<Change, void> {
+  async *#readKeys(): AsyncGenerator<WithCursor<Change>, void> {
     const start = this.#position.beginStream();
     for await (const kv of this.#keysAt(start))
       if (this.#position.passKey(kv.key)) yield this.#toChange(kv.key, existing(kv));
@@ -91,7 +91,7 @@ class ChangeStream {
   }
 
   /** After an interruption it starts again at the first key, and `#known` keeps it from repeating a change. */
-  async *#rereadKeys(): AsyncGenerator<Change, void> {
+  async *#rereadKeys(): AsyncGenerator<WithCursor<Change>, void> {
     const start = this.#position.beginStream();
     const unseen = new Map(this.#known);
     for await (const kv of this.#keysAt(start)) {
@@ -122,7 +122,7 @@ class ChangeStream {
     return joinFragments(this.#backend.watch(request, this.#signal), joinBytesMax);
   }
 
-  *#changesIn(response: WatchResponse): Generator<Change, void> {
+  *#changesIn(response: WatchResponse): Generator<WithCursor<Change>, void> {
     const position = this.#position;
     const { events, fragment, compactRevision } = response;
     this.#backoffMs = BACKOFF_MS_MIN;
@@ -143,7 +143,7 @@ class ChangeStream {
     if (!fragment) position.passRevision(lastCompleteRevision(response));
   }
 
-  #toChange(key: Uint8Array, fields: ChangeFields): Change {
+  #toChange(key: Uint8Array, fields: ChangeFields): WithCursor<Change> {
     if (fields.type === 'put') this.#known?.set(toByteString(key), fields.revision);
     else this.#known?.delete(toByteString(key));
     const { cursors } = this.#spec;
@@ -226,7 +226,7 @@ function existing(kv: KeyValue): ChangeFields {
 }
 
 /** Creates a change whose JSON form encodes the key as `KeyValue.toJSON` does. */
-function createChange(key: Uint8Array, fields: ChangeFields): ChangeFields & Pick<Change, 'key' | 'keyText'> {
+function createChange(key: Uint8Array, fields: ChangeFields): Change {
   const toJSON = (): object => ({ ...bytesToJson('key', key), ...fields });
   return Object.defineProperty({ key, keyText: toText(key), ...fields }, 'toJSON', { value: toJSON });
 }

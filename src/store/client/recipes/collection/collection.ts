@@ -79,7 +79,9 @@ export interface Collection<Input, Output = Input, Indexes = unknown> extends Bu
    */
   dropIndex(name: string, options?: CallOptions): Promise<boolean>;
   /** Streams changes to the entries within the bounds, with the same guarantees as `Store.watch`. */
-  watch(options?: WatchOptions & Bounds & InvalidEntryOptions): AsyncIterable<EntryChange<Output>>;
+  watch(
+    options?: WatchOptions & Bounds & InvalidEntryOptions,
+  ): AsyncIterable<EntryChange<Output> & { readonly cursor: string }>;
   /** Returns the collection as part of a transaction of the same store: `await orders.in(tx).put(key, value)`. */
   in(transaction: Transaction): CollectionInTransaction<Input, Output, Indexes>;
 }
@@ -212,7 +214,9 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     return this.#byKey.list(options, LIST);
   }
 
-  watch(options: WatchOptions & Bounds & InvalidEntryOptions = {}): AsyncIterable<EntryChange<Output>> {
+  watch(
+    options: WatchOptions & Bounds & InvalidEntryOptions = {},
+  ): AsyncIterable<EntryChange<Output> & { readonly cursor: string }> {
     return { [Symbol.asyncIterator]: () => watchEntries(this.#store, this.#codec, options) };
   }
 

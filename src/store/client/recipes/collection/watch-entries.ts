@@ -4,7 +4,7 @@ import { type Change, WATCH_OPTIONS, type WatchOptions } from '../../kv/change.t
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
-import { withCursorOf } from '../../kv/watch-cursor.ts';
+import { type WithCursor, withCursorOf } from '../../kv/watch-cursor.ts';
 import type { Entry, EntryCodec, InvalidEntryOptions } from './entry-codec.ts';
 import { keyOrdering } from './key-ordering.ts';
 import { parseQuery, type QueryCall } from './parse-query.ts';
@@ -12,8 +12,8 @@ import type { Bounds } from './query-range.ts';
 
 /** A change to a collection: the new entry, or `value: null` if the key was deleted. */
 export type EntryChange<T> = (Entry<T> | Entry<null>) & {
-  /** Pass this as `after`, with the same bounds, to resume after this change. It is not enumerable. */
-  readonly cursor: string;
+  /** Pass this as `after`, with the same bounds, to resume after this change. Copies and JSON lack it. */
+  readonly cursor?: string;
   /**
    * The entry before the change, if the `previous` option is set. Null if it did not exist, was compacted or fails the
    * schema.
@@ -31,7 +31,7 @@ export async function* watchEntries<Output>(
   store: KeyValueStore,
   codec: EntryCodec<unknown, Output>,
   query: WatchOptions & Bounds & InvalidEntryOptions,
-): AsyncGenerator<EntryChange<Output>> {
+): AsyncGenerator<WithCursor<EntryChange<Output>>> {
   const { range, options, checkValue } = parseQuery(keyOrdering(codec), WATCH, query);
   const { onInvalid, ...watchOptions } = options;
   if (range.keys === null) {
