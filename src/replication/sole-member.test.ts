@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Group, Journal } from '../../test/simulation/group.ts';
-import { encode } from '../exports/kernel.ts';
+import { address, encode } from '../exports/kernel.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -62,4 +62,31 @@ test('an idle sole member resumes its heartbeats when the group grows', () => {
   group.run(30_000);
   assert.deepEqual(group.replica('b').acceptor.promised, promised);
   assert.deepEqual(group.journal('b'), ['first']);
+});
+
+test('a member restarts without a wait until it has had a peer, and never shares the lease with one that leaves', () => {
+  for (let delayMs = 0; delayMs < 12; delayMs += 0.5) {
+    const group = idleGroup();
+    const restart = (): void => {
+      group.sim.crash('a');
+      group.sim.restart('a');
+      group.run(50);
+    };
+    restart();
+    assert.ok(group.replica('a').holdsLease(group.sim.clockMs('a')));
+    group.join('b');
+    for (const type of ['addLearner', 'promote'] as const) {
+      assert.equal(group.change('a', { type, node: 'b' }), null);
+      group.run(200);
+    }
+    group.toReplica('a', { type: 'abdicate', heir: 'b' });
+    group.run(200);
+    const change = { type: 'remove', node: 'b' } as const;
+    group.toReplica('b', { type: 'changeMembership', client: address('b', 'asker'), id: 1, change });
+    group.run(delayMs);
+    group.sim.pause('b', 200);
+    for (let start = 0; start < 3; start += 1) restart(); // the simulation checks the lease after every step
+    group.execute('a', 'second');
+    assert.deepEqual(group.journal('a'), ['first', 'second']);
+  }
 });
