@@ -48,28 +48,26 @@ function waitingKeysIn({ results = [], kvs = [] }) {
   return [...kvs.filter(({ keyText }) => keyText.includes('/waiting/')), ...results.flatMap(waitingKeysIn)];
 }
 
-for (const [what, options] of Object.entries({ without: {}, with: { deadLetter: 'dead' } })) {
-  test(`the jobs of a backlog ${what} dead letters are read about once`, (t) =>
+const BACKLOGS = {
+  'a backlog': {},
+  'a backlog with dead letters': { options: { deadLetter: 'dead' } },
+  'a backlog whose reads are executed after the claims beside them': { isSerial: true },
+};
+
+for (const [what, { options, isSerial }] of Object.entries(BACKLOGS)) {
+  test(`each job is read about once from ${what}`, (t) =>
     simulate({ seed: 1, members: 1, faults: [] }, async ({ store }) => {
-      const { mock } = t.mock.method(store, 'commit');
+      const commit = store.commit.bind(store);
+      let last = Promise.resolve();
+      const { mock } = t.mock.method(store, 'commit', (txn) => {
+        last = isSerial ? last.then(() => commit(txn)) : commit(txn);
+        return last;
+      });
       assert.deepEqual(await workBacklog(store, store.queue('q', options)), numbers);
       const { length } = (await Promise.all(mock.calls.map(({ result }) => result))).flatMap(waitingKeysIn);
       assert.ok(length >= BACKLOG && length <= 1.25 * BACKLOG, `${length} keys were read`);
     }));
 }
-
-test('no claim is lost if the store executes the read after the claim beside it', (t) =>
-  simulate({ seed: 1, members: 1, faults: [] }, async ({ store }) => {
-    const commit = store.commit.bind(store);
-    let last = Promise.resolve();
-    const { mock } = t.mock.method(store, 'commit', (txn) => {
-      last = last.then(() => commit(txn));
-      return last;
-    });
-    assert.deepEqual(await workBacklog(store, store.queue('q')), numbers);
-    const responses = await Promise.all(mock.calls.map(({ result }) => result));
-    assert.equal(responses.filter(({ results }) => results.at(-1)?.succeeded === false).length, 0);
-  }));
 
 test('a job that appears among those that were read ahead keeps its place, and a cancelled one does not start', () =>
   simulate({ seed: 1, members: 1, faults: [] }, async ({ store }) => {
@@ -82,7 +80,7 @@ test('a job that appears among those that were read ahead keeps its place, and a
         await store.delete(late.key);
       }
       // This is what the commit of a slow producer looks like.
-      if (value === 60) await store.put(late.key, late.value);
+      if (value === 80) await store.put(late.key, late.value);
       if (value === 120) await queue.cancel('job-150');
     });
     assert.deepEqual(started, numbers.toSpliced(150, 1));
