@@ -49,13 +49,20 @@ export interface CollectionInTransaction<Input, Output = Input, Indexes = unknow
   index<Name extends keyof Indexes & string>(name: Name): IndexReader<Output, Indexes[Name]>;
 }
 
+/**
+ * It must not refer to its transaction. V8's minor collections keep the values of a `WeakMap` alive, so every transaction
+ * would stay in memory until a full collection.
+ */
 interface WriteOrder {
-  /** All namespaces of a transaction have one order, or updates that read each other's collections would deadlock. */
-  readonly transaction: object;
   /** Resolves when the latest write has ended, in any way. */
   last: Promise<unknown>;
   /** Number of writes that have not ended. */
   pending: number;
+}
+
+interface UpdateOrder extends WriteOrder {
+  /** All namespaces of a transaction have one order, or updates that read each other's collections would deadlock. */
+  readonly transaction: object;
 }
 
 const DELETE_OPTIONS: OptionNames<Omit<ConditionOptions, 'signal'>> = { if: true };
@@ -72,7 +79,7 @@ const BULK_REFUSALS = { deleteMany: refuseBulkCall, updateMany: refuseBulkCall }
 
 const orders = new WeakMap<object, WriteOrder>();
 /** Calls that the function of an `update` makes have their own order, or they would wait for that `update` forever. */
-const orderInUpdate = new AsyncLocalStorage<WriteOrder>();
+const orderInUpdate = new AsyncLocalStorage<UpdateOrder>();
 
 export class JoinedCollection<Input, Output, Indexes> implements CollectionInTransaction<Input, Output, Indexes> {
   readonly deleteMany: () => never = refuseBulkCall;
@@ -165,7 +172,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     };
     return this.#write(prepare(), async () => {
       const kv = await read();
-      const inner: WriteOrder = { transaction: wholeTransaction(transaction), last: Promise.resolve(), pending: 0 };
+      const inner: UpdateOrder = { transaction: wholeTransaction(transaction), last: Promise.resolve(), pending: 0 };
       const encoded = await orderInUpdate.run(inner, () => this.#codec.updated(key, kv, change, repair));
       await inner.last;
       await this.#writer.write(transaction, key, { ...encoded, expiry: { lease, ttlMs } });
@@ -201,7 +208,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     const transaction = wholeTransaction(this.#transaction);
     const inner = orderInUpdate.getStore();
     if (inner?.transaction === transaction) return inner;
-    const order = orders.get(transaction) ?? { transaction, last: Promise.resolve(), pending: 0 };
+    const order = orders.get(transaction) ?? { last: Promise.resolve(), pending: 0 };
     orders.set(transaction, order);
     return order;
   }
