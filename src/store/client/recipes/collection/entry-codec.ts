@@ -84,16 +84,16 @@ export class EntryCodec<Input, Output> {
     }
     const given: EncodedValue = { text, json: JSON.parse(text), output, update };
     if (equalsJson(given.json, output)) return given;
-    const encoded = await this.#withDefaults(given);
+    const encoded = await this.#withDefaults(given, value);
     await this.#warnOfStrippedField(encoded, update?.json);
     return encoded;
   }
 
-  async #withDefaults(given: EncodedValue): Promise<EncodedValue> {
+  async #withDefaults(given: EncodedValue, value: unknown): Promise<EncodedValue> {
     const filled = await this.#defaults.fill(given.json, given.output);
     if (filled === given.json) return given;
     if (filled !== undefined) {
-      const text = stringifyWithDigits(filled, given.text);
+      const text = stringifyWithDigits(given.update?.withoutFallbacks(filled, value) ?? filled, given.text);
       return { ...given, text, json: JSON.parse(text) };
     }
     const problem = `the collection '${this.prefix}' cannot store what its schema fills in, because the schema would read that back differently`;

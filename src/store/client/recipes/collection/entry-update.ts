@@ -1,6 +1,7 @@
 /** One run of the function of an `update` or `updateMany` on a stored entry, and what that function has changed. */
 import { toJson } from '../../kv/json-value.ts';
 import { ExactNumbers } from './exact-numbers.ts';
+import { findReplacedParts, withReplacedParts } from './fallbacks.ts';
 import { equalsJson, isFields, type MergeHooks, mergeUpdate, ownField, type Parse, tryParse } from './merge-update.ts';
 
 export class EntryUpdate<Output = unknown> {
@@ -14,6 +15,8 @@ export class EntryUpdate<Output = unknown> {
   readonly #value: Output;
   readonly #numbers: ExactNumbers | null;
   #returned: unknown;
+  /** The arrays and objects of `json` for which the function has seen a fallback. */
+  #replacedParts: ReadonlySet<unknown> | null = null;
   /** The latest value that the merge has passed through the schema. */
   #latestTrial: { readonly text: string; readonly value: unknown } | null = null;
 
@@ -39,7 +42,9 @@ export class EntryUpdate<Output = unknown> {
     };
     // The function sees all that is stored, so there is nothing to merge.
     if (equalsJson(this.json, this.seen)) return await observedChange(this.#value);
+    this.#replacedParts = await findReplacedParts(parse, this.json, this.#value);
     const schema = {
+      replacedParts: this.#replacedParts,
       parseStored: () => parse(JSON.parse(this.#text)),
       readBack: (value: unknown) => this.#readBack(parse, value),
     };
@@ -55,6 +60,18 @@ export class EntryUpdate<Output = unknown> {
       toJson(merged, 'a value');
       throw error;
     }
+  }
+
+  /** Returns `filled`, a copy of the result of `run` with defaults, without those that were taken from a fallback. */
+  withoutFallbacks(filled: unknown, merged: unknown): unknown {
+    return this.#replacedParts?.size ? withReplacedParts(filled, merged, this.#replacedParts) : filled;
+  }
+
+  /** Returns the path of the object around a field that the schema has replaced with a fallback, or else `field`. */
+  fallbackAround(field: string): string {
+    const names = field.split('.');
+    const paths = names.map((_, at) => names.slice(0, at + 1));
+    return paths.find((path) => this.#replacedParts?.has(path.reduce(ownField, this.json)))?.join('.') ?? field;
   }
 
   /** Returns the schema's output for `text`, if the merge has already computed it, or else null. */

@@ -5,6 +5,7 @@
  *
  * - A field that the change never saw is kept, unless keeping it alters what the schema makes of the result.
  * - A part that the change left alone keeps its stored form, so that no transform is applied to it twice.
+ * - So does a part that the schema has replaced with a fallback of the same type, such as a new member of an enum.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { SchemaResult } from '../standard-schema.ts';
@@ -31,56 +32,116 @@ export interface MergeHooks {
 }
 
 interface MergeSchema {
+  /** The stored arrays and objects for which the output has a fallback. */
+  readonly replacedParts: ReadonlySet<unknown>;
   /** Runs the schema on a new copy of the stored JSON. */
   parseStored(): Promise<SchemaResult<unknown>>;
   /** Like `tryParse`. */
   readBack(value: unknown): Promise<{ readonly value: unknown } | null>;
 }
 
+/** What a merge takes from the stored value. */
+interface Kept {
+  /** Whether to keep a field with this name that the change never saw. */
+  field(name: string): boolean;
+  /** Whether to keep the values that the schema has replaced with others of the same type. */
+  readonly replaced: boolean;
+}
+
 /**
- * Runs `change` on `value`, and returns what to store.
- * @param value  the schema's output for the stored `json`
+ * Runs `change` on `output`, and returns what to store.
+ * @param output  the schema's output for the stored `json`
  */
 export async function mergeUpdate<Output>(
   json: unknown,
-  value: Output,
+  output: Output,
   change: (value: Output) => unknown,
-  { parseStored, readBack }: MergeSchema,
+  { parseStored, readBack, replacedParts }: MergeSchema,
   hooks: MergeHooks,
 ): Promise<unknown> {
-  // The change may mutate `value`, so parse a second copy.
+  // The change may mutate its argument, so parse a second copy.
   const second = await parseStored();
-  if (second.issues !== undefined) return change(value);
-  const before = second.value;
+  if (second.issues !== undefined) return change(output);
+  const [value, before] = equalCopies(json, output, second.value);
   const again = await readBack(before);
   const isIdempotent = again !== null && isDeepStrictEqual(again.value, before);
   if (again !== null && !isIdempotent) hooks.onRepeatedTransform();
 
   markElements(json, before, value, isIdempotent);
   const after = await change(value);
-  const keeping = (keeps: (name: string) => boolean) => new Merge(keeps, isIdempotent, hooks).of(json, before, after);
+  const merge = (kept: Kept, result: unknown) =>
+    new Merge(kept, replacedParts, isIdempotent, hooks).of(json, before, result);
+  const readsAs = async (merged: unknown, expected: unknown): Promise<boolean> => {
+    const actual = await readBack(merged);
+    return actual !== null && isSame(actual.value, expected);
+  };
+  const everything: Kept = { field: () => true, replaced: true };
+  const complete = merge(everything, after);
+  if (await readsAs(complete, after)) return complete;
+
+  const field = await harmlessFields((each) => merge({ field: each, replaced: !isIdempotent }, after), readBack);
+  const withReplaced = merge({ field, replaced: true }, after);
+  if (!isIdempotent) return withReplaced;
+  // A replaced value may take effect after the change, as when the schema caps it at another field.
+  const withOutputs = merge({ field, replaced: false }, after);
+  if (isSame(withReplaced, withOutputs)) return withReplaced;
+  const [actual, expected] = [await readBack(withReplaced), await readBack(withOutputs)];
+  if (actual === null || expected === null) return withOutputs;
+  if (isDeepStrictEqual(actual, expected)) return withReplaced;
+  // A default or a fallback such as the current time differs between reads, and then the comparison says nothing.
+  const isStable = (await readsAs(withOutputs, expected.value)) && (await readsAs(merge(everything, before), before));
+  return isStable ? withOutputs : withReplaced;
+}
+
+/** Finds the unknown fields that can be kept. The schema may read some of them after all, as under an old name. */
+async function harmlessFields(
+  keeping: (field: Kept['field']) => unknown,
+  readBack: MergeSchema['readBack'],
+): Promise<Kept['field']> {
   const unknownNames = new Set<string>();
-  const merged = keeping((name) => {
+  const withNone = keeping((name) => {
     unknownNames.add(name);
-    return true;
+    return false;
   });
-  const actual = await readBack(merged);
-  if (actual !== null && isSame(actual.value, after)) return merged;
-  let result = isIdempotent ? after : keeping(() => false);
-  const expected = await readBack(result);
-  if (expected === null) return result;
-  if (isDeepStrictEqual(actual, expected)) return merged;
+  const expected = unknownNames.size === 0 ? null : await readBack(withNone);
+  if (expected === null) return () => false;
+  const actual = await readBack(keeping(() => true));
+  if (isDeepStrictEqual(actual, expected)) return () => true;
   // A default such as a random id differs each time, so the comparison says nothing.
-  if (actual !== null && !isDeepStrictEqual(await readBack(result), expected)) return merged;
-  // The schema reads some of the unknown fields after all, for example under an old name. Keep the others.
+  if (actual !== null && !isDeepStrictEqual(await readBack(withNone), expected)) return () => true;
   const harmless = new Set<string>();
   for (const candidate of unknownNames) {
     const attempt = keeping((name) => name === candidate || harmless.has(name));
-    if (!isDeepStrictEqual(await readBack(attempt), expected)) continue;
-    harmless.add(candidate);
-    result = attempt;
+    if (isDeepStrictEqual(await readBack(attempt), expected)) harmless.add(candidate);
   }
-  return result;
+  return (name) => harmless.has(name);
+}
+
+/**
+ * Makes two outputs for `stored` equal and independent, in place where it can. They differ where a fallback is generated,
+ * and share an object where it is a constant of the schema, which neither a mark nor the change must alter.
+ */
+function equalCopies<T>(stored: unknown, first: T, second: unknown): [T, unknown] {
+  if (stored !== undefined && isPrimitive(first)) return [first, first];
+  if (isPrimitive(stored) || isPrimitive(second)) return [first, second];
+  if (first === second) return [cloneIfPossible(first), cloneIfPossible(first)];
+  for (const [name, part] of Object.entries(Object(first))) {
+    const source = Array.isArray(first) ? sourceOf(asArray(stored), first, Number(name)) : ownField(stored, name);
+    const other: unknown = Object(second)[name];
+    const copies = equalCopies(source, part, other);
+    if (copies[0] !== part) Reflect.set(Object(first), name, copies[0]);
+    if (copies[1] !== other) Reflect.set(Object(second), name, copies[1]);
+  }
+  return [first, second];
+}
+
+function cloneIfPossible<T>(value: T): T {
+  try {
+    const clone = structuredClone(value);
+    return isDeepStrictEqual(clone, value) ? clone : value;
+  } catch {
+    return value;
+  }
 }
 
 /** Returns what a reader would get if `value` were stored, or null. A transform may throw when given its own output. */
@@ -98,14 +159,15 @@ export async function tryParse(
 }
 
 class Merge {
-  /** Whether to keep a stored field with this name that the change never saw. */
-  readonly #keeps: (name: string) => boolean;
+  readonly #kept: Kept;
+  readonly #replacedParts: ReadonlySet<unknown>;
   /** Whether the schema's output can be stored as it is. If so, defaults and converted shapes are written. */
   readonly #isIdempotent: boolean;
   readonly #hooks: MergeHooks;
 
-  constructor(keeps: (name: string) => boolean, isIdempotent: boolean, hooks: MergeHooks) {
-    this.#keeps = keeps;
+  constructor(kept: Kept, replacedParts: ReadonlySet<unknown>, isIdempotent: boolean, hooks: MergeHooks) {
+    this.#kept = kept;
+    this.#replacedParts = replacedParts;
     this.#isIdempotent = isIdempotent;
     this.#hooks = hooks;
   }
@@ -113,11 +175,14 @@ class Merge {
   of(storedHere: unknown, beforeHere: unknown, after: unknown): unknown {
     // An element may have come from another array.
     const { stored, before } = originOf(after) ?? { stored: storedHere, before: beforeHere };
-    if (!this.#isIdempotent && isSame(before, after)) return stored;
+    const mayBeReplaced = isPrimitive(stored)
+      ? isPrimitive(before) && typeof stored === typeof before
+      : this.#replacedParts.has(stored);
+    const prefersStored = !this.#isIdempotent || (this.#kept.replaced && mayBeReplaced);
+    if (prefersStored && isSame(before, after)) return stored;
     if (isFields(stored) && isFields(before) && isFields(after)) return this.#fields(stored, before, after);
     if (Array.isArray(after)) return this.#elements(asArray(stored), asArray(before), after);
-    // The schema may have replaced a value that it does not know, such as a new member of an enum, with a fallback.
-    return isPrimitive(stored) && typeof stored === typeof after && before === after ? stored : after;
+    return after;
   }
 
   #fields(stored: Fields, before: Fields, after: Fields): Fields {
@@ -126,16 +191,14 @@ class Merge {
       Object.hasOwn(before, name) ? this.of(stored[name], before[name], part) : this.of(undefined, undefined, part),
     ]);
     const unknown = Object.entries(stored).filter(
-      ([name]) => !Object.hasOwn(before, name) && !Object.hasOwn(after, name) && this.#keeps(name),
+      ([name]) => !Object.hasOwn(before, name) && !Object.hasOwn(after, name) && this.#kept.field(name),
     );
     return Object.fromEntries([...known, ...unknown]);
   }
 
   #elements(stored: unknown[], before: unknown[], after: unknown[]): unknown[] {
     // The schema has at most sorted or filtered these elements, so their positions say nothing about their sources.
-    const storedElements = new Set(stored);
-    if (before.every((element) => storedElements.has(element)))
-      return after.map((element) => this.of(element, element, element));
+    if (isSelectionOf(stored, before)) return after.map((element) => this.of(element, element, element));
     const unmatched = new Set(before.keys());
     const origins = after.map((element) => {
       const origin = originOf(element);
@@ -174,6 +237,12 @@ function markElements(stored: unknown, before: unknown, value: unknown, isIdempo
   }
 }
 
+/** Whether each element of the output is another one of the stored elements. */
+function isSelectionOf(stored: readonly unknown[], output: readonly unknown[]): boolean {
+  const unused = Map.groupBy(stored, (element) => element);
+  return output.every((element) => unused.get(element)?.pop() !== undefined);
+}
+
 function originOf(value: unknown): Origin | undefined {
   const marked: Marked | null = isFields(value) ? value : null;
   return marked?.[ORIGIN];
@@ -201,8 +270,12 @@ export function sourceOf(stored: readonly unknown[], output: readonly unknown[],
       ? stored.find((source) => agrees(source, element))
       : undefined;
   if (equal !== undefined) return equal;
-  if (hasSameIdentity(samePlace, element)) return samePlace;
-  return stored.find((source) => hasSameIdentity(source, element)) ?? samePlace;
+  const isAlike = (other: unknown): boolean => hasSameIdentity(other, element);
+  const hasIdentity = isAlike(element);
+  if (!hasIdentity || isAlike(samePlace)) return samePlace;
+  // A fallback can make an element look like another one, which is then still in its own place.
+  const hasMoved = samePlace === undefined || stored.some((source, at) => isAlike(source) && !isAlike(output[at]));
+  return hasMoved ? stored.find(isAlike) : samePlace;
 }
 
 /** Whether the primitive fields that both have are equal. */

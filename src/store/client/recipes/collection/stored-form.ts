@@ -9,7 +9,7 @@ const PROBES_MAX = 64;
 /** Bounds what a collection remembers of its schema, because paths too can come from the data. */
 const REMEMBERED_PATHS_MAX = 256;
 
-type Path = readonly (string | number)[];
+export type Path = readonly (string | number)[];
 
 /** Fills in a schema's defaults. It remembers what its trial runs have shown, so that later writes need fewer. */
 export class SchemaDefaults {
@@ -54,7 +54,7 @@ export class SchemaDefaults {
 }
 
 /** The same for all elements of an array. */
-function fieldName(path: Path): string {
+export function fieldName(path: Path): string {
   return JSON.stringify(path.map((part) => (typeof part === 'number' ? 0 : part)));
 }
 

@@ -172,7 +172,8 @@ export class IndexDefinitions {
   }
 
   #parse(kvs: StoredDefinitions): ParsedDefinitions {
-    if (!this.#latest?.isParsedFrom(kvs)) this.#latest = new ParsedDefinitions(this.#codec.prefix, kvs, this.#namespace);
+    if (!this.#latest?.isParsedFrom(kvs))
+      this.#latest = new ParsedDefinitions(this.#codec.prefix, kvs, this.#namespace);
     // A transaction's own write has revision 0, and may never commit.
     if (kvs.every((kv) => kv?.modRevision !== 0)) this.warnings.onDefinitions(this.#latest.stored, revisionOf(kvs));
     return this.#latest;

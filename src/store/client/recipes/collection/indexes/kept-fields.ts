@@ -13,14 +13,14 @@ export function isKept({ json, update }: EncodedValue, { field }: FieldProblem):
   return update !== undefined && isSameIn(update.stored, json) && isSameIn(update.seen, update.returned());
 }
 
-/** Whether the schema changed a field, or the elements that it has kept, in the same way before the update. */
+/** Whether the schema changed a field, or the elements that it has kept, already before the update. */
 export function predatesUpdate(value: EncodedValue, problem: FieldProblem): boolean {
   const { update } = value;
   if (update === undefined || problem.type !== 'changedBySchema') return false;
   const elementsOf = (whole: unknown): unknown[] => [fieldOf(whole, problem.field)].flat();
   const [stored, seen, returned] = [elementsOf(update.stored), elementsOf(update.seen), elementsOf(update.returned())];
   const [json, output] = [elementsOf(value.json), elementsOf(asJson(value.output))];
-  if (isKept(value, problem)) return equalsJson(seen, output);
+  if (isKept(value, problem)) return equalsJson(seen, output) || !equalsJson(stored, seen);
   const isOldElement = (at: number): boolean => stored.includes(json[at]) && returned[at] === output[at];
   return json.length === output.length && json.every((element, at) => element === output[at] || isOldElement(at));
 }

@@ -67,7 +67,10 @@ export class IndexedWriter implements EntryWriter {
   async normalize(given: EncodedValue): Promise<EncodedValue> {
     const problems = [...this.#definitions.declared.values()].flatMap((index) => this.#problems(index, given));
     if (problems.length === 0) return given;
-    return await this.#withOutputs(given.update?.isUnchanged() ? { ...given, update: undefined } : given, problems);
+    const { update } = given;
+    if (!update?.isUnchanged()) return await this.#withOutputs(given, problems);
+    const rewritten = problems.map((problem) => ({ ...problem, field: update.fallbackAround(problem.field) }));
+    return await withOutputs(this.#codec.parse, { ...given, update: undefined }, rewritten);
   }
 
   async read(transaction: OpenTransaction, key: Bytes, put: EntryPut | null): Promise<KeyValue | null> {
