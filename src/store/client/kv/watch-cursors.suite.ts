@@ -34,14 +34,17 @@ export function watchCursorsSuite(current: () => Store): void {
     }
   });
 
-  it('needs no history of a revision whose last change a cursor has passed', async () => {
+  it('misses no delete of the revision at which history is compacted', async () => {
     const store = current();
     const { revision } = await putAll(KEYS);
     const changes = await take(store.watch(RANGE, { revision }), KEYS.length);
-    await store.put('end', '');
+    await store.delete('c');
     await store.compact(revision + 1);
-    const [next] = await take(store.watch(RANGE, { after: changes.at(-1)?.cursor }), 1);
-    assert.equal(next?.keyText, 'end');
+    await store.put('end', '');
+    const resume = () => take(store.watch(RANGE, { after: changes.at(-1)?.cursor }), 1);
+    const { etcdVersion = '' } = await store.status();
+    if (/^3\.[45]\./.test(etcdVersion)) await assert.rejects(resume, { code: 'compacted' });
+    else assert.equal((await resume())[0]?.keyText, 'c');
   });
 
   it('rejects a cursor whose history is compacted, also with initial', async () => {

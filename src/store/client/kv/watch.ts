@@ -79,8 +79,9 @@ class ChangeStream {
     const isAtCursor = isResumed && checkpoint === start;
     if (!isAtCursor && checkpoint.revision > 0) return;
     const current = await currentRevision(this.#backend, range, this.#signal);
-    if (isAtCursor) requireResumable(checkpoint, current);
-    else this.#position.enter(checkpoint.phase, current + 1);
+    if (!isAtCursor) return this.#position.enter(checkpoint.phase, current + 1);
+    requireResumable(checkpoint, current);
+    if (await mayHaveLostDeletes(this.#backend, range, checkpoint.revision, this.#signal)) throw cannotResume();
   }
 
   async *#readKeys(): AsyncGenerator<WithCursor<Change>, void> {
@@ -170,6 +171,27 @@ function requireResumable({ phase, revision, count }: Checkpoint, current: numbe
   throw new InvalidArgumentError(
     `"after" comes from another store: it has revision ${seen}, and this store is at ${current}. Leave it out to start again`,
   );
+}
+
+/**
+ * Releases of etcd 3.4 and 3.5 drop the deletes of the revision at which they compact, but let a watch start there:
+ * https://github.com/etcd-io/etcd/issues/18089 and 19179. So on these, the revision before must be readable too.
+ */
+async function mayHaveLostDeletes(
+  backend: Backend,
+  { key }: KeyRange,
+  revision: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const response = await backend.call(RangeRequest.of({ key, revision: revision - 1, keysOnly: true }), signal);
+  if (response.type !== 'refused' || response.code !== 'compacted') return false;
+  try {
+    const { version, etcdVersion = '' } = await backend.status(signal);
+    return version === undefined && /^3\.[0-5]\./.test(etcdVersion);
+  } catch (error) {
+    if (error instanceof RefusedError) return true; // this user may not read the version
+    throw error;
+  }
 }
 
 function cannotResume(): RefusedError {
