@@ -99,3 +99,9 @@ test('an update stores defaults and converted shapes, also in a part that has a 
   assert.deepEqual(await afterCall(sized, { size: '5' }, update(viewed)), { size: 5, unit: 'cm' });
   assert.deepEqual(await afterCall(sized, { size: 0 }, update(viewed)), { size: 0, unit: 'cm' });
 });
+
+test('the elements of an array that the schema converts and sorts are not taken for fallbacks', async () => {
+  const sorted = z.array(z.coerce.number()).transform((all) => all.toSorted());
+  const field = z.object({ sorted, id: z.number().default(Math.random) });
+  assert.deepEqual((await afterCall(field, { sorted: [2, '1'] }, update(viewed))).sorted, [1, 2]);
+});

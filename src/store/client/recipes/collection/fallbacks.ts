@@ -1,7 +1,7 @@
 /**
  * Finds the stored arrays and objects that a schema replaces as a whole, as `z.array(Status).catch([])` does for an
  * element that only a newer schema knows. An update keeps these, but stores a shape that the schema has converted.
- * A trial run tells the two apart: a fallback is also the output for a meaningless value in the same place.
+ * A trial run distinguishes them: a fallback is also the output for a meaningless value in the same place.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { contains, isFields, type Parse, sourceOf, tryParse } from './merge-update.ts';

@@ -56,9 +56,10 @@ export async function mergeUpdate<Output>(
   json: unknown,
   output: Output,
   change: (value: Output) => unknown,
-  { parseStored, readBack, replacedParts }: MergeSchema,
+  schema: MergeSchema,
   hooks: MergeHooks,
 ): Promise<unknown> {
+  const { parseStored, readBack, replacedParts } = schema;
   // The change may mutate its argument, so parse a second copy.
   const second = await parseStored();
   if (second.issues !== undefined) return change(output);
@@ -69,28 +70,41 @@ export async function mergeUpdate<Output>(
 
   markElements(json, before, value, isIdempotent);
   const after = await change(value);
-  const merge = (kept: Kept, result: unknown) =>
-    new Merge(kept, replacedParts, isIdempotent, hooks).of(json, before, result);
-  const readsAs = async (merged: unknown, expected: unknown): Promise<boolean> => {
-    const actual = await readBack(merged);
-    return actual !== null && isSame(actual.value, expected);
-  };
-  const everything: Kept = { field: () => true, replaced: true };
-  const complete = merge(everything, after);
-  if (await readsAs(complete, after)) return complete;
+  const merge = (kept: Kept) => new Merge(kept, replacedParts, isIdempotent, hooks).of(json, before, after);
+  const complete = merge({ field: () => true, replaced: true });
+  const actual = await readBack(complete);
+  if (actual !== null && isSame(actual.value, after)) return complete;
 
-  const field = await harmlessFields((each) => merge({ field: each, replaced: !isIdempotent }, after), readBack);
-  const withReplaced = merge({ field, replaced: true }, after);
-  if (!isIdempotent) return withReplaced;
+  const field = await harmlessFields((each) => merge({ field: each, replaced: false }), readBack);
   // A replaced value may take effect after the change, as when the schema caps it at another field.
-  const withOutputs = merge({ field, replaced: false }, after);
-  if (isSame(withReplaced, withOutputs)) return withReplaced;
-  const [actual, expected] = [await readBack(withReplaced), await readBack(withOutputs)];
-  if (actual === null || expected === null) return withOutputs;
-  if (isDeepStrictEqual(actual, expected)) return withReplaced;
-  // A default or a fallback such as the current time differs between reads, and then the comparison says nothing.
-  const isStable = (await readsAs(withOutputs, expected.value)) && (await readsAs(merge(everything, before), before));
-  return isStable ? withOutputs : withReplaced;
+  const [withReplaced, withOutputs] = [merge({ field, replaced: true }), merge({ field, replaced: false })];
+  return (await readAlike(schema, before, withReplaced, withOutputs)) ? withReplaced : withOutputs;
+}
+
+/**
+ * Whether the schema has the same output for two values, apart from generated fields such as the current time.
+ * @param before  an earlier output for the stored JSON
+ */
+async function readAlike(schema: MergeSchema, before: unknown, a: unknown, b: unknown): Promise<boolean> {
+  if (isSame(a, b)) return true;
+  const [first, second] = [await schema.readBack(a), await schema.readBack(b)];
+  if (first === null || second === null) return false;
+  const differing = differingFields(first.value, second.value);
+  if (differing.length === 0) return true;
+  const now = await schema.parseStored();
+  const generated = new Set([
+    ...(now.issues === undefined ? differingFields(before, now.value) : []),
+    ...differingFields(second.value, (await schema.readBack(b))?.value),
+  ]);
+  return differing.every((path) => generated.has(path));
+}
+
+/** Returns the paths at which two values differ. They omit the positions in arrays, because elements can move. */
+function differingFields(a: unknown, b: unknown, path = ''): string[] {
+  if (Array.isArray(a) && Array.isArray(b) && a.length === b.length)
+    return a.flatMap((element, at) => differingFields(element, b[at], `${path}[]`));
+  if (!isFields(a) || !isFields(b)) return isDeepStrictEqual(a, b) ? [] : [path];
+  return Object.keys({ ...a, ...b }).flatMap((name) => differingFields(a[name], b[name], `${path}.${name}`));
 }
 
 /** Finds the unknown fields that can be kept. The schema may read some of them after all, as under an old name. */
