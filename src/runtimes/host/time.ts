@@ -87,9 +87,10 @@ export function realNow(): number {
   return 1_000 * process.uptime();
 }
 
-/** The time that a test controls, or 0 if it has faked no clock. */
-export function fakeNow(): number {
-  const { clock }: TimerFunction = setImmediate;
+/** The time that a test controls. It is null without fake timers, and 0 if they come without a clock. */
+export function fakeNow(): number | null {
+  if (!isTimeFaked() && !isDeferFaked()) return null;
+  const { clock }: TimerFunction = isTimeFaked() ? setTimeout : setImmediate;
   // node:test marks its fake `Date`.
   return clock?.now ?? ('isMock' in Date ? Date.now() : 0);
 }
@@ -263,7 +264,7 @@ export function defer(call: () => void): void {
 let checked = { immediate: setImmediate, isFake: isFake(setImmediate) };
 
 /** Returns whether `defer` takes a microtask, because `setImmediate` is a fake. */
-export function isDeferFaked(): boolean {
+function isDeferFaked(): boolean {
   if (setImmediate !== checked.immediate) checked = { immediate: setImmediate, isFake: isFake(setImmediate) };
   return checked.isFake;
 }

@@ -73,3 +73,12 @@ test('under fake timers, ordinary work ends before the next timer, however slow 
   assert.equal(await callsInOneTurn(() => store.get('key').then(() => t.mock.timers.tick(1)), calls), calls);
   assert.equal(await callsInOneTurn(() => Promise.all(Array.from({ length: calls }, () => store.get('key'))), 3), 3);
 });
+
+test('the rules for fake timers also hold if `setImmediate` is real', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  await using opened = await openSlowStore(t);
+  const read = () => opened.store.get('key');
+  const calls = 2 * CONSECUTIVE_READS_MIN;
+  assert.equal(await callsInOneTurn(() => read().then(() => t.mock.timers.tick(1)), calls), calls);
+  assert((await callsInOneTurn(read, 1_000)) < calls);
+});

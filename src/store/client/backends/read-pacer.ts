@@ -5,7 +5,7 @@
  * Under fake timers, a test relies on all work being done before the next fake timer fires, however slow the machine is.
  * So there, only a long run of consecutive reads yields: one without a write, in which no fake time passes.
  */
-import { fakeNow, isDeferFaked, nextRealTurn, realNow } from '../../../runtimes/host/time.ts';
+import { fakeNow, nextRealTurn, realNow } from '../../../runtimes/host/time.ts';
 
 const SLICE_MS = 3;
 export const CONSECUTIVE_READS_MIN = 100;
@@ -34,7 +34,8 @@ export class ReadPacer {
 
   /** Delays only the response, so that requests are still executed in the order of their calls. */
   pace<T>(response: Promise<T>): Promise<T> {
-    if (isDeferFaked() && this.#extendRun(response) < CONSECUTIVE_READS_MIN) return response;
+    const fakeTimeMs = fakeNow();
+    if (fakeTimeMs !== null && this.#extendRun(response, fakeTimeMs) < CONSECUTIVE_READS_MIN) return response;
     const nowMs = realNow();
     this.#slice ??= this.#startSlice(nowMs);
     const { endMs, nextTurn } = this.#slice;
@@ -49,8 +50,7 @@ export class ReadPacer {
   }
 
   /** Returns the length of the run. */
-  #extendRun(response: Promise<unknown>): number {
-    const fakeTimeMs = fakeNow();
+  #extendRun(response: Promise<unknown>, fakeTimeMs: number): number {
     if (this.#run?.fakeTimeMs !== fakeTimeMs) this.#run = { fakeTimeMs, length: 0, isReading: false };
     const run = this.#run;
     if (run.isReading) return run.length;
