@@ -52,7 +52,7 @@ export class PageSize {
  * Reads a range in pages, in ascending or descending key order. All pages are read at the revision of the first, and
  * only the first can include the total count. If the caller named no revision and that of the first page is compacted,
  * the read goes on as long as the remaining keys are unchanged.
- * @param read  reads one page; after an `UnavailableError`, it is retried once with a smaller page
+ * @param read  reads one page; if it throws because the page may be too large, it is retried once with a smaller page
  * @param outlastsCompaction  false for a caller who would rather start again than pay for the count
  */
 export async function* readPages<Page extends RangeResponse | StoreRefusal>(
@@ -79,7 +79,7 @@ export async function* readPages<Page extends RangeResponse | StoreRefusal>(
   };
   while (left > 0) {
     const page = await next().catch((error: unknown) => {
-      if (error instanceof UnavailableError && size.shrink()) return next();
+      if (mayBeDueToSize(error) && size.shrink()) return next();
       throw error;
     });
     yield page;
@@ -95,9 +95,17 @@ export async function* readPages<Page extends RangeResponse | StoreRefusal>(
   }
 }
 
+function mayBeDueToSize(error: unknown): boolean {
+  return error instanceof UnavailableError || hasCode(error, 'requestTooLarge');
+}
+
 /** Takes a page, or an error that `read` has thrown. */
 function isCompacted(result: unknown): boolean {
-  return isObject<{ readonly code?: unknown }>(result) && result.code === 'compacted';
+  return hasCode(result, 'compacted');
+}
+
+function hasCode(result: unknown, code: StoreRefusal['code']): boolean {
+  return isObject<{ readonly code?: unknown }>(result) && result.code === code;
 }
 
 /**

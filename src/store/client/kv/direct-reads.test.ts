@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
+import { refuse } from '../../api/refusal.ts';
 import { BackedStore } from '../backed-store.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
 import { open } from '../open.ts';
@@ -45,4 +46,23 @@ test('a page takes one request once its collection is known to have small entrie
   };
   assert.deepEqual(await limitsOfTwoPages('small/', 10), [16, 21, 21]);
   assert.deepEqual(await limitsOfTwoPages('large/', 300_000), [16, 13, 13, 13]);
+});
+
+test('a query of large entries succeeds after one of small entries, although its first response is too large', async (t) => {
+  const backend = await EmbeddedBackend.start(null, 'a');
+  await using store = new BackedStore(backend);
+  const texts = store.collection('texts/', z.string());
+  await texts.put('small', '');
+  for (let key = 0; key < 24; key += 1) await texts.put(`large/${key}`, 'x'.repeat(300_000));
+  await texts.page({ prefix: 'small' });
+
+  let keysMax = 16;
+  const call = backend.call.bind(backend);
+  t.mock.method(backend, 'call', async (request) => {
+    const response = await call(request);
+    return response.kvs.length > keysMax ? refuse('requestTooLarge') : response;
+  });
+  assert.equal((await texts.page({ prefix: 'large/' })).entries.length, 24);
+  keysMax = 0;
+  await assert.rejects(texts.page(), { code: 'requestTooLarge' });
 });
