@@ -48,6 +48,15 @@ test('digits survive a repair, a default and the output of an indexed field', as
   assert.equal(text, `{"name":"b","id":${A},"role":"user"}`);
 });
 
+test('a 64-bit integer that the schema converts keeps its digits, and a small one is converted', async () => {
+  const change = (value) => ({ ...value, n: 1 });
+  for (const id of [z.coerce.string(), z.string().or(z.number().transform(String))]) {
+    const schema = z.object({ id, ids: z.array(id), small: id, n: z.number() });
+    const text = await updated(`{"id":${A},"ids":[${B},${A}],"small":7,"n":0}`, schema, change);
+    assert.equal(text, `{"id":${A},"ids":[${B},${A}],"small":"7","n":1}`);
+  }
+});
+
 test('a number that the function sets is stored as it is', async () => {
   const text = await updated(`{"a":${A},"b":0.10000000000000001}`, z.any(), () => ({ a: 1, c: 0.1 }));
   assert.equal(text, '{"a":1,"c":0.1}');

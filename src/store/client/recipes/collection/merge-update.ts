@@ -6,6 +6,7 @@
  * - A field that the change never saw is kept, unless keeping it alters what the schema makes of the result.
  * - A part that the change left alone keeps its stored form, so that no transform is applied to it twice.
  * - So does a part that the schema has replaced with a fallback of the same type, such as a new member of an enum.
+ * - So does a 64-bit integer that the schema has converted, because the schema saw it rounded.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { SchemaResult } from '../standard-schema.ts';
@@ -190,7 +191,7 @@ class Merge {
     // An element may have come from another array.
     const { stored, before } = originOf(after) ?? { stored: storedHere, before: beforeHere };
     const mayBeReplaced = isPrimitive(stored)
-      ? isPrimitive(before) && typeof stored === typeof before
+      ? isPrimitive(before) && (typeof stored === typeof before || isUnsafeInteger(stored))
       : this.#replacedParts.has(stored);
     const prefersStored = !this.#isIdempotent || (this.#kept.replaced && mayBeReplaced);
     if (prefersStored && isSame(before, after)) return stored;
