@@ -7,25 +7,29 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Child } from './child.ts';
 import type { CountingCalls } from './cost/counting-process.ts';
-import { type Costs, type Pair, printReport } from './cost/report.ts';
+import { type Costs, type Pair, printCosts, regressionsIn } from './cost/report.ts';
 import { entryPoint, extractCommit, WORKING_TREE } from './cost/sources.ts';
 import { parseEntries, parseRows, startDatabaseProcess } from './embedded/setup.ts';
 import { WORKLOADS, type WorkloadName } from './embedded/workloads.ts';
 import { parseFlags, positiveInteger, positiveNumber, someOf } from './flags.ts';
 
+const DEFAULT_ROWS = 'get,lookup,page,index-page,put,puts,job,checkout';
 const flags = parseFlags({
   usage: `cost [flags]
 
   --against HEAD         the commit with which to compare the working tree
   --rows NAMES           some of ${Object.keys(WORKLOADS).join()}
+                         default: ${DEFAULT_ROWS}
   --measures cpu,counts
   --rounds 5             pairs of new processes in which to measure CPU time
   --entries 10000        orders in their collection
-  --scale 1              length of each workload`,
+  --scale 1              length of each workload
+
+Exits with 1 if a workload costs more than in the commit.`,
   quick: '--rounds 1 --entries 1000 --scale 0.02',
   options: {
     against: { type: 'string', default: 'HEAD' },
-    rows: { type: 'string', default: 'get,lookup,page,index-page,put,puts,job,checkout' },
+    rows: { type: 'string', default: DEFAULT_ROWS },
     measures: { type: 'string' },
     rounds: { type: 'string', default: '5' },
     entries: { type: 'string', default: '10000' },
@@ -49,20 +53,29 @@ const WARM_UP_TURNS = 2;
 /** A failure of the commit's side. An old commit may lack a feature that a workload uses. */
 class CommitError extends Error {}
 
+/** Says what was skipped, and why. */
+const skipped = new Set<string>();
+
 process.env['NODE_COMPILE_CACHE'] ??= join(WORKING_TREE, '.tmp/bench-compile-cache');
 for (let round = 1; round <= rounds && measures.includes('cpu'); round += 1) {
   console.error(`CPU time, round ${round} of ${rounds} ...`);
-  await skippingOnCommitError('this round', measureCpu);
+  await skippingOnCommitError('CPU time', measureCpu);
 }
 if (measures.includes('counts')) {
   console.error('Counts in virtual time ...');
   await measureCounts();
 }
-if ([...rows.values()].some(({ cpuUs, calls }) => cpuUs.length + calls.length > 0)) {
-  printReport(flags.against, [...rows.values()]);
-} else {
-  console.error(`${flags.against} can run none of the workloads`);
-  process.exitCode = 1;
+process.exitCode = report([...rows.values()].filter(({ cpuUs, calls }) => cpuUs.length + calls.length > 0));
+
+/** Returns the exit code. */
+function report(measured: readonly Costs[]): number {
+  printCosts(flags.against, measured);
+  for (const line of skipped) console.log(line);
+  if (measured.length === 0) return 2;
+  if (flags.quick) return 0;
+  const regressions = regressionsIn(measured);
+  console.log(regressions.join('\n') || `No measured workload costs more than in ${flags.against}.`);
+  return regressions.length === 0 ? 0 : 1;
 }
 
 async function measureCpu(): Promise<void> {
@@ -88,7 +101,7 @@ async function measureCpu(): Promise<void> {
       for (let taken = 0; taken < SAMPLES; taken += 1) costs.cpuUs.push(await sample(SAMPLE_SHARE_OF_TURN));
     });
   }
-  await sides[1].call('audit');
+  await both(sides, (side) => side.call('audit'));
 }
 
 async function measureCounts(): Promise<void> {
@@ -124,6 +137,6 @@ async function skippingOnCommitError(what: string, work: () => Promise<void>): P
     await work();
   } catch (error) {
     if (!(error instanceof CommitError)) throw error;
-    console.error(`Skipping ${what}, which fails in ${flags.against}: ${error.message.split('\n')[0]}`);
+    skipped.add(`Skipped ${what}, which fails in ${flags.against}: ${error.message.split('\n')[0]}`);
   }
 }

@@ -1,5 +1,5 @@
 /** Compares the embedded store with SQLite, on disk. Each has a process of its own, and they take turns. */
-import { mkdtempDisposableSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, mkdtempDisposableSync, readdirSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -8,7 +8,7 @@ import type { Turn } from './embedded/database-process.ts';
 import { type DatabaseProcess, parseEntries, parseRows, startDatabaseProcess } from './embedded/setup.ts';
 import { BATCH_ORDERS, WORKLOADS, type WorkloadName } from './embedded/workloads.ts';
 import { median } from './etcd/quantile.ts';
-import { parseFlags, positiveInteger, positiveNumber } from './flags.ts';
+import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 
 const flags = parseFlags({
@@ -72,9 +72,10 @@ class System implements AsyncDisposable {
 
 type Pair<T> = readonly [sqlite: T, coterie: T];
 
-const library = pathToFileURL(resolve(flags.package ?? builtPackage(), 'dist/exports/coterie.js')).href;
+const entryPoint = resolve(flags.package ?? builtPackage(), 'dist/exports/coterie.js');
+if (!existsSync(entryPoint)) usageError(`--package must be a built package, but ${entryPoint} does not exist`);
 await using sqlite = new System(null);
-await using coterie = new System(library);
+await using coterie = new System(pathToFileURL(entryPoint).href);
 
 await inTurns((system) => system.open(0));
 const rates = [row(WORKLOADS.load.title, await measureLoad())];

@@ -23,8 +23,8 @@ export interface CountingCalls {
 const ENTRIES = 500;
 /** Exact counts need far fewer calls than a measurement of time. */
 const SHARE_OF_TURN = 0.1;
-/** The store's code, without the simulator's. */
-const COUNTED_FILES = /\/src\/(replication|store\/(?!simulated|verification))/;
+/** The store's code and the kernel, without the simulator. */
+const COUNTED_FILES = /\/src\/(kernel|replication|store\/(?!simulated|verification))/;
 
 /** Taken now, because a simulation replaces them. */
 const { GCProfiler, getHeapStatistics } = v8;

@@ -18,13 +18,11 @@ const MEASURES = [
   { field: 'allocatedKb', column: 'Allocated, kB', name: 'allocation', threshold: 0.03 },
 ] as const;
 
-export function printReport(commit: string, rows: readonly Costs[]): void {
+export function printCosts(commit: string, rows: readonly Costs[]): void {
   printTable(
-    [`From ${commit} to the working tree`, ...MEASURES.flatMap(({ column }) => [column, 'Change'])],
+    [`From ${commit} to the working tree`, ...MEASURES.flatMap(({ column }) => [column, 'Median change'])],
     rows.map((row) => [row.title, ...MEASURES.flatMap(({ field }) => cellsOf(row[field]))]),
   );
-  const found = regressionsIn(rows);
-  console.log(found.length === 0 ? `No workload costs more than in ${commit}.` : found.join('\n'));
 }
 
 export function regressionsIn(rows: readonly Costs[]): string[] {

@@ -12,6 +12,7 @@ export function coterieDatabase(store: Store): Database {
   const orders = store.collection('orders/', ORDER, {
     indexes: { byReceipt: { fields: ['receipt'], unique: true }, byShop: { fields: ['shop', 'state', 'placedAt'] } },
   });
+  assert('index' in orders, 'the workloads need indexes, which came with release 0.5');
   const queues = { payments: store.queue<string>('payments'), empty: store.queue<string>('empty') };
   return {
     addProducts: (products) =>

@@ -18,7 +18,7 @@ export interface Order {
   readonly address: string;
 }
 
-/** SQLite's reads are synchronous, and should not pay for a promise. */
+/** SQLite's reads are synchronous. The workloads await them all the same. */
 type Result<T> = T | Promise<T>;
 
 /** Each write is one durable transaction. */
