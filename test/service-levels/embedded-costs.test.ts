@@ -23,8 +23,8 @@ const BUDGETS = [
   { name: 'puts', calls: 48, requests: 96, rows: 144, parses: 96 },
   { name: 'job', calls: 1, requests: 6, rows: 10, parses: 4 },
   { name: 'job', calls: 48, requests: 67, rows: 339, parses: 192 },
-  { name: 'checkout', calls: 1, requests: 9, rows: 18, parses: 13 },
-  { name: 'checkout', calls: 48, requests: 204, rows: 723, parses: 624 },
+  { name: 'checkout', calls: 1, requests: 9, rows: 17, parses: 12 },
+  { name: 'checkout', calls: 48, requests: 253, rows: 816, parses: 576 },
 ];
 
 test('each operation of an embedded store takes exactly its requests, rows written and JSON parses', async (t) => {
