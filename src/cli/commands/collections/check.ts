@@ -87,7 +87,9 @@ function selectedIndexes(given: Arguments, { prefix, indexes, error }: IndexedCo
   if (error !== null) throw error;
   const live = indexes.filter(({ definition }) => definition.state !== 'dropped');
   if (live.length === 0)
-    throw new UsageError(`the collection '${prefix}' has no indexes: see 'coterie collection list'`);
+    throw new UsageError(
+      `the collection '${prefix}' has no indexes: see 'coterie collection list'. For one in a namespace, pass --namespace`,
+    );
   const name = given.text('index');
   const selected = live.filter(({ definition }) => name === undefined || definition.name === name);
   if (selected.length > 0) return selected;

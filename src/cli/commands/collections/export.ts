@@ -74,6 +74,8 @@ async function exportTo(
     assert(store instanceof BackedStore, 'connect() and namespace() return a BackedStore');
     const hint = await missingSlashHint(store, prefix);
     if (hint !== null) printWarning(given, terminal, hint);
+    if (store.prefix.length > 0 && (await isEmpty(store)))
+      printWarning(given, terminal, 'the namespace has no keys: check the spelling and encoding of --namespace');
     return await exportEntries(store, prefix, {
       signal,
       async write(lines, { exported }) {
@@ -84,6 +86,12 @@ async function exportTo(
     });
   };
   return await withNamespace(given, terminal, exportFrom, { signal });
+}
+
+/** A check for a warning must not fail the export, as for a user who may read only the collection. */
+async function isEmpty(namespace: Namespace): Promise<boolean> {
+  const first = await Array.fromAsync(namespace.range({ prefix: '' }, { limit: 1, keysOnly: true })).catch(() => null);
+  return first?.length === 0;
 }
 
 function summary({ exported, withTtl, notJson, reserved }: ExportResult): string {

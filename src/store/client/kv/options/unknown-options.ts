@@ -27,6 +27,7 @@ const SYNONYMS: ReadonlyMap<string, readonly string[]> = new Map([
   ['maxattempts', ['attempts']],
   ['reverse', ['order']],
   ['sort', ['order']],
+  ['cursor', ['after']],
   ['prevkv', ['previous']],
   ['startrevision', ['revision']],
   ['serializable', ['consistency']],

@@ -7,7 +7,7 @@
  * body only if the body is making the call, or is waiting for the code that makes it.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { rootOf } from '../scope.ts';
+import { describePrefix, prefixOf, rootOf } from '../scope.ts';
 import { warnOnce, wouldWarn } from '../warnings.ts';
 
 const ADVICE = {
@@ -79,7 +79,7 @@ export function asWrite<R>(store: object, call: WriteCall | null, write: () => R
 /** Like `asWrite`, for a call that consists of no other public calls. */
 export function warnIfInBody(store: object, call: WriteCall): void {
   if (nestingDepth(store) === 0) return;
-  if (wouldWarn('outsideTransaction', call) && isCalledByBody(store)) warnOfOutsideWrite(call);
+  if (wouldWarn('outsideTransaction', call) && isCalledByBody(store)) warnOfOutsideWrite(store, call);
 }
 
 export function isCalledByBody(store: object): boolean {
@@ -91,8 +91,14 @@ export function isCalledByBody(store: object): boolean {
   return String(trace.stack).includes(FRAME_NAME);
 }
 
-export function warnOfOutsideWrite(call: WriteCall): void {
+export function warnOfOutsideWrite(store: object, call: WriteCall): void {
   const effect = 'it takes effect even if the transaction fails, and again each time that the function is retried';
   const message = `${call} was called inside the function of transact(), but is not part of its transaction`;
-  warnOnce('outsideTransaction', call, `${message}: ${effect}. Instead, ${ADVICE[call]}`);
+  const prefix = prefixOf(store);
+  const scope = `. The call was made in ${describePrefix(prefix)}, but a key passed to tx is relative to the transaction's own store or namespace`;
+  warnOnce(
+    'outsideTransaction',
+    call,
+    `${message}: ${effect}. Instead, ${ADVICE[call]}${prefix.length > 0 ? scope : ''}`,
+  );
 }

@@ -52,7 +52,7 @@ export async function transact<R>(
   const isNested = isCalledByBody(store);
   const run = async (attempt: Attempt): Promise<R> => {
     const result = await asBody(store, () => body(attempt));
-    if (isNested && attempt.hasWrites && options.commit === undefined) warnOfOutsideWrite('a nested transact()');
+    if (isNested && attempt.hasWrites && options.commit === undefined) warnOfOutsideWrite(store, 'a nested transact()');
     return result;
   };
   return retryOnConflict(store, run, options);

@@ -34,6 +34,7 @@ export interface ParsedQuery<Options> {
   readonly checkValue: ValueCheck;
 }
 
+const FIELD_ADVICE = 'to select by a field, query an index with { where }';
 const FILTERS = ['where', 'filter'];
 
 export function parseQuery<Options extends object>(
@@ -61,7 +62,7 @@ function refuseUnknownOptions(call: string, given: unknown, known: KnownNames): 
   if (!isFields(given)) throw notAQuery(call, given, known);
   const [unknown] = unknownNames(given, known);
   if (unknown === undefined) return;
-  const advice = FILTERS.includes(unknown) ? FILTER_ADVICE : adviceFor(unknown, known);
+  const advice = FILTERS.includes(unknown) ? FILTER_ADVICE : `${adviceFor(unknown, known)} (${FIELD_ADVICE})`;
   throw new InvalidArgumentError(`${call}() has no option "${unknown}": ${advice}`);
 }
 
