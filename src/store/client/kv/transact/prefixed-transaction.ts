@@ -17,27 +17,12 @@ import type { TransactionRangeOptions } from './transaction.ts';
 
 type Reader = Awaited<ReturnType<OpenTransaction['view']>>;
 
-/** Each transaction's views, by their prefix as a byte string. */
-const views = new WeakMap<OpenTransaction, Map<string, OpenTransaction>>();
-
-/**
- * Returns the same view for the same prefix, because recipes keep state by the transaction object.
- * @param prefix  relative to the transaction's namespace
- */
-export function prefixedTransaction(outer: OpenTransaction, prefix: Uint8Array): OpenTransaction {
-  const byPrefix = views.get(outer) ?? new Map<string, OpenTransaction>();
-  const name = toByteString(prefix);
-  const view = byPrefix.get(name) ?? new PrefixedTransaction(outer, prefix);
-  views.set(outer, byPrefix.set(name, view));
-  return view;
-}
-
 /** Returns the object that a transaction has in common with all its views. */
 export function wholeTransaction(transaction: OpenTransaction): object {
   return transaction instanceof PrefixedTransaction ? transaction.outer : transaction;
 }
 
-class PrefixedTransaction implements OpenTransaction {
+export class PrefixedTransaction implements OpenTransaction {
   readonly outer: OpenTransaction;
   readonly #prefix: Uint8Array;
   /** Starts the names in `append` and `initializes`. A byte string, because distinct prefixes can decode to equal text. */

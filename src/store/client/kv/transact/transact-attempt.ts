@@ -20,6 +20,7 @@ import { type Addition, type AddOptions, boundsOf, evaluate, toTerm } from './ad
 import { afterWrite, type BufferedWrite, toOperation } from './buffered-write.ts';
 import { commitIf, readIf } from './commit-if.ts';
 import { PendingWork } from './pending-work.ts';
+import { PrefixedTransaction } from './prefixed-transaction.ts';
 import { type NamedKey, ReadBatcher, toNamedKey } from './read-batcher.ts';
 import { type OwnWrite, RangeRead } from './transact-range.ts';
 import type { Transaction, TransactionRangeOptions } from './transaction.ts';
@@ -100,6 +101,8 @@ export class Attempt implements OpenTransaction {
   #compacted: RefusedError | null = null;
   /** Why an addition whose key had to be read cannot be applied, or null. It counts only if all reads are current. */
   #refusal: Error | null = null;
+  /** The views for inner namespaces, by their prefix as a byte string. Null until there is one. */
+  #prefixed: Map<string, PrefixedTransaction> | null = null;
   #isFinished = false;
 
   constructor(store: Pick<KeyValueStore, 'commit' | 'range'>, options: CallOptions) {
@@ -218,6 +221,18 @@ export class Attempt implements OpenTransaction {
 
   get store(): object {
     return this.#store;
+  }
+
+  /**
+   * Returns the same view for the same prefix, because recipes keep state by the transaction object.
+   * @param prefix  that of an inner namespace, relative to the transaction's
+   */
+  prefixed(prefix: Uint8Array): OpenTransaction {
+    this.#prefixed ??= new Map();
+    const name = toByteString(prefix);
+    const view = this.#prefixed.get(name) ?? new PrefixedTransaction(this, prefix);
+    this.#prefixed.set(name, view);
+    return view;
   }
 
   /** Runs the body, and waits for the calls that it has left running. */

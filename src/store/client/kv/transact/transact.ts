@@ -16,7 +16,6 @@ import { describePrefix, isClosedNamespace, prefixOf, rootOf } from '../scope.ts
 import { untilAborted } from '../until-aborted.ts';
 import { commitIf, isTooLarge, WRITES_MAX } from './commit-if.ts';
 import { asBody, asWrite, isCalledByBody, nestingDepth, warnOfOutsideWrite } from './outside-writes.ts';
-import { prefixedTransaction } from './prefixed-transaction.ts';
 import { Attempt, type OpenTransaction } from './transact-attempt.ts';
 import type { Transaction, TransactOptions } from './transaction.ts';
 import { Turn, TurnQueue } from './turns.ts';
@@ -150,7 +149,7 @@ export function joinTransaction(store: KeyValueStore, transaction: Transaction, 
     throw new InvalidArgumentError(`in() of ${recipe} takes ${expected}: got ${describe(transaction)}`);
   }
   const isOwn = transaction.store === store;
-  const joined = isOwn ? transaction : prefixedTransaction(transaction, innerPrefix(store, transaction.store, recipe));
+  const joined = isOwn ? transaction : transaction.prefixed(innerPrefix(store, transaction.store, recipe));
   joined.checkOpen();
   return joined;
 }
