@@ -4,37 +4,62 @@
  *
  * The keys are deleted in order. An index's definition sorts before its rows, so an index that has lost rows is not ready.
  */
+import { assert } from '../../../kernel/assert.ts';
+import { PageSize } from '../../api/calls/pages.ts';
+import type { RangeRequest } from '../../api/kv_pb.ts';
 import { successor } from '../../api/span.ts';
 import { type Bytes, describe } from '../kv/bytes.ts';
+import { readSenderOf } from '../kv/direct-reads.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
 import type { KeyValueStore } from '../kv/key-value-store.ts';
+import { op } from '../kv/operations.ts';
 import type { OptionNames } from '../kv/options/unknown-options.ts';
 import { unsupported } from '../kv/options/unsafe-options.ts';
-import { scan } from '../kv/scan.ts';
+import type { Selection } from '../kv/selection.ts';
 import type { Store } from '../store.ts';
 
 export type ClearOptions = NonNullable<Parameters<Store['clear']>[0]>;
 
 const CLEAR_OPTIONS: OptionNames<ClearOptions> = { onProgress: true, signal: true };
 const BATCH_KEYS_MAX = 64;
+/** One read serves several batches, because etcd walks all remaining keys for each read. */
+const PAGE_KEYS_MAX = 8 * BATCH_KEYS_MAX;
+/** A key can fill a request by itself, so a longer one is not used as a bound of a range. */
+const BOUND_BYTES_MAX = 16 * 1024;
 
 /** Resolves with the number of deleted keys. */
 export async function clearNamespace(view: KeyValueStore, options: ClearOptions): Promise<number> {
   checkOptions(options);
   const { signal, onProgress } = options;
-  const batch = { keysOnly: true, limit: BATCH_KEYS_MAX, pageSize: BATCH_KEYS_MAX, signal };
   let deleted = 0;
+  for await (const keys of keyBatches(view, signal)) {
+    for (const selection of selectionsOf(keys)) deleted += (await view.delete(selection, { signal })).deleted;
+    await onProgress?.({ deleted });
+  }
+  return deleted;
+}
+
+/** Reads each page at the latest revision. The caller must delete a batch before it takes the next. */
+async function* keyBatches(view: KeyValueStore, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array[]> {
+  const pageSize = new PageSize(PAGE_KEYS_MAX, BATCH_KEYS_MAX);
   let from: Bytes = '';
   for (;;) {
-    const keys: Uint8Array[] = [];
-    for await (const { key } of scan(view, { from }, batch)) keys.push(key);
-    const [first, last] = [keys[0], keys.at(-1)];
-    if (first === undefined || last === undefined) return deleted;
-    from = successor(last);
-    deleted += (await view.delete({ from: first, to: from }, { signal })).deleted;
-    await onProgress?.({ deleted });
-    if (keys.length < BATCH_KEYS_MAX) return deleted;
+    const request: RangeRequest = { ...op.get({ from }, { keysOnly: true, limit: pageSize.keys }), uncounted: true };
+    const { kvs, more } = await readSenderOf(view).sendRead(request, { signal });
+    const keys = kvs.map(({ key }) => key);
+    for (let at = 0; at < keys.length; at += BATCH_KEYS_MAX) yield keys.slice(at, at + BATCH_KEYS_MAX);
+    const last = keys.at(-1);
+    if (!more || last === undefined) return;
+    from = successor(last).slice(0, BOUND_BYTES_MAX);
+    pageSize.adapt(kvs);
   }
+}
+
+function selectionsOf(keys: readonly Uint8Array[]): Selection[] {
+  const [first, last] = [keys[0], keys.at(-1)];
+  assert(first !== undefined && last !== undefined, 'a batch has a key');
+  if (Math.max(first.length, last.length) > BOUND_BYTES_MAX) return keys.map((key) => ({ key }));
+  return [{ from: first, to: successor(last) }];
 }
 
 /** Anything unknown may be meant to select keys, or to ask for a dry run. */
