@@ -6,6 +6,8 @@ import type { UpdateOptions } from './write-options.ts';
 export interface BulkOptions extends CallOptions {
   /** Allows a query that selects every entry, which is otherwise refused. Default: false. */
   readonly all?: boolean | undefined;
+  /** Limits the rate, and makes the batches smaller, so that other requests stay quick. Default: unlimited. */
+  readonly entriesPerSecond?: number | undefined;
   /** Called, and awaited, after each batch, with the numbers of matching and of changed entries so far. */
   readonly onProgress?: ((progress: { readonly matched: number; readonly changed: number }) => unknown) | undefined;
 }

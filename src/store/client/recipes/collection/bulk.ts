@@ -47,7 +47,7 @@ interface BulkCall {
   decide(key: string, kv: KeyValue): Promise<Outcome>;
 }
 
-const BULK_OPTIONS: OptionNames<BulkOptions> = { all: true, onProgress: true, signal: true };
+const BULK_OPTIONS: OptionNames<BulkOptions> = { all: true, onProgress: true, signal: true, entriesPerSecond: true };
 const UPDATE_OPTIONS: OptionNames<BulkUpdateOptions> = { ...BULK_OPTIONS, onInvalid: true, repair: true };
 const DELETE_MANY: QueryCall = { name: 'deleteMany', optionNames: BULK_OPTIONS, unknownOptions: 'refuse' };
 const UPDATE_MANY: QueryCall = { name: 'updateMany', optionNames: UPDATE_OPTIONS, unknownOptions: 'refuse' };
@@ -117,7 +117,7 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
 
   async #run(call: BulkCall): Promise<number> {
     const { query, keys, options } = call;
-    const { signal, onProgress, onInvalid } = options;
+    const { signal, entriesPerSecond, onProgress, onInvalid } = options;
     await this.#target.checkBounds(query, { signal });
     if (keys === null) return 0;
     const found = this.#target.entryKeys(keys, { signal });
@@ -136,8 +136,8 @@ export class BulkWrites<Input, Output> implements BulkWriter<Input, Output, Unch
     };
     let matched = 0;
     let changed = 0;
-    const batches = commitInBatches(this.#store, call.skipsRepeats ? firstOccurrences(found) : found, body, { signal });
-    for await (const { outcomes } of batches) {
+    const entryKeys = call.skipsRepeats ? firstOccurrences(found) : found;
+    for await (const { outcomes } of commitInBatches(this.#store, entryKeys, body, { signal, entriesPerSecond })) {
       for (const { kv, outcome } of outcomes) {
         matched += 1;
         if (outcome instanceof InvalidValueError) await onInvalid?.(outcome, this.#invalidEntry(kv));

@@ -45,3 +45,20 @@ test('a signal ends a pause at once, and a rate must be a positive integer', () 
     for (const entriesPerSecond of [0, -1, '5', Number.NaN])
       await assert.rejects(indexOf(store).build({ entriesPerSecond }), { code: 'invalidArgument' });
   }));
+
+test('updateMany and deleteMany keep to a rate, in small batches', () =>
+  calm(async ({ store }) => {
+    await importEntries(store, 6);
+    await indexOf(store).build();
+    for (const task of [
+      (query) => indexOf(store).updateMany(query, (value) => ({ ...value, isUpdated: true })),
+      (query) => indexOf(store).deleteMany(query),
+    ]) {
+      await assert.rejects(task({ all: true, entriesPerSecond: 0 }), { code: 'invalidArgument' });
+      const progress = [];
+      const startMs = store.clock.now();
+      await task({ all: true, entriesPerSecond: 2, onProgress: ({ changed }) => progress.push(changed) });
+      assert.ok(store.clock.now() - startMs > 2_999);
+      assert.deepEqual(progress, [1, 2, 3, 4, 5, 6]);
+    }
+  }));
