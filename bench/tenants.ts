@@ -41,6 +41,7 @@ const members = positiveInteger('--members', flags.members);
 if (members > 5) usageError(`--members must be at most 5 (got ${members})`);
 const LOADERS = 32;
 const WAITING_JOBS = 20;
+const TICKETS_PER_LOGIN = 10;
 const POLL_MS = 100;
 const P99_RATIO_MAX = 3;
 
@@ -64,6 +65,7 @@ interface Step extends Sample {
 
 await populate();
 started.use(desk.work((error) => failures.push(error)));
+await untilJobsAreDone();
 await measure('Warm-up', () => setTimeout(stepMs));
 const before = await measure('No step, before', () => setTimeout(stepMs));
 const steps = [
@@ -72,7 +74,8 @@ const steps = [
   await measure('New index, large tenant', () => desk.buildIndex('large', pace)),
   await measure('Export', () => repeat(() => transfer('export', 'large'))),
   await measure('Import', () => transfer('import', 'copy', `--entries-per-second=${pace}`)),
-  await measure('Removal', removeWithJobsWaiting),
+  await measure('Removal, logins', () => desk.closeAccount('large', pace)),
+  await measure('Removal, namespace', clearWithJobsWaiting),
 ];
 const after = await measure('No step, after', () => setTimeout(stepMs));
 await verify();
@@ -85,6 +88,7 @@ async function populate(): Promise<void> {
   await desk.buildIndex('copy');
   await writeFile(file, chunksOfLines(entries));
   await transfer('import', 'large');
+  await desk.addLogins('large', Math.ceil(entries / TICKETS_PER_LOGIN));
   const loader = async (): Promise<void> => {
     while (signedUp < tenants) await signUpNext();
   };
@@ -107,12 +111,12 @@ async function transfer(command: 'export' | 'import', tenant: string, ...more: s
   await promisify(execFile)(process.execPath, [join(built, 'bin/coterie.cjs'), ...words, ...more]);
 }
 
-async function removeWithJobsWaiting(): Promise<void> {
+async function clearWithJobsWaiting(): Promise<void> {
   const value = { tenant: 'large', key: keyOf(0) };
   await desk.queue.addMany(
     Array.from({ length: WAITING_JOBS }, (_, at) => ({ value, delayMs: Math.round((at * stepMs) / WAITING_JOBS) })),
   );
-  await desk.remove('large');
+  await desk.clear('large');
 }
 
 async function measure(label: string, step: () => Promise<unknown>): Promise<Step> {
@@ -125,12 +129,16 @@ async function measure(label: string, step: () => Promise<unknown>): Promise<Ste
   return { ...sample, label, failed: failures.length - failedBefore };
 }
 
-async function verify(): Promise<void> {
+async function untilJobsAreDone(): Promise<void> {
   for (;;) {
     const { waiting, delayed, active } = await desk.queue.counts();
-    if (waiting + delayed + active === 0) break;
+    if (waiting + delayed + active === 0) return;
     await setTimeout(POLL_MS);
   }
+}
+
+async function verify(): Promise<void> {
+  await untilJobsAreDone();
   assert.equal(await store.count({ prefix: prefixOf('large') }), 0, 'the removed tenant must have no keys');
   assert.equal(await store.count({ prefix: prefixOf('copy') + PREFIX }), entries, 'the copy must have every ticket');
 }

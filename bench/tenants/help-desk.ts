@@ -5,6 +5,8 @@ import { z } from 'zod';
 import { indexes, keyOf, PREFIX, Ticket, ticket } from '../indexes/tickets.ts';
 
 const Account = z.object({ state: z.enum(['active', 'removed']) });
+const Login = z.object({ tenant: z.string() });
+const LOGIN_INDEXES = { tenant: { fields: ['tenant'] } } as const;
 const User = z.object({ email: z.string() });
 const WORKER_CONCURRENCY = 16;
 
@@ -16,28 +18,35 @@ export class HelpDesk {
   readonly queue: Queue<{ tenant: string; key: string }>;
   readonly #store: Store;
   readonly #accounts: Collection<{ state: 'active' | 'removed' }>;
+  readonly #logins: Collection<{ tenant: string }, { tenant: string }, typeof LOGIN_INDEXES>;
 
   constructor(store: Store) {
     this.#store = store;
     this.#accounts = store.collection('accounts/', Account);
+    this.#logins = store.collection('logins/', Login, { indexes: LOGIN_INDEXES });
     this.queue = store.queue('triage');
   }
 
-  /** Also writes a first ticket, so that every tenant has something to index. */
+  /** Also opens a first ticket, so that every tenant has something to index. */
   signUp(tenant: string): Promise<void> {
     const email = `admin@${tenant}.example`;
     const users = this.#namespaceOf(tenant).collection('users/', User, {
       indexes: { email: { fields: ['email'], unique: true } },
     });
     return this.#store.transact(async (tx) => {
-      tx.put(`logins/${email}`, tenant);
       const [isNew] = await Promise.all([
         this.#accounts.in(tx).put(tenant, { state: 'active' }, { ifAbsent: true }),
+        this.#logins.in(tx).put(email, { tenant }, { ifAbsent: true }),
         users.in(tx).put('admin', { email }),
         this.#ticketsOf(tenant).in(tx).put(keyOf(0), ticket(0)),
       ]);
       assert(isNew, `${tenant} has signed up before`);
+      this.queue.in(tx).add({ tenant, key: keyOf(0) });
     });
+  }
+
+  async addLogins(tenant: string, count: number): Promise<void> {
+    for (let user = 0; user < count; user += 1) await this.#logins.put(`user${user}@${tenant}.example`, { tenant });
   }
 
   openTicket(tenant: string, number: number): Promise<void> {
@@ -65,9 +74,13 @@ export class HelpDesk {
     return this.#namespaceOf(tenant).collection(PREFIX, Ticket, { indexes }).index('owner').build({ entriesPerSecond });
   }
 
-  async remove(tenant: string): Promise<void> {
+  /** The first part of a removal. */
+  async closeAccount(tenant: string, entriesPerSecond: number): Promise<void> {
     await this.#accounts.put(tenant, { state: 'removed' });
-    await this.#store.delete(`logins/admin@${tenant}.example`);
+    await this.#logins.index('tenant').deleteMany({ where: { tenant }, entriesPerSecond });
+  }
+
+  async clear(tenant: string): Promise<void> {
     await this.#namespaceOf(tenant).clear();
   }
 
