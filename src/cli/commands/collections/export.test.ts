@@ -105,3 +105,9 @@ test('an export that fails leaves the earlier file, and one whose reader has gon
   const broken = await cli('collection export a/', { writeChecked: () => Promise.reject(new Error('write EPIPE')) });
   assert.deepEqual([broken.code, broken.stderr], [1, 'coterie: cannot write to standard output: write EPIPE\n']);
 });
+
+test('an export from a namespace without keys warns, and one of an empty collection does not', async () => {
+  await store.put('acme/other', '1');
+  assert.match((await cli('collection export users/ --namespace acne/')).stderr, /the namespace has no keys/);
+  assert.equal((await cli('collection export users/ --namespace acme/')).stderr, 'exported 0 entries\n');
+});
