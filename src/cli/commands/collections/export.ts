@@ -90,8 +90,9 @@ async function exportTo(
 
 /** A check for a warning must not fail the export, as for a user who may read only the collection. */
 async function isEmpty(namespace: Namespace): Promise<boolean> {
-  const first = await Array.fromAsync(namespace.range({ prefix: '' }, { limit: 1, keysOnly: true })).catch(() => null);
-  return first?.length === 0;
+  const keys = namespace.range({ prefix: '' }, { limit: 1, keysOnly: true })[Symbol.asyncIterator]();
+  const first = await keys.next().catch(() => null);
+  return first?.done === true;
 }
 
 function summary({ exported, withTtl, notJson, reserved }: ExportResult): string {
