@@ -8,7 +8,7 @@ import { InvalidArgumentError, InvalidValueError, type SchemaIssue } from '../..
 import { toJson, toLossyJson } from '../../kv/json-value.ts';
 import { type KeyValue, parseJson } from '../../kv/key-value.ts';
 import { warnOnce, wouldWarn } from '../../kv/warnings.ts';
-import type { StandardSchema } from '../standard-schema.ts';
+import type { SchemaResult, StandardSchema } from '../standard-schema.ts';
 import { checkPrefix } from './entry-key.ts';
 import { EntryUpdate } from './entry-update.ts';
 import { ExactNumbers, stringifyWithDigits } from './exact-numbers.ts';
@@ -115,37 +115,48 @@ export class EntryCodec<Input, Output> {
     return Promise.all(kvs.map((kv) => kv && this.read(kv)));
   }
 
-  /**
-   * Awaits only what is a promise, because a query calls this for each entry.
-   * @param parsed  `jsonOrText(kv)`, if the caller has it and no longer needs it
-   */
+  /** @param parsed  `jsonOrText(kv)`, if the caller has it and no longer needs it */
   async read(kv: RawKeyValue, parsed?: unknown): Promise<Entry<Output>> {
-    // A string may be the text of a value that is not JSON.
-    const json = parsed === undefined || typeof parsed === 'string' ? requireJson(kv) : parsed;
-    const validated = this.#schema['~standard'].validate(json);
-    const result = 'then' in validated ? await validated : validated;
-    if (result.issues !== undefined) throw invalidValue(toText(kv.key), result.issues, false);
-    const entry = this.#entry(kv, result.value);
-    const noted = this.onRead?.(entry, json);
-    if (noted !== undefined) await noted;
-    return entry;
+    return this.#decode(kv, parsed);
   }
 
   /**
    * Parses an entry, or returns null if it was passed to `onInvalid` or the key belongs to a lock under the same prefix.
+   * A query calls this for each entry, so a valid entry of a synchronous schema costs no promise.
+   */
+  readListed(kv: RawKeyValue, onInvalid: OnInvalid, parsed?: unknown): Entry<Output> | Promise<Entry<Output> | null> {
+    try {
+      const entry = this.#decode(kv, parsed);
+      return 'then' in entry ? entry.catch((error: unknown) => this.#skip(kv, error, onInvalid)) : entry;
+    } catch (error) {
+      return this.#skip(kv, error, onInvalid);
+    }
+  }
+
+  /**
    * A lock's key ends in its lease id, but so may a real entry's, as in a service registry. So such a key counts as a
    * lock only if its value also fails validation.
    */
-  async readListed(kv: RawKeyValue, onInvalid: OnInvalid, parsed?: unknown): Promise<Entry<Output> | null> {
-    try {
-      return await this.read(kv, parsed);
-    } catch (error) {
-      if (!(error instanceof InvalidValueError)) throw error;
-      if (isWaiter(kv)) return null;
-      if (onInvalid === undefined) throw error;
-      await onInvalid(error, this.#entry(kv, jsonOrText(kv)));
-      return null;
-    }
+  async #skip(kv: RawKeyValue, error: unknown, onInvalid: OnInvalid): Promise<null> {
+    if (!(error instanceof InvalidValueError)) throw error;
+    if (isWaiter(kv)) return null;
+    if (onInvalid === undefined) throw error;
+    await onInvalid(error, this.#entry(kv, jsonOrText(kv)));
+    return null;
+  }
+
+  #decode(kv: RawKeyValue, parsed: unknown): Entry<Output> | Promise<Entry<Output>> {
+    // A string may be the text of a value that is not JSON.
+    const json = parsed === undefined || typeof parsed === 'string' ? requireJson(kv) : parsed;
+    const result = this.#schema['~standard'].validate(json);
+    if (!('then' in result)) return this.#accept(kv, json, result);
+    return Promise.resolve(result).then((settled) => this.#accept(kv, json, settled));
+  }
+
+  #accept(kv: RawKeyValue, json: unknown, result: SchemaResult<Output>): Entry<Output> | Promise<Entry<Output>> {
+    if (result.issues !== undefined) throw invalidValue(toText(kv.key), result.issues, false);
+    const entry = this.#entry(kv, result.value);
+    return this.onRead?.(entry, json)?.then(() => entry) ?? entry;
   }
 
   async isLock(kv: RawKeyValue): Promise<boolean> {

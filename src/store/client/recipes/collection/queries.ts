@@ -94,7 +94,8 @@ export class Queries<Output> {
       for await (const matches of range.keys === null ? [] : this.#ordering.scan(reader, range.keys, shape)) {
         for (const { sortKey, kv, json } of matches) {
           if (cursor !== null) return { entries, cursor };
-          const entry = await this.#codec.readListed(kv, onInvalid, json);
+          const read = this.#codec.readListed(kv, onInvalid, json);
+          const entry = 'then' in read ? await read : read;
           if (entry !== null) entries.push(entry);
           if (entries.length === limit) cursor = range.cursorAt(sortKey);
         }
@@ -125,7 +126,8 @@ export class Queries<Output> {
     let count = 0;
     for await (const matches of this.#ordering.scan(await this.#scope.open(options), range.keys, shape)) {
       for (const { kv, json } of matches) {
-        const entry = await this.#codec.readListed(kv, options.onInvalid, json);
+        const read = this.#codec.readListed(kv, options.onInvalid, json);
+        const entry = 'then' in read ? await read : read;
         if (entry === null) continue;
         checkValue(entry.value);
         yield entry;

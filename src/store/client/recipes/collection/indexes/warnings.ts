@@ -160,6 +160,7 @@ export function warnOfSkippedIndex(index: IndexLayout, key: string, reason: stri
 
 /** Returns an indexed field that is not stored, and that the schema fills in with a value which the index would have. */
 function filledField(index: IndexLayout, { json, output }: ParsedValue): string | undefined {
+  if (output === json) return undefined;
   return index.definition.fields.find(
     (field) =>
       fieldOf(json, field) === undefined &&
