@@ -4,7 +4,7 @@ import { type Content, type Html, html } from '../../../kernel/html/template.ts'
 import { note } from '../../pages/elements.ts';
 import { LOSSLESS_JSON } from '../kv/json-value.ts';
 import type { KeyValue } from '../kv/key-value.ts';
-import { isFields } from '../recipes/collection/merge-update.ts';
+import { isFields } from '../recipes/collection/json-parts.ts';
 import { link, table, url } from './html.ts';
 import { keyParameters } from './key-links.ts';
 import { escapeBytes, inline } from './text.ts';

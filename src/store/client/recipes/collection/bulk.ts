@@ -20,7 +20,7 @@ import type { BulkOptions, BulkUpdateOptions, BulkWriter } from './bulk-types.ts
 import { type Entry, type EntryCodec, jsonOrText } from './entry-codec.ts';
 import type { EntryPut, EntryWriter } from './entry-writer.ts';
 import { isSameKey } from './indexes/layout.ts';
-import { isFields } from './merge-update.ts';
+import { isFields } from './json-parts.ts';
 import { parseQuery, type QueryCall, type QueryTarget } from './parse-query.ts';
 import type { UncheckedQuery } from './query-range.ts';
 

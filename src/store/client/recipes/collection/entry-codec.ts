@@ -12,8 +12,10 @@ import type { SchemaResult, StandardSchema } from '../standard-schema.ts';
 import { checkPrefix } from './entry-key.ts';
 import { EntryUpdate } from './entry-update.ts';
 import { ExactNumbers, stringifyWithDigits } from './exact-numbers.ts';
-import { equalsJson, type MergeHooks, type Parse } from './merge-update.ts';
+import { equalsJson } from './json-parts.ts';
+import type { MergeHooks } from './merge-update.ts';
 import { SchemaDefaults, strippedField } from './stored-form.ts';
+import type { Parse } from './try-parse.ts';
 
 /** A value in a collection. `key` does not include the collection's prefix. */
 export interface Entry<T> {
@@ -179,7 +181,8 @@ export class EntryCodec<Input, Output> {
       if (!(error instanceof InvalidValueError) || repair === undefined) throw error;
       update = await this.#repaired(kv, repair);
     }
-    return await this.encode(key, await update.run((old) => change(old ?? null), this.parse, this.#warnings()), update);
+    const merged = await update.run((old) => change(old ?? null), this.#schema, this.#warnings());
+    return await this.encode(key, merged, update);
   }
 
   async #repaired(kv: KeyValue, repair: (stored: unknown) => unknown): Promise<EntryUpdate<Output>> {

@@ -1,8 +1,12 @@
 /** One run of the function of an `update` or `updateMany` on a stored entry, and what that function has changed. */
 import { toJson } from '../../kv/json-value.ts';
+import type { StandardSchema } from '../standard-schema.ts';
+import { ElementOrigins } from './element-origins.ts';
 import { ExactNumbers } from './exact-numbers.ts';
-import { findReplacedParts, withReplacedParts } from './fallbacks.ts';
-import { equalsJson, isFields, type MergeHooks, mergeUpdate, ownField, type Parse, tryParse } from './merge-update.ts';
+import { findReplacedParts, type ReplacedParts, withReplacedParts } from './fallbacks.ts';
+import { asJson, equalsJson, isFields, ownField } from './json-parts.ts';
+import { type MergeHooks, mergeUpdate } from './merge-update.ts';
+import { type Parse, tryParse } from './try-parse.ts';
 
 export class EntryUpdate<Output = unknown> {
   /** The JSON from which the update starts. Neither the schema nor the function gets this copy. */
@@ -16,7 +20,7 @@ export class EntryUpdate<Output = unknown> {
   readonly #numbers: ExactNumbers | null;
   #returned: unknown;
   /** The arrays and objects of `json` for which the function has seen a fallback. */
-  #replacedParts: ReadonlySet<unknown> | null = null;
+  #replacedParts: ReplacedParts | null = null;
   /** The latest value that the merge has passed through the schema. */
   #latestTrial: { readonly text: string; readonly value: unknown } | null = null;
 
@@ -34,21 +38,34 @@ export class EntryUpdate<Output = unknown> {
   }
 
   /** Runs the function, and returns what to store. */
-  async run(change: (value: Output) => unknown, parse: Parse, hooks: MergeHooks): Promise<unknown> {
-    const observedChange = async (value: Output): Promise<unknown> => {
-      this.#numbers?.follow(value);
-      this.#returned = await change(value);
+  async run(
+    change: (value: Output) => unknown,
+    schema: StandardSchema<unknown, Output>,
+    hooks: MergeHooks,
+  ): Promise<unknown> {
+    const runChange = async (constants?: ReadonlySet<unknown>): Promise<unknown> => {
+      this.#numbers?.follow(this.#value, constants);
+      this.#returned = await change(this.#value);
       return this.#returned;
     };
     // The function sees all that is stored, so there is nothing to merge.
-    if (equalsJson(this.json, this.seen)) return await observedChange(this.#value);
-    this.#replacedParts = await findReplacedParts(parse, this.json, this.#value);
-    const schema = {
+    if (equalsJson(this.json, this.seen)) return await runChange();
+    // The function may mutate its argument, so parse a second copy.
+    const validation = schema['~standard'].validate(JSON.parse(this.#text));
+    const second = await validation;
+    if (second.issues !== undefined) return await runChange();
+    const origins = new ElementOrigins(this.json, this.#value, second.value);
+
+    const parse: Parse = async (json) => schema['~standard'].validate(json);
+    // Zod abandons the promise of its synchronous attempt, so an error in an asynchronous step would end the process.
+    const parseInvalid = 'then' in validation ? null : parse;
+    this.#replacedParts = await findReplacedParts(parseInvalid, this.json, this.#value, origins.constants);
+    const mergeSchema = {
       replacedParts: this.#replacedParts,
       parseStored: () => parse(JSON.parse(this.#text)),
       readBack: (value: unknown) => this.#readBack(parse, value),
     };
-    return await mergeUpdate(this.json, this.#value, observedChange, schema, hooks);
+    return await mergeUpdate(this.json, origins, () => runChange(origins.constants), mergeSchema, hooks);
   }
 
   /** Returns a value for `JSON.stringify`, with the stored digits of the numbers that the function has kept. */
@@ -97,15 +114,6 @@ export class EntryUpdate<Output = unknown> {
     });
     this.#latestTrial = result && { text, value: result.value };
     return result;
-  }
-}
-
-/** Copies a schema's output for comparisons. Returns undefined if it cannot be serialized. */
-export function asJson(value: unknown): unknown {
-  try {
-    return JSON.parse(JSON.stringify(value, (_, part) => (typeof part === 'bigint' ? { bigint: String(part) } : part)));
-  } catch {
-    return undefined;
   }
 }
 

@@ -6,7 +6,8 @@
  * to its new position: by identity, by a mark that spreading copies, or else by its contents.
  */
 import { LOSSLESS_JSON } from '../../kv/json-value.ts';
-import { contains, isFields, sourceOf } from './merge-update.ts';
+import { sourcesOf } from './element-matching.ts';
+import { contains, isFields } from './json-parts.ts';
 
 /** A number with fewer digits and a shorter exponent keeps its value. This also matches some text in strings. */
 const LONG_NUMBER = /(?:^|[:,[\s])(-?\d(?:[\d.]{15}|[\d.]*e[+-]?\d{3})[\d.e+-]*)/gi;
@@ -56,20 +57,20 @@ export class ExactNumbers {
     return this.#root[0];
   }
 
-  /** Call this with the schema's output, before a function may rearrange it. */
-  follow(output: unknown): void {
-    this.#follow(output, this.json);
+  /** Call this with the schema's output, before a function may rearrange it. The schema's `constants` get no mark. */
+  follow(output: unknown, constants?: ReadonlySet<unknown>): void {
+    this.#follow(output, this.json, constants);
   }
 
-  #follow(output: unknown, stored: unknown): void {
-    if (!isContainer(output) || this.#signatureOf(stored) === '') return;
+  #follow(output: unknown, stored: unknown, constants: ReadonlySet<unknown> | undefined): void {
+    if (!isContainer(output) || constants?.has(output) || this.#signatureOf(stored) === '') return;
     this.#origins.set(output, stored);
     if (isFields(output) && isFields(stored)) {
-      for (const [name, part] of Object.entries(stored)) this.#follow(output[name], part);
+      for (const [name, part] of Object.entries(stored)) this.#follow(output[name], part, constants);
     } else if (Array.isArray(output) && Array.isArray(stored)) {
-      for (const [at, element] of output.entries()) {
-        const source = sourceOf(stored, output, at);
-        this.#follow(element, source);
+      for (const [at, source] of sourcesOf(stored, output).entries()) {
+        const element: unknown = output[at];
+        this.#follow(element, source, constants);
         if (isFields(element) && this.#origins.has(element)) Reflect.set(element, STORED, source);
       }
     }

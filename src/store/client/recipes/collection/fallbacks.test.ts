@@ -12,6 +12,7 @@ const Card = z.object({ kind: z.literal('card'), last4: z.string() }).catch({ ki
 const WALLET = { kind: 'wallet', address: 'x' };
 const viewed = (value) => ({ ...value, views: 1 });
 const update = (change) => (collection) => collection.update('k', change);
+const updateField = (change) => update((value) => ({ ...value, a: change(value.a) }));
 
 /** A newer instance stores the field `a`, and an older one makes a call. Returns what is then stored in `a`. */
 async function afterCall(field, a, call, index?) {
@@ -23,11 +24,7 @@ async function afterCall(field, a, call, index?) {
 }
 
 async function assertKept(field, a, index?) {
-  for (const call of [
-    update(viewed),
-    update((value) => viewed(structuredClone(value))),
-    (collection) => collection.updateMany({ all: true }, viewed),
-  ]) {
+  for (const call of [update(viewed), (collection) => collection.updateMany({ all: true }, viewed)]) {
     for (const each of new Set([undefined, index])) assert.deepEqual(await afterCall(field, a, call, each), a);
   }
 }
@@ -104,4 +101,93 @@ test('the elements of an array that the schema converts and sorts are not taken 
   const sorted = z.array(z.coerce.number()).transform((all) => all.toSorted());
   const field = z.object({ sorted, id: z.number().default(Math.random) });
   assert.deepEqual((await afterCall(field, { sorted: [2, '1'] }, update(viewed))).sorted, [1, 2]);
+});
+
+async function assertChanges(field, stored, cases) {
+  for (const [change, expected] of cases)
+    assert.deepEqual(await afterCall(field, stored, updateField(change)), expected, String(change));
+}
+
+test('a hidden value does not move to an equal element', async () => {
+  const stored = ['refunded', 'due'];
+  await assertChanges(z.array(Status.catch('due')), stored, [
+    [(all) => all.with(0, 'paid'), ['paid', 'due']],
+    [(all) => all.with(1, 'paid'), ['refunded', 'paid']],
+    [(all) => all.slice(1), ['due']],
+    [(all) => ['paid', ...all], ['paid', ...stored]],
+    [structuredClone, stored],
+  ]);
+});
+
+test('a hidden value does not move to an object that shows the same strings', async () => {
+  const lines = z.array(z.object({ status: Status.catch('due'), cents: z.number() }));
+  const [refunded, due] = ['refunded', 'due'].map((status) => (cents) => ({ status, cents }));
+  for (const cents of [1, 2]) {
+    const stored = [refunded(1), due(cents)];
+    await assertChanges(lines, stored, [
+      [(all) => all.slice(1).map((line) => ({ ...line, cents: 9 })), [due(9)]],
+      [(all) => [all[1], due(7)], [due(cents), due(7)]],
+      [(all) => all.map((line) => ({ ...line, cents: 9 })), [refunded(9), due(9)]],
+      [structuredClone, stored],
+    ]);
+  }
+  await assertChanges(lines, [refunded(1)], [[([{ status }]) => [{ status, cents: 9 }], [refunded(9)]]]);
+});
+
+test('an asynchronous schema gets no meaningless value, and its constant fallbacks are found', async () => {
+  const named = z.preprocess(async (all) => all.map((name) => name.name ?? name), z.array(z.string()));
+  const field = z.object({ named, card: Card });
+  const result = await afterCall(field, { named: [{ name: 'x' }], card: WALLET }, update(viewed));
+  assert.deepEqual(result, { named: ['x'], card: WALLET });
+  await new Promise(setImmediate); // An unhandled rejection fails the test.
+});
+
+test('a changed fallback is stored without what it hid, and the other fields stay', async () => {
+  const field = z.object({ status: Status.catch('due'), id: z.coerce.string(), cards: z.array(Card), card: Card });
+  const card = { kind: 'card', last4: '1234' };
+  for (const hidden of [WALLET, { ...WALLET, last4: '9' }]) {
+    const stored = { status: 'refunded', id: 2 ** 60, cards: [hidden, hidden], card: hidden };
+    await assertChanges(field, stored, [
+      [(old) => ({ ...old, card }), { ...stored, card }],
+      [(old) => ({ ...old, cards: old.cards.with(0, card) }), { ...stored, cards: [card, hidden] }],
+    ]);
+  }
+});
+
+test('a valid object that only looks like its fallback is merged', async () => {
+  const field = z.object({ status: Status.catch('due'), n: z.number().default(0) }).catch({ status: 'due', n: 0 });
+  for (const status of ['due', 'refunded'])
+    await assertChanges(field, { status, note: 'x' }, [[(old) => ({ ...old, n: 1 }), { status, n: 1, note: 'x' }]]);
+});
+
+test('a new array or object that equals the fallback replaces what is stored', async () => {
+  for (const roles of [[], ['guest'], ['guest', 'guest']]) {
+    const revoke = (value) => ({ ...value, a: [...roles] });
+    for (const fallback of [roles, () => [...roles]]) {
+      const field = z.array(z.enum(['admin', 'guest'])).catch(fallback);
+      for (const call of [update(revoke), (collection) => collection.updateMany({ all: true }, revoke)])
+        assert.deepEqual(await afterCall(field, ['admin', 'billing'], call), roles);
+    }
+  }
+  await assertChanges(Card, WALLET, [[structuredClone, { kind: 'card', last4: '' }]]);
+});
+
+test('the function gets a constant fallback itself, without a mark', async () => {
+  const unknown = { kind: 'unknown' };
+  const text = '[{"kind":"wallet","id":9007199254740993},{"kind":"cash"}]';
+  await store.put('constants/k', text);
+  await store.collection('constants/', z.array(Card.unwrap().catch(unknown))).update('k', (cards) => {
+    for (const card of cards) assert.equal(card, unknown);
+    return cards;
+  });
+  assert.deepEqual(Reflect.ownKeys(unknown), ['kind']);
+  assert.equal((await store.get('constants/k')).valueText, text);
+});
+
+test('the constant fallback of one member of a union is found after another member', async () => {
+  const member = (type, list) => z.object({ type: z.literal(type), list });
+  const union = z.union([member('ids', z.array(z.coerce.string())), member('states', z.array(Status).catch([]))]);
+  const states = { type: 'states', list: ['refunded'] };
+  const result = await afterCall(z.array(union), [{ type: 'ids', list: [1] }, states], update(viewed));
+  assert.deepEqual(result, [{ type: 'ids', list: ['1'] }, states]);
 });

@@ -1,11 +1,14 @@
 /**
  * Finds the stored arrays and objects that a schema replaces as a whole, as `z.array(Status).catch([])` does for an
  * element that only a newer schema knows. An update keeps these, but stores a shape that the schema has converted.
- * A trial run distinguishes them: a fallback is also the output for a meaningless value in the same place.
+ * A fallback is the same object in every run, or else it is also the output of a trial run with a meaningless value in
+ * the same place.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { contains, isFields, type Parse, sourceOf, tryParse } from './merge-update.ts';
+import { sourcesOf } from './element-matching.ts';
+import { asJson, contains, contradicts, equalsJson, isFields } from './json-parts.ts';
 import { fieldName, type Path } from './stored-form.ts';
+import { type Parse, tryParse } from './try-parse.ts';
 
 const MEANINGLESS = false;
 /** Each trial runs the schema. The elements of an array share theirs, but the values of a record cannot. */
@@ -17,15 +20,45 @@ interface Candidate {
   readonly output: unknown;
 }
 
-/** Returns the parts of `json` for which `output` has a fallback of the same type. */
-export async function findReplacedParts(parse: Parse, json: unknown, output: unknown): Promise<ReadonlySet<unknown>> {
-  const replaced = new Set<unknown>();
-  const fallbacks = new Map<string, unknown>();
-  for (const candidate of reshapedParts(json, output, [])) {
+interface Fallback {
+  /** The object that the function of the update gets. */
+  readonly output: unknown;
+  /** A copy from before the function ran. */
+  readonly json: unknown;
+}
+
+/** The fallbacks in an output, by the stored array or object that each replaces. */
+export type ReplacedParts = ReadonlyMap<unknown, Fallback>;
+
+/** Whether a function has returned the fallback itself, unmodified. */
+export function isUntouched({ output, json }: Fallback, returned: unknown): boolean {
+  return returned === output && equalsJson(json, asJson(returned));
+}
+
+/**
+ * Returns the parts of `json` for which `output` has a fallback of the same type.
+ * @param parse  null if the schema allows no trial runs
+ * @param constants  the objects that every run returns
+ */
+export async function findReplacedParts(
+  parse: Parse | null,
+  json: unknown,
+  output: unknown,
+  constants: ReadonlySet<unknown>,
+): Promise<ReplacedParts> {
+  const trials = new Map<string, unknown>();
+  const passesTrial = async (candidate: Candidate): Promise<boolean> => {
+    // Every object around a trimmed string would cost a trial. The merge keeps such an object field by field.
+    if (isFields(candidate.stored) && hasSameShape(candidate.stored, candidate.output)) return false;
     const field = fieldName(candidate.path);
-    if (!fallbacks.has(field) && fallbacks.size < TRIALS_MAX)
-      fallbacks.set(field, await fallbackOf(parse, json, candidate));
-    if (isDeepStrictEqual(fallbacks.get(field), candidate.output)) replaced.add(candidate.stored);
+    if (parse !== null && !trials.has(field) && trials.size < TRIALS_MAX)
+      trials.set(field, await fallbackOf(parse, json, candidate));
+    return isDeepStrictEqual(trials.get(field), candidate.output);
+  };
+  const replaced = new Map<unknown, Fallback>();
+  for (const candidate of reshapedParts(json, output, [])) {
+    if (constants.has(candidate.output) || (await passesTrial(candidate)))
+      replaced.set(candidate.stored, { output: candidate.output, json: asJson(candidate.output) });
   }
   return replaced;
 }
@@ -36,12 +69,17 @@ async function fallbackOf(parse: Parse, json: unknown, { path, stored }: Candida
   return path.reduce((part, name) => Object(part)[name], result?.value);
 }
 
-/** Lists the arrays and objects of which the output has lost something, and which a merge would not restore. */
+/** Lists the arrays and objects of which the output has lost something, unless the schema has only stripped fields. */
 function reshapedParts(stored: unknown, output: unknown, path: Path): Candidate[] {
+  if (contains(output, stored) || isOnlyStripped(stored, output)) return [];
   const parts = partsOf(stored, output);
-  if (parts === null || contains(output, stored) || hasSameShape(stored, output)) return [];
+  if (parts === null) return [];
   const inner = parts.flatMap(([name, source, part]) => reshapedParts(source, part, [...path, name]));
   return [{ path, stored, output }, ...inner];
+}
+
+function isOnlyStripped(stored: unknown, output: unknown): boolean {
+  return !contradicts(output, stored) && contains(stored, asJson(output));
 }
 
 /** Whether each part of the output has a stored one of the same type in its place. A date is stored as a string. */
@@ -57,13 +95,13 @@ function hasSameShape(stored: unknown, output: unknown): boolean {
 /** Pairs the fields or elements of the output with stored ones. Returns null unless both are arrays, or objects. */
 function partsOf(stored: unknown, output: unknown): [name: string | number, source: unknown, part: unknown][] | null {
   if (Array.isArray(stored) && Array.isArray(output))
-    return output.map((element, at) => [at, sourceOf(stored, output, at), element]);
+    return sourcesOf(stored, output).map((source, at) => [at, source, output[at]]);
   if (!isFields(stored) || !isFields(output)) return null;
   return Object.entries(output).map(([name, part]) => [name, stored[name], part]);
 }
 
 /** Returns `filled`, a copy of `merged` with defaults, without those that were taken from a fallback. */
-export function withReplacedParts(filled: unknown, merged: unknown, replaced: ReadonlySet<unknown>): unknown {
+export function withReplacedParts(filled: unknown, merged: unknown, replaced: ReplacedParts): unknown {
   if (replaced.has(merged)) return merged;
   const restored = (part: unknown, name: string | number) => withReplacedParts(part, Object(merged)[name], replaced);
   if (Array.isArray(filled)) return filled.map(restored);

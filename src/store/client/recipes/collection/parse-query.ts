@@ -3,7 +3,7 @@ import { describe } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import { adviceFor, unknownNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { FILTER_ADVICE, ignoredFilterCheck, type ValueCheck } from './ignored-filters.ts';
-import { isFields } from './merge-update.ts';
+import { isFields } from './json-parts.ts';
 import type { QueryRange, UncheckedQuery } from './query-range.ts';
 
 type KnownNames = Readonly<Record<string, true>>;

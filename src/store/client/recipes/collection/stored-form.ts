@@ -1,6 +1,7 @@
 /** Compares a value with what its schema makes of it, to find the fields that the schema fills in or strips. */
 import { isDeepStrictEqual } from 'node:util';
-import { equalsJson, isFields, type Parse, tryParse } from './merge-update.ts';
+import { equalsJson, isFields } from './json-parts.ts';
+import { type Parse, tryParse } from './try-parse.ts';
 
 /** Each candidate costs one run of the schema. */
 const STRIPPED_CANDIDATES_MAX = 8;

@@ -4,8 +4,9 @@ import { isMisspelling, nearest } from '../../../../../kernel/text/nearest.ts';
 import { plainName } from '../../../kv/options/unknown-options.ts';
 import type { EncodedValue, ParsedValue } from '../entry-codec.ts';
 import { stringifyWithDigits } from '../exact-numbers.ts';
-import { isFields, ownField, type Parse, tryParse } from '../merge-update.ts';
+import { isFields, ownField } from '../json-parts.ts';
 import { anotherValue, fieldsRead, parsesTo } from '../stored-form.ts';
+import { type Parse, tryParse } from '../try-parse.ts';
 import { type FieldProblem, fieldOf, type IndexLayout } from './layout.ts';
 
 type Path = readonly string[];

@@ -3,8 +3,7 @@
  * enum as its fallback. The stored value must then stay, and the index must go on using it.
  */
 import type { EncodedValue } from '../entry-codec.ts';
-import { asJson } from '../entry-update.ts';
-import { equalsJson } from '../merge-update.ts';
+import { asJson, equalsJson } from '../json-parts.ts';
 import { type FieldProblem, fieldOf } from './layout.ts';
 
 /** Whether an update stores a field as it was, because its function has not changed it. */

@@ -22,7 +22,7 @@ import type { RawKeyValue } from '../../../kv/direct-reads.ts';
 import { IndexError, type IndexErrorCode } from '../../../kv/errors.ts';
 import { inNamespace } from '../../../kv/scope.ts';
 import { jsonOrText } from '../entry-codec.ts';
-import { ownField } from '../merge-update.ts';
+import { ownField } from '../json-parts.ts';
 import type { Reader } from '../snapshot.ts';
 import { asStored, encodeValue, INDEXABLE, isIndexable } from './encoding.ts';
 

@@ -5,7 +5,7 @@ import type { GetOptions } from '../../../kv/options/call-options.ts';
 import { warnOfUnknownOptions } from '../../../kv/options/unknown-options.ts';
 import type { Selection } from '../../../kv/selection.ts';
 import type { Entry, EntryCodec } from '../entry-codec.ts';
-import { isFields } from '../merge-update.ts';
+import { isFields } from '../json-parts.ts';
 import { BOUNDS, type Match, type Ordering, PAGE_SIZE, Queries, type ScanShape } from '../queries.ts';
 import { type Bounds, QueryRange, type UncheckedQuery } from '../query-range.ts';
 import type { QueryReader, Reader, ReadScope } from '../snapshot.ts';

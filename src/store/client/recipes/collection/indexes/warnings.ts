@@ -4,7 +4,7 @@
  */
 import { warnOnce } from '../../../kv/warnings.ts';
 import type { Entry, ParsedValue } from '../entry-codec.ts';
-import type { Parse } from '../merge-update.ts';
+import type { Parse } from '../try-parse.ts';
 import { defaultedPaths, firstMissingPath, lacksField, unknownFieldAdvice } from './field-probes.ts';
 import { fieldOf, type IndexLayout, type StoredIndex } from './layout.ts';
 

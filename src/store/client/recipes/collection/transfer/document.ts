@@ -1,6 +1,6 @@
 /** Reads a plain document, such as `{"_id":"u1","name":"Ada"}`, as an entry whose key is in one of its fields. */
 import { describe } from '../../../kv/bytes.ts';
-import { isFields } from '../merge-update.ts';
+import { isFields } from '../json-parts.ts';
 import { EntryLineError, fieldSources, listFields, type ParsedEntryLine, parseJson, parseKey } from './entry-line.ts';
 import { withoutTypeWrappers } from './extended-json.ts';
 import { withoutWhiteSpace } from './json-text.ts';

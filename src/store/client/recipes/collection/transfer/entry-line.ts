@@ -7,7 +7,7 @@
 import { isUtf8 } from 'node:buffer';
 import { errorMessage } from '../../../../../kernel/realms.ts';
 import { type Bytes, describe, toText } from '../../../kv/bytes.ts';
-import { isFields } from '../merge-update.ts';
+import { isFields } from '../json-parts.ts';
 import {
   endOfString,
   endOfValue,

@@ -2,7 +2,7 @@
  * Converts MongoDB's Extended JSON, relaxed or canonical, to the JSON that a program would store. The type wrappers are
  * those of the conversion table in github.com/mongodb/specifications, source/extended-json/extended-json.md.
  */
-import { isFields } from '../merge-update.ts';
+import { isFields } from '../json-parts.ts';
 import { EntryLineError, parseTimeWithZone } from './entry-line.ts';
 import { endOfString, endOfValue } from './json-text.ts';
 
