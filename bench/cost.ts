@@ -25,7 +25,7 @@ const flags = parseFlags({
   --entries 10000        orders in their collection
   --scale 1              length of each workload
 
-Exits with 1 if a workload costs more than in the commit.`,
+Exits with 1 if a workload costs more than in the commit, except with --quick, and with 2 if nothing was measured.`,
   quick: '--rounds 1 --entries 1000 --scale 0.02',
   options: {
     against: { type: 'string', default: 'HEAD' },
