@@ -183,8 +183,13 @@ async function mayHaveLostDeletes(
   revision: number,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const response = await backend.call(RangeRequest.of({ key, revision: revision - 1, keysOnly: true }), signal);
-  if (response.type !== 'refused' || response.code !== 'compacted') return false;
+  const request = RangeRequest.of({ key, revision: revision - 1, keysOnly: true });
+  // A backend may return a refusal, or throw it.
+  const outcome = await backend.call(request, signal).catch((error: unknown) => {
+    if (error instanceof RefusedError) return error;
+    throw error;
+  });
+  if (!('code' in outcome) || outcome.code !== 'compacted') return false;
   try {
     const { version, etcdVersion = '' } = await backend.status(signal);
     return version === undefined && /^3\.[0-5]\./.test(etcdVersion);
