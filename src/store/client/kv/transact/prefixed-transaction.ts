@@ -12,7 +12,7 @@ import type { PutShape } from '../operations.ts';
 import type { IncrementOptions } from '../options/call-options.ts';
 import { type Selection, toKeyRange } from '../selection.ts';
 import type { AddOptions } from './addition.ts';
-import type { OpenTransaction } from './transact-attempt.ts';
+import type { OpenTransaction } from './open-transaction.ts';
 import type { TransactionRangeOptions } from './transaction.ts';
 
 type Reader = Awaited<ReturnType<OpenTransaction['view']>>;

@@ -15,12 +15,13 @@ import type { OptionNames } from '../options/unknown-options.ts';
 import { describePrefix, isClosedNamespace, prefixOf, rootOf } from '../scope.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { commitIf, isTooLarge, WRITES_MAX } from './commit-if.ts';
+import type { OpenTransaction } from './open-transaction.ts';
 import { asBody, asWrite, isCalledByBody, nestingDepth, warnOfOutsideWrite } from './outside-writes.ts';
-import { Attempt, type OpenTransaction } from './transact-attempt.ts';
+import { Attempt } from './transact-attempt.ts';
 import type { Transaction, TransactOptions } from './transaction.ts';
 import { Turn, TurnQueue } from './turns.ts';
 
-export type { OpenTransaction } from './transact-attempt.ts';
+export type { OpenTransaction } from './open-transaction.ts';
 
 export const TRANSACT_OPTIONS: OptionNames<TransactOptions> = { if: true, signal: true };
 

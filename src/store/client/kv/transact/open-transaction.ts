@@ -1,0 +1,40 @@
+import type { Operation } from '../../../api/kv_pb.ts';
+import type { Bytes } from '../bytes.ts';
+import type { KeyValue } from '../key-value.ts';
+import type { Selection } from '../selection.ts';
+import type { Transaction } from './transaction.ts';
+
+/** A transaction as a recipe sees it. `joinTransaction` returns it. */
+export interface OpenTransaction extends Transaction {
+  /**
+   * A key that this run writes only because no transaction has done so yet, or null. Of a client's runs with the same key,
+   * one commits at a time. The others then run again together, since they no longer conflict.
+   */
+  initializes: string | null;
+  /** Whether a commit that is too large is sent again without its optional writes. Default: true. */
+  mayDropOptionalWrites: boolean;
+  /** @throws InvalidArgumentError if the transaction has ended. All reads and writes check this themselves. */
+  checkOpen(): void;
+  /** Like `get` for each key, in as few requests as possible. */
+  getMany(keys: readonly Bytes[]): Promise<(KeyValue | null)[]>;
+  /** Returns reads that see the writes made so far and no later ones, for a query that takes several steps. */
+  view(): Promise<Pick<OpenTransaction, 'getMany' | 'range'>>;
+  /** Reads a range of the snapshot, without the transaction's writes. A later change to it is no conflict. */
+  peek(keys: Selection): AsyncIterable<KeyValue>;
+  /** Deletes a key if it has this value. The store decides that during the commit, which saves a read. */
+  deleteIfValue(key: Uint8Array, value: Uint8Array): void;
+  /**
+   * Makes the commit wait for `work`, which may go on using the transaction. Give the returned promise to the user. If
+   * `work` rejects, the transaction fails, unless the body has awaited that promise and caught the error.
+   */
+  waitFor<T>(work: Promise<T>): Promise<T>;
+  /**
+   * Adds an operation that the transaction's reads do not see. `build` is called just before the commit. Returns false,
+   * and adds nothing, if an operation with this name was added before.
+   */
+  append(name: string, build: () => Operation): boolean;
+  /** Makes the latest writes of these keys optional. `onDropped` is called after a commit that has left them out. */
+  markOptional(keys: readonly Uint8Array[], onDropped: () => void): void;
+  /** Calls `listener`, which must not throw, if this run of the body commits. */
+  afterCommit(listener: () => void): void;
+}
