@@ -1,5 +1,6 @@
 import type { Database, RangeOptions, Transaction } from 'lmdb';
 import { type KeyOrder, SortedMap } from '../../../kernel/data/sorted-map.ts';
+import { Slab } from '../../../kernel/data/unpooled.ts';
 import { entriesThrough, getThrough, type Layer } from '../../../kernel/storage/layers.ts';
 import { StagingArea } from '../../../kernel/storage/staging.ts';
 import { afterPrefix, catchDamage, DamagedRowError, MAX_KEY, type View } from '../../../kernel/storage/storage.ts';
@@ -198,6 +199,9 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
   }
 }
 
+/** A buffer for each small value would cost more than reading the value. */
+const copies = new Slab();
+
 /** Reads from LMDB, verifying checksums: either the latest committed state or the snapshot of a read transaction. */
 class LmdbView implements View {
   readonly #database: Database<Buffer, string> & BorrowingReads;
@@ -238,7 +242,7 @@ class LmdbView implements View {
     }
     // From 16 MiB on, lmdb-js may return a plain view of the file.
     const sealed = Buffer.isBuffer(value) ? value : Buffer.from(value);
-    const whole = copyVerifiedValue(row, sealed);
+    const whole = copyVerifiedValue(row, sealed, copies);
     if (whole !== null) return whole;
     const damaged = Buffer.from(sealed.subarray(0, sealed.length));
     const error = damagedRow(key, damaged, this.#file);

@@ -8,7 +8,7 @@
  */
 
 import { crc32 } from 'node:zlib';
-import { Slab } from '../../../kernel/data/unpooled.ts';
+import type { Slab } from '../../../kernel/data/unpooled.ts';
 import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 
 export type Write = readonly [string, Uint8Array | null];
@@ -108,11 +108,8 @@ export function verifyValue(key: string, sealed: Buffer): Uint8Array | null {
   return hasChecksum(key, value, sealed) ? value : null;
 }
 
-/** A buffer for each small value would cost more than reading the value. */
-const copies = new Slab();
-
 /** Like `verifyValue`, but returns a copy, because the next read overwrites `sealed`. */
-export function copyVerifiedValue(key: string, sealed: Buffer): Uint8Array | null {
+export function copyVerifiedValue(key: string, sealed: Buffer, copies: Slab): Uint8Array | null {
   const end = sealed.length - CHECKSUM_BYTES;
   if (end < 0) return null;
   const value = copies.allocate(end) ?? new Uint8Array(Buffer.allocUnsafeSlow(end).buffer);
