@@ -14,7 +14,7 @@ import { figure, printTable } from './markdown.ts';
 const flags = parseFlags({
   usage: `sqlite [flags]
 
-  --entries 100000   orders in the collection. A million take several minutes to load
+  --entries 100000   orders in the collection. A million take many minutes to load
   --rows NAMES       some of ${Object.keys(WORKLOADS).join()}
   --turns 5          measured turns of each row
   --scale 1          length of a turn
