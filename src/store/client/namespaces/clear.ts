@@ -13,7 +13,7 @@ import { readSenderOf } from '../kv/direct-reads.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
 import type { KeyValueStore } from '../kv/key-value-store.ts';
 import { op } from '../kv/operations.ts';
-import type { OptionNames } from '../kv/options/unknown-options.ts';
+import { type OptionNames, unknownNames } from '../kv/options/unknown-options.ts';
 import { unsupported } from '../kv/options/unsafe-options.ts';
 import type { Selection } from '../kv/selection.ts';
 import type { Store } from '../store.ts';
@@ -67,7 +67,7 @@ function checkOptions(options: ClearOptions): void {
   const advice = 'it deletes every key of the namespace, and takes only { onProgress, signal }';
   if (Object.prototype.toString.call(options) !== '[object Object]')
     throw unsupported('clear', describe(options), advice);
-  const unknown = Object.keys(options).find((name) => !Object.hasOwn(CLEAR_OPTIONS, name));
+  const [unknown] = unknownNames(options, CLEAR_OPTIONS);
   if (unknown !== undefined) throw unsupported('clear', `"${unknown}"`, advice);
   if (options.onProgress !== undefined && typeof options.onProgress !== 'function')
     throw new InvalidArgumentError(`"onProgress" must be a function: got ${describe(options.onProgress)}`);

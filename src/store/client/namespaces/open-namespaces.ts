@@ -1,3 +1,4 @@
+import { concatBytes } from '../../../kernel/data/concat-bytes.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { prefixProblem } from '../../api/namespace-prefix.ts';
 import { type Bytes, toBytes, toText } from '../kv/bytes.ts';
@@ -8,10 +9,7 @@ export function nestedPrefix(outer: Uint8Array, prefix: Bytes): Uint8Array {
   const inner = toBytes(prefix, 'the prefix of a namespace');
   const problem = prefixProblem(toText(inner));
   if (problem !== null) throw new InvalidArgumentError(`the prefix of a namespace ${problem}`);
-  const whole = new Uint8Array(outer.length + inner.length);
-  whole.set(outer);
-  whole.set(inner, outer.length);
-  return whole;
+  return concatBytes([outer, inner]);
 }
 
 /** The open namespaces of one store, at all levels of nesting. */
