@@ -6,13 +6,13 @@ import { inTurn, numbersBelow, type Order, type Shop, STOCK, type Totals } from 
 export const BOUNDS_ACROSS_SHARDS: readonly string[] = ['orders/', 'queue/', 'stock/'];
 const PRODUCTS_PER_TRANSACTION = 100;
 
-/** Accepts every value, because the application of PostgreSQL validates none either. */
-const ORDER: StandardSchema<Order, Order> = {
-  '~standard': { version: 1, vendor: 'bench', validate: (value) => ({ value: value as Order }) },
-};
+/** Accepts every value, because the applications of PostgreSQL and SQLite validate none either. */
+export function uncheckedSchema<T>(): StandardSchema<T, T> {
+  return { '~standard': { version: 1, vendor: 'bench', validate: (value) => ({ value: value as T }) } };
+}
 
 export function coterieShop(store: Namespace, workOptions: WorkOptions = {}): Shop {
-  const orders = store.collection('orders/', ORDER, {
+  const orders = store.collection('orders/', uncheckedSchema<Order>(), {
     indexes: { byCustomer: { fields: ['customer', 'placedAt'] }, byState: { fields: ['state', 'placedAt'] } },
   });
   const payments = store.queue<{ readonly id: string }>('payments');
@@ -49,7 +49,7 @@ export function coterieShop(store: Namespace, workOptions: WorkOptions = {}): Sh
   };
 }
 
-function markPaid(order: Order | null): Order {
+export function markPaid<T extends Pick<Order, 'state'>>(order: T | null): T {
   assert(order !== null, 'a job must be committed together with its order');
   return { ...order, state: 'paid' };
 }

@@ -1,15 +1,11 @@
 import assert from 'node:assert/strict';
-import type { Page, StandardSchema, Store } from '../../src/exports/coterie.ts';
+import type { Page, Store } from '../../src/exports/coterie.ts';
+import { markPaid, uncheckedSchema } from '../checkout/coterie-shop.ts';
 import { STOCK } from '../checkout/shop.ts';
 import { CALLERS, CHECKOUT_SHOP, type Database, type Order, PAGE_ORDERS } from './database.ts';
 
-/** Accepts every value, because the application of SQLite validates none either. */
-const ORDER: StandardSchema<Order, Order> = {
-  '~standard': { version: 1, vendor: 'bench', validate: (value) => ({ value: value as Order }) },
-};
-
 export function coterieDatabase(store: Store): Database {
-  const orders = store.collection('orders/', ORDER, {
+  const orders = store.collection('orders/', uncheckedSchema<Order>(), {
     indexes: { byReceipt: { fields: ['receipt'], unique: true }, byShop: { fields: ['shop', 'state', 'placedAt'] } },
   });
   assert('index' in orders, 'the workloads need indexes, which came with release 0.5');
@@ -65,9 +61,4 @@ export function coterieDatabase(store: Store): Database {
 
 function valuesOf({ entries }: Page<Order>): Order[] {
   return entries.map(({ value }) => value);
-}
-
-function markPaid(order: Order | null): Order {
-  assert(order !== null, 'a job must be committed together with its order');
-  return { ...order, state: 'paid' };
 }
