@@ -37,7 +37,8 @@ export interface ReadShape {
 export interface RangeOptions extends ReadOptions, ReadShape {
   /**
    * Maximum number of keys fetched per request. Default: 512. Pages start at 16 keys and grow, and stay smaller when
-   * values are large. Larger pages need fewer round trips and more memory.
+   * values are large. Larger pages need fewer round trips and more memory. A collection that has read small
+   * entries before starts at up to 128 keys.
    */
   readonly pageSize?: number;
 }

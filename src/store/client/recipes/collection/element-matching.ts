@@ -9,7 +9,7 @@ export function sourcesOf(stored: readonly unknown[], output: readonly unknown[]
     return movedWithLongId(element, samePlace) ?? movedWithIdentity(element, samePlace) ?? samePlace;
   });
 
-  /** Neighbouring 64-bit ids round to the same number, so only the other fields tell such elements apart. */
+  /** Neighbouring 64-bit ids round to the same number, so only the other fields distinguish such elements. */
   function movedWithLongId(element: Fields, samePlace: unknown): unknown {
     if (!Object.values(element).some(isUnsafeInteger)) return undefined;
     const isRearranged = samePlace === undefined || output.some((other) => agrees(samePlace, other));

@@ -44,7 +44,7 @@ class ParsedDefinitions {
     this.#values = kvs.map((kv) => kv && Buffer.from(kv.value));
   }
 
-  /** Revisions cannot tell, because every uncommitted write has revision 0. */
+  /** Compares the bytes and not the revisions, because every uncommitted write has revision 0. */
   isParsedFrom(kvs: StoredDefinitions): boolean {
     return kvs.every((kv, at) => (kv === null ? this.#values[at] === null : this.#values[at]?.equals(kv.value)));
   }
