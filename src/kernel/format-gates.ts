@@ -83,4 +83,7 @@ export const FIRST_FORMAT = {
   successors: 10,
   /** A transaction can add to a number, and compare numbers; see `store/machine/txn/numbers.ts`. */
   numericTransactions: 10,
+
+  /** A shard answers all that a request reads there in one query; see `store/sharding/shard/whole-read.ts`. */
+  wholeReads: 11,
 } as const;

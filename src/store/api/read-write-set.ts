@@ -1,5 +1,5 @@
 import type { StoreRequest } from './command_pb.ts';
-import type { Compare, DeleteRequest, PutRequest } from './kv_pb.ts';
+import type { Compare, DeleteRequest, PutRequest, RangeRequest } from './kv_pb.ts';
 import { type Span, spanOf } from './span.ts';
 import { NO_BYTES } from './wire.ts';
 
@@ -31,6 +31,15 @@ export function readWriteSetOf(
   }
   for (const operation of request.success) readWriteSetOf(operation, into);
   for (const operation of request.failure) readWriteSetOf(operation, into);
+  return into;
+}
+
+/** Returns the range requests of both branches and of nested transactions. */
+export function rangesOf(request: StoreRequest, into: RangeRequest[] = []): RangeRequest[] {
+  if (request.type === 'range') into.push(request);
+  if (request.type !== 'txn') return into;
+  for (const operation of request.success) rangesOf(operation, into);
+  for (const operation of request.failure) rangesOf(operation, into);
   return into;
 }
 

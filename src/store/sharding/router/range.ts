@@ -19,12 +19,12 @@ interface Piece {
   readonly found: number;
 }
 
-type Result = RangeResponse | 'compacted' | 'long';
+export type RangeResult = RangeResponse | 'compacted' | 'long';
 
 /**
  * Reads a range at a point in history, page by page. If a shard splits meanwhile, the read continues in its successors.
  */
-export class RangeTask extends Task<Result> {
+export class RangeTask extends Task<RangeResult> {
   readonly request: RangeRequest;
   readonly point: ReadPoint;
   /** Revision to report in the response header. */
@@ -46,7 +46,7 @@ export class RangeTask extends Task<Result> {
     this.current = current;
   }
 
-  begin(context: TaskContext): Continuation<Result> {
+  begin(context: TaskContext): Continuation<RangeResult> {
     const span = spanOf(this.request);
     const pieces = this.toPieces(span, shardsForSpan(context.map, span));
     if (isCounted(this.request)) this.uncounted = pieces;
@@ -54,7 +54,7 @@ export class RangeTask extends Task<Result> {
     return this.readNext(context);
   }
 
-  private readNext({ limits }: TaskContext): Continuation<Result> {
+  private readNext({ limits }: TaskContext): Continuation<RangeResult> {
     const { request, point, uncounted, unread } = this;
     if (uncounted.length > 0) {
       const queries = uncounted.map(({ shard: { group, epoch }, span }) =>
@@ -80,13 +80,13 @@ export class RangeTask extends Task<Result> {
     return this.afterAll(queries, 'onPages');
   }
 
-  onCounts(context: TaskContext, counts: QueryReplies['count'][]): Continuation<Result> {
+  onCounts(context: TaskContext, counts: QueryReplies['count'][]): Continuation<RangeResult> {
     for (const count of counts) if (typeof count === 'number') this.count += count;
     this.uncounted = this.uncounted.filter((_, at) => counts[at] === 'outdated');
     return this.handleFailures(context, counts);
   }
 
-  onPages(context: TaskContext, pages: QueryReplies['keys'][]): Continuation<Result> {
+  onPages(context: TaskContext, pages: QueryReplies['keys'][]): Continuation<RangeResult> {
     this.unread = this.unread.flatMap((piece, at) => {
       const page = pages[at];
       if (page === undefined || typeof page === 'string') return [piece];
@@ -102,12 +102,12 @@ export class RangeTask extends Task<Result> {
     return this.bytes > this.bytesMax || pages.includes('long') ? done('long') : this.handleFailures(context, pages);
   }
 
-  private handleFailures(context: TaskContext, replies: readonly unknown[]): Continuation<Result> {
+  private handleFailures(context: TaskContext, replies: readonly unknown[]): Continuation<RangeResult> {
     if (replies.includes('compacted')) return done('compacted');
     return replies.includes('outdated') ? this.after(this.backOff(context), 'onNewMap') : this.readNext(context);
   }
 
-  onNewMap(context: TaskContext): Continuation<Result> {
+  onNewMap(context: TaskContext): Continuation<RangeResult> {
     this.uncounted = this.remapPieces(this.uncounted, context.map);
     this.unread = this.remapPieces(this.unread, context.map);
     return this.readNext(context);
