@@ -17,7 +17,7 @@ import {
 } from '../messages.ts';
 import { isRestoring } from '../restore/commands.ts';
 import { countDeletedKeys } from '../txn/large-deletes.ts';
-import { findingsOf, hasLeaseKeys, mayLockLeases, requiredLocks } from '../txn/local-evaluation.ts';
+import { findingsOf, mayLockLeases, requiredLocks } from '../txn/local-evaluation.ts';
 import { isOlder, type LockRequest, lockHolderName } from '../txn/participant.ts';
 import { leasesOf, revokedLeases } from '../txn/read-write-set.ts';
 import { prepareLeases } from './lease-group.ts';
@@ -172,7 +172,7 @@ export class Admission {
    * `lease-references.ts`.
    */
   protected hasKeyWithLease(group: GroupMachine, lease: bigint): boolean {
-    return hasLeaseKeys(group, lease);
+    return group.usedLeases.has(lease, group);
   }
 
   /**

@@ -4,7 +4,6 @@
  */
 import { LEASES, type Shard } from '../../api/shard.ts';
 import { decodeRequest, type GroupCommand, type NarrowingRequest, type NarrowReferences } from '../messages.ts';
-import { hasLeaseKeys } from '../txn/local-evaluation.ts';
 import { ALL_LEASES, leaseSpan, leasesOf, locksConflict, revokedLeases } from '../txn/read-write-set.ts';
 import { ANY_SHARD, replaceLeaseReferences } from './lease-references.ts';
 import type { GroupMachine } from './machine.ts';
@@ -13,7 +12,7 @@ import type { GroupMachine } from './machine.ts';
 export function findUsedLeases(group: GroupMachine, leases: readonly bigint[]): bigint[] {
   return leases.filter(
     (lease) =>
-      hasLeaseKeys(group, lease) ||
+      group.usedLeases.has(lease, group) ||
       group.participant.mayChange([{ span: leaseSpan(lease), isExclusive: true }], Number.POSITIVE_INFINITY),
   );
 }
@@ -69,7 +68,7 @@ export class NarrowingTriggers {
     if (shard.from >= shard.to) return null;
     if (this.isSweepDue) return { type: 'narrow', shard, leases: 'all' };
     const leases = [...(detachedLeases ?? [])].filter(
-      (lease) => !this.revoked.has(lease) && !hasLeaseKeys(group, lease),
+      (lease) => !this.revoked.has(lease) && !group.usedLeases.has(lease, group),
     );
     return leases.length === 0 ? null : { type: 'narrow', shard, leases };
   }
