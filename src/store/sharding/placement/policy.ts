@@ -23,6 +23,12 @@ import { AUTOMATIC_MOVES_OFF, describeSkippedRepairs } from './under-replication
  */
 const MARGIN = 1.5;
 
+/**
+ * The sequencer works for every group, so it weighs this share of all leaders together. From about ten nodes on,
+ * that is more than a node's even share. It is rounded down to whole leaders, so that a few shards stay evenly spread.
+ */
+const SEQUENCER_SHARE = 0.1;
+
 export type Moves = Map<GroupId, Omit<Move, 'from'>>;
 
 /**
@@ -249,7 +255,7 @@ function findRebalanceMove(
 
 /**
  * Chooses leadership transfers, as a map from group to transferee. A leader's weight depends mostly on its group's
- * load.
+ * load. The sequencer counts here and not in `planMoves`, so that an election in the core never copies a replica.
  *
  * @param receiving  nodes whose links a copy may fill, which would delay the requests of any group that they lead
  */
@@ -259,10 +265,12 @@ export function planLeaderTransfers(
   layout: Layout = new Layout(view),
   receiving: ReadonlySet<NodeId> = new Set(),
 ): Map<GroupId, NodeId> {
-  const { groups, settings } = view;
+  const { groups, nodes, settings } = view;
   const weight = ({ load }: GroupView) => 1 + (10 * load) / settings.splitLoad;
   const nodeWeights = new Map<NodeId | null, number>();
   const nodeWeight = (node: NodeId | null) => nodeWeights.get(node) ?? 0;
+  const sequencerWeight = Math.floor(SEQUENCER_SHARE * groups.reduce((sum, group) => sum + weight(group), 0));
+  for (const { node, core } of nodes) if (core === 'leader') nodeWeights.set(node, sequencerWeight);
   for (const group of groups) nodeWeights.set(group.leader, nodeWeight(group.leader) + weight(group));
   const transferees = new Map<GroupId, NodeId>();
   for (const group of groups.toSorted((a, b) => nodeWeight(b.leader) - nodeWeight(a.leader))) {
