@@ -30,6 +30,7 @@ import {
 } from './messages.ts';
 import type { ShardableNodeOptions } from './node.ts';
 import { Router, type RouterMessage } from './router/router.ts';
+import { type RevisionFetch, SequencerClient } from './router/sequencer-client.ts';
 import { Admission } from './shard/admission.ts';
 import { GroupMachine } from './shard/machine.ts';
 import { GroupReplica } from './shard/replica.ts';
@@ -197,10 +198,12 @@ describe('revisions', () => {
     },
     {
       router: class extends Router {
-        protected override fetch(fetch: Router['queuedFetches'][number]) {
-          if (this.fetching === null || fetch.count > 0) return super.fetch(fetch);
-          this.fetching = { ...this.fetching, fetches: [...this.fetching.fetches, fetch] };
-        }
+        override readonly sequencer = new (class extends SequencerClient {
+          override fetch(fetch: RevisionFetch) {
+            if (this.inFlight === null || fetch.count > 0) return super.fetch(fetch);
+            this.inFlight = { ...this.inFlight, fetches: [...this.inFlight.fetches, fetch] };
+          }
+        })();
       },
     },
   );

@@ -69,7 +69,7 @@ class Load {
     this.isStopped = true;
     this.store.until(() => this.running === 0);
     const response = this.store.call(range(bytes('a'), { end: bytes('z'), countOnly: true }));
-    assert.partialDeepStrictEqual(response, { count: this.outcomes.get('answered') });
+    assert.partialDeepStrictEqual(response, { count: this.outcomes.get('answered') }, `${[...this.outcomes]}`);
     return [...this.outcomes.keys()].sort();
   }
 }

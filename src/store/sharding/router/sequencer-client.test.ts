@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { address, processOf } from '../../../kernel/address.ts';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
+import { TRUSTED } from '../../machine/auth/principal.ts';
+import { REPLICA } from '../../machine/process-names.ts';
+import { put, range } from '../../machine/requests.ts';
+import { ByHand, keysIn } from '../by-hand.fixture.ts';
+import { ROUTER } from '../map.ts';
+
+const LOW = 2;
+
+/** A store in which a test delays the sequencer's replies to the node that leads the low keys. */
+class SlowSequencer extends ByHand {
+  node = this.leaderOf(LOW);
+  client = this.simulation.process(address(this.node, ROUTER)).sequencer;
+  replies = this.holdReplies();
+
+  constructor() {
+    super({});
+  }
+
+  holdReplies() {
+    return this.holdAll(
+      ({ from, to, message }) =>
+        processOf(from) === REPLICA && to === address(this.node, ROUTER) && message.type === 'readReply',
+    );
+  }
+
+  send(request) {
+    return this.begin({ type: 'request', request, principal: TRUSTED }, this.node);
+  }
+
+  /** Lets the query in flight be answered after `ms`. */
+  answerAfter(ms) {
+    this.until(() => this.replies.held.length > 0);
+    this.wait(ms);
+    const { id } = this.client.inFlight;
+    this.replies.release();
+    this.until(() => this.client.inFlight?.id !== id);
+    this.replies = this.holdReplies();
+  }
+
+  /** Returns the time between each delayed reply and the next query. A busy node gets its next read before the reply. */
+  pausesAfter(delaysMs, { isBusy }) {
+    this.send(range(bytes('a')));
+    this.until(() => this.client.inFlight !== null);
+    return delaysMs.map((delayMs) => {
+      if (isBusy) this.send(range(bytes('a')));
+      this.answerAfter(delayMs);
+      const answeredAtMs = this.simulation.nowMs;
+      if (!isBusy) this.send(range(bytes('a')));
+      this.until(() => this.client.inFlight !== null);
+      return Math.round(this.simulation.nowMs - answeredAtMs);
+    });
+  }
+}
+
+test('all writes that reach a leader during one query get their revisions from the next', () => {
+  const store = new SlowSequencer();
+  store.send(range(bytes('a')));
+  store.until(() => store.client.inFlight !== null);
+  const writes = [...'abc'].map((key) => {
+    const id = store.send(put(bytes(key), bytes('')));
+    store.wait(10);
+    return id;
+  });
+  const read = store.send(range(bytes('x')));
+  store.answerAfter(1);
+  store.answerAfter(0);
+  const [first, ...others] = writes.map((id) => store.reply(id).revision);
+  assert.deepEqual(others, [first + 1, first + 2]);
+  assert.equal(keysIn(store.reply(read)), '');
+});
+
+test('a busy node pauses between queries from the second slow reply on, for a bounded time', () => {
+  const [first, ...later] = new SlowSequencer().pausesAfter([30, 30, 30], { isBusy: true });
+  assert(first < 10, `paused for ${first} ms after one slow reply`);
+  assert.deepEqual(later, [20, 20]);
+});
+
+test('a node with one caller never pauses', () => {
+  assert.deepEqual(new SlowSequencer().pausesAfter([30, 30, 30], { isBusy: false }), [0, 0, 0]);
+});
+
+test('the distance to a new sequencer causes no pause', () => {
+  const store = new SlowSequencer();
+  store.client.roundTrips = { node: 'former leader', shortestMs: 0, latestMs: 0 };
+  const pausesMs = store.pausesAfter([30, 30, 30], { isBusy: true });
+  assert(Math.max(...pausesMs) < 10, `paused for ${pausesMs} ms`);
+});
+
+test('a read is answered although a waiting leader never fetches', () => {
+  const store = new SlowSequencer();
+  store.send(range(bytes('x')));
+  store.until(() => store.client.inFlight !== null);
+  const permits = store.holdAll(({ message }) => message.type === 'fetchNow');
+  store.send(put(bytes('a'), bytes('')));
+  const read = store.send(range(bytes('x')));
+  store.until(() => store.client.waitingGroups.has(LOW));
+  store.replies.release();
+  assert.equal(keysIn(store.reply(read)), '');
+  assert.equal(permits.held.length, 1);
+});
