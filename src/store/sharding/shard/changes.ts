@@ -55,7 +55,7 @@ export function readChanges(machine: GroupMachine, query: ChangesQuery): Changes
   if (end <= from || rowPosition(from).revision < compacted) return page;
   const { pageRowsMax, historyPageBytesMax } = machine.shardingLimits;
   let [rows, readBytes, foundBytes] = [0, 0, 0];
-  for (const [at, row] of versions.storage.entries(from, end)) {
+  for (const [at, row] of versions.newestRows(from, end, (key) => covers(spans, key))) {
     if (rows === pageRowsMax || readBytes >= historyPageBytesMax || foundBytes >= query.bytesMax)
       return { ...page, to: at, isLast: false };
     rows += 1;
