@@ -78,6 +78,13 @@ export const COSTS: Record<keyof typeof OPERATIONS, { requests: number; rounds: 
   transaction:  { requests: 1, rounds: { 'single group': 1, sharded: 6 } },
   'leased put': { requests: 3, rounds: { 'single group': 3, sharded: 1 + 1 + 6 + 6 } },
 };
+/**
+ * One order of bench/checkout inside a shard, on an idle store. Its three writes are the checkout, the claim and the
+ * payment. Each of its five reads is one query (internals/sharding.md), and the worker's watch adds two polls.
+ */
+export const ORDER_COST = { requests: 8, commands: 3, queries: 7 };
+/** For three such orders, one through each member. It takes fewer if one member leads both the core and the shard. */
+export const ORDERS_PEER_MESSAGES_MAX = 106;
 /** A value travels to a member, to the leader, and to two followers (ARCHITECTURE.md, "The path of a put"). */
 export const VALUE_COPIES = 4;
 /** Allowance for each request and each round: twenty messages of 150 bytes. The docs promise no figure for it. */

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { COSTS, OVERHEAD_BYTES, VALUE_COPIES } from './budgets.ts';
+import { coterieShop } from '../../bench/checkout/coterie-shop.ts';
+import { newOrder } from '../../bench/checkout/shop.ts';
+import { Random } from '../../src/kernel/random.ts';
+import { COSTS, ORDER_COST, ORDERS_PEER_MESSAGES_MAX, OVERHEAD_BYTES, VALUE_COPIES } from './budgets.ts';
 import { Deployment, TOPOLOGIES } from './deployment.ts';
+import type { Cost } from './meter.ts';
 import { LARGE_VALUE, OPERATIONS } from './operations.ts';
 
 const CALLS = 10;
@@ -30,3 +34,37 @@ for (const topology of TOPOLOGIES) {
       }
     }));
 }
+
+test('sharded: an order inside one shard stays within its queries and peer messages', (t) =>
+  Deployment.run('sharded', 1, async (deployment) => {
+    const random = new Random(1);
+    let peerMessages = 0;
+    for (const { name } of deployment.members) {
+      const store = deployment.addInstance().connectOverGrpc(5_000, name);
+      const shop = coterieShop(store.namespace(`shops/${name}/`));
+      let paid = Promise.withResolvers<void>();
+      const order = async () => {
+        paid = Promise.withResolvers();
+        await shop.checkout(newOrder(random, 0, 0));
+        await paid.promise;
+        await deployment.sleep(PAUSE_MS);
+      };
+      await shop.create([0]);
+      await shop.work(1, () => paid.resolve());
+      await order(); // creates the indexes
+      await deployment.sleep(500);
+      const costs: Cost[] = [];
+      for (let turn = 0; turn < CALLS; turn += 1) costs.push(await deployment.meter.count(order));
+      // The median leaves out the occasional messages of a background task.
+      const median = (of: keyof Cost) => costs.map((cost) => cost[of]).sort((a, b) => a - b)[CALLS / 2];
+      assert.deepEqual(
+        { requests: median('requests'), commands: median('commands'), queries: median('queries') },
+        ORDER_COST,
+      );
+      peerMessages += median('peerMessages');
+      await store.close();
+    }
+    const found = `an order through each member took ${peerMessages} peer messages in all`;
+    t.diagnostic(found);
+    assert(peerMessages > 0 && peerMessages <= ORDERS_PEER_MESSAGES_MAX, found);
+  }));

@@ -7,7 +7,9 @@ import { bytesOf } from '../../src/runtimes/sim/endpoint.ts';
 import type { RunObserver } from '../../src/runtimes/sim/options.ts';
 import { commandsIn } from '../../src/store/sharding/by-hand.fixture.ts';
 import { CoreReplica } from '../../src/store/sharding/core/replica.ts';
-import { Router } from '../../src/store/sharding/router/router.ts';
+import { groupQueryV6 } from '../../src/store/sharding/formats/requests.ts';
+import { decodeEnvelope } from '../../src/store/sharding/messages.ts';
+import { Router, type RouterMessage } from '../../src/store/sharding/router/router.ts';
 import { GroupReplica } from '../../src/store/sharding/shard/replica.ts';
 
 /** Whether a step of a process shows that the safeguard has fired. */
@@ -23,6 +25,13 @@ const SAFEGUARDS = {
 } satisfies Record<string, (process: AnyProcess | undefined, effects: readonly Effect[]) => boolean>;
 const DETECTORS = Object.entries(SAFEGUARDS);
 
+const WORK_MESSAGES = new Set(['request', 'reply', 'consult', 'readReply', 'accept', 'accepted']);
+
+function isShardQuery(message: RouterMessage): boolean {
+  const query = message.type === 'consult' ? decodeEnvelope(groupQueryV6, message.question) : null;
+  return query !== null && 'epoch' in query;
+}
+
 export type Safeguard = keyof typeof SAFEGUARDS;
 
 export interface Cost {
@@ -32,6 +41,10 @@ export interface Cost {
   writes: number;
   /** Commands that routers send to the groups of a sharded store. */
   commands: number;
+  /** Queries that routers send to shards, including the polls of watches. */
+  queries: number;
+  /** Messages between members that carry a request, a log entry, or the reply to one. Heartbeats go by time instead. */
+  peerMessages: number;
   /** Bytes on all links. */
   bytes: number;
 }
@@ -41,7 +54,7 @@ export class Meter implements RunObserver {
   readonly fired = new Set<string>();
   /** Elections that have been won, in any group. */
   elections = 0;
-  readonly #total: Cost = { requests: 0, writes: 0, commands: 0, bytes: 0 };
+  readonly #total: Cost = { requests: 0, writes: 0, commands: 0, queries: 0, peerMessages: 0, bytes: 0 };
   readonly #members: readonly NodeId[];
   readonly #processAt: (at: Address) => AnyProcess | undefined;
   #isCounting = false;
@@ -53,7 +66,7 @@ export class Meter implements RunObserver {
 
   /** Returns the cost of everything that happens until `work` ends. */
   async count(work: () => Promise<unknown>): Promise<Cost> {
-    Object.assign(this.#total, { requests: 0, writes: 0, commands: 0, bytes: 0 });
+    Object.assign(this.#total, { requests: 0, writes: 0, commands: 0, queries: 0, peerMessages: 0, bytes: 0 });
     this.#isCounting = true;
     await work();
     this.#isCounting = false;
@@ -65,8 +78,10 @@ export class Meter implements RunObserver {
     for (const [name, hasFired] of DETECTORS) if (hasFired(process, effects)) this.fired.add(name);
     for (const effect of effects) {
       if (effect.type === 'persist' && effect.record.type === 'accepted') this.#total.writes += 1;
-      if (effect.type === 'send' && process instanceof Router)
+      if (effect.type === 'send' && process instanceof Router) {
         this.#total.commands += commandsIn(effect.message).length;
+        this.#total.queries += Number(isShardQuery(effect.message));
+      }
       if (effect.type === 'output' && effect.output.type === 'leading') this.elections += 1;
     }
   }
@@ -74,6 +89,7 @@ export class Meter implements RunObserver {
   onSend(sent: SentMessage): void {
     if (!this.#isCounting) return;
     this.#total.bytes += bytesOf(sent);
+    if (nodeOf(sent.from) !== nodeOf(sent.to) && WORK_MESSAGES.has(sent.message.type)) this.#total.peerMessages += 1;
     if (this.#members.includes(nodeOf(sent.from)) || sent.message.type !== 'data') return;
     const frame = decode(sent.message.bytes); // a list of native messages, or a gRPC frame
     if (Array.isArray(frame)) this.#total.requests += frame.filter(([type]) => type !== 'echo').length;
