@@ -4,9 +4,17 @@ import { replayTrace } from '../../src/exports/kernel.ts';
 import type { Moment } from '../../src/exports/protocols.ts';
 import { nodesInTrace } from '../../src/lab/scenarios/index.ts';
 import { FORMAT } from '../../src/runtimes/host/directory/format.ts';
-import type { RoutedRequest, SplitCommand } from '../../src/store/sharding/messages.ts';
+import { readWriteSetOf } from '../../src/store/api/read-write-set.ts';
+import {
+  decodeRequest,
+  type GroupQuery,
+  type RoutedRequest,
+  type SplitCommand,
+} from '../../src/store/sharding/messages.ts';
+import type { ShardableNodeOptions } from '../../src/store/sharding/node.ts';
 import { Admission } from '../../src/store/sharding/shard/admission.ts';
 import type { GroupMachine } from '../../src/store/sharding/shard/machine.ts';
+import { GroupReplica } from '../../src/store/sharding/shard/replica.ts';
 import { SplitState } from '../../src/store/sharding/split/split-state.ts';
 import { DeduplicationTable } from '../../src/store/sharding/txn/deduplication.ts';
 import { Participant } from '../../src/store/sharding/txn/participant.ts';
@@ -109,12 +117,38 @@ const MUTANTS = [
   ],
 ] as const;
 
-for (const [property, name, groupMachine] of MUTANTS) {
+const READ_MUTANTS = {
+  'a whole read that does not wait for a prepared write of its last key': class extends GroupReplica {
+    protected override isBlocked(query: GroupQuery) {
+      const keys = query.type === 'read' ? readWriteSetOf(decodeRequest(query.body)).keys : [];
+      if (keys.length < 2) return super.isBlocked(query);
+      return this.machine.participant.mayChange(keys.slice(0, -1), query.revision);
+    }
+  },
+  'a whole read that is answered in any epoch': class extends GroupReplica {
+    protected override isBlocked(query: GroupQuery) {
+      if (query.type === 'read') Object.assign(query, { epoch: this.machine.shard.epoch });
+      return super.isBlocked(query);
+    }
+  },
+};
+
+/** Lost messages delay commits and shard maps, so that reads overtake them. */
+const RACING = {
+  ...SHORT,
+  healsWithinMs: 60_000,
+  randomize: false,
+  membership: null,
+  liveness: null,
+  network: { loss: 0.02 },
+  shards: { ...SHORT.shards, clients: [12], thinkMs: [150], wishGapMs: 200, watches: [0], authChance: 0 },
+};
+
+function testCatches(property: string, name: string, mutant: Partial<ShardableNodeOptions>, scenario = SHORT): void {
   test(`'${property}' catches ${name}`, (t) => {
-    const trial = storeTrial(
-      { ...SHORT, holds: [property] },
-      { node: (options) => instrumentedNode({ ...options, groupMachine }) },
-    );
+    // The run must settle, because a history that ends in the middle of a commit fails without any bug.
+    const checked = { ...scenario, holds: [property, 'answersWhenHealed'] };
+    const trial = storeTrial(checked, { node: (options) => instrumentedNode({ ...options, ...mutant }) });
     for (let seed = 1; seed <= SEEDS_MAX; seed += 1) {
       const { failure } = trial.run(trial.plan(seed));
       if (failure?.property === property) return t.diagnostic(`seed ${seed}: ${failure.what}`);
@@ -122,3 +156,7 @@ for (const [property, name, groupMachine] of MUTANTS) {
     assert.fail(`${SEEDS_MAX} seeds did not catch it`);
   });
 }
+
+for (const [property, name, groupMachine] of MUTANTS) testCatches(property, name, { groupMachine });
+for (const [name, groupReplica] of Object.entries(READ_MUTANTS))
+  testCatches('serializable', name, { groupReplica }, RACING);

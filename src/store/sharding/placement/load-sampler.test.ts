@@ -6,6 +6,7 @@ import { StoreRequest } from '../../api/command_pb.ts';
 import { ALL_KEYS } from '../../api/shard.ts';
 import { spanOf } from '../../api/span.ts';
 import { put, range, txn } from '../../machine/requests.ts';
+import { isReadOnly } from '../../machine/validate.ts';
 import { describeBusyShards } from '../../server/describe-shards.ts';
 import { LoadSampler } from './load-sampler.ts';
 import { PlacedCluster } from './placed.fixture.ts';
@@ -33,6 +34,7 @@ function decisionsUnder(draw, { shard = SHARD, sampler = new LoadSampler(), peri
   for (let count = 1; count <= 1_200 * periods; count += 1) {
     const request = draw(random, count);
     if (request.type === 'range') sampler.countQuery({ type: 'keys', span: spanOf(request), writes: 0 }, shard);
+    else if (isReadOnly(request)) sampler.countQuery({ type: 'read', body: StoreRequest.encode(request) }, shard);
     else sampler.countWrite(StoreRequest.encode(request), shard);
     if (count % 1_200 !== 0) continue;
     sampler.measure(machine, SETTINGS, sampler.sinceMs + SETTINGS.reportMs);
@@ -53,6 +55,17 @@ describe('a split for load', () => {
       decisionsUnder((random) => putAll(`users/${numbered(random.integer(1_000))}`)),
       /^users\/00[3-6]\d\d$/,
     );
+  });
+
+  test('counts and samples every range of a read that is sent whole', () => {
+    const sampler = new LoadSampler();
+    const getMany = (random) =>
+      txn(
+        [],
+        [0, 250, 500, 750].map((first) => read(numbered(first + random.integer(250)))),
+      );
+    assertAllMatch(decisionsUnder(getMany, { sampler }), /^00[3-6]\d\d$/);
+    assert.equal(sampler.load, 4 * 1_200);
   });
 
   test('refuses a bound that a quarter of the writes straddle, and accepts one that fewer do', () => {

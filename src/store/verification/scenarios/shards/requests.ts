@@ -4,7 +4,7 @@ import type { StoreRequest } from '../../../api/command_pb.ts';
 import { Compare, type Operation, type RangeRequest } from '../../../api/kv_pb.ts';
 import type { LeaseGrantRequest } from '../../../api/lease_pb.ts';
 import { readWriteSetOf } from '../../../api/read-write-set.ts';
-import type { KeyRange } from '../../../api/span.ts';
+import { type KeyRange, successor } from '../../../api/span.ts';
 import { NO_BYTES } from '../../../api/wire.ts';
 import { TTL_SECONDS_MIN } from '../../../machine/lease/leases.ts';
 import { compact, EVERYTHING, increment, put, range, remove, txn } from '../../../machine/requests.ts';
@@ -29,6 +29,7 @@ export const KINDS = [
   'skew',
   'lease',
   'compact',
+  'readTxn',
 ] as const;
 export type Kind = (typeof KINDS)[number];
 
@@ -43,6 +44,8 @@ export interface LongCommand {
 }
 
 const READS_PER_LONG_COMMAND = 8;
+const NEIGHBORING_KEYS = 3;
+const READ_BACK_CHANCE = 0.4;
 
 /** Generates requests of every kind over a few keys, so that they conflict. */
 export class Requests {
@@ -92,6 +95,18 @@ export class Requests {
     return { before: grant === null ? [fill] : [grant, fill], command: commands[type], reads };
   }
 
+  /**
+   * Sometimes generates a read of a key that the request may write, together with an absent key beside it. Sent right
+   * after the response, it races with the commit in that shard, and with the spread of a new shard map.
+   */
+  drawReadBack(request: StoreRequest): StoreRequest | null {
+    const random = this.#random;
+    const { writes } = readWriteSetOf(request);
+    if (writes.length === 0 || !random.chance(READ_BACK_CHANCE)) return null;
+    const { key } = random.pick(writes);
+    return txn([], random.shuffle([range(key), range(successor(key))]));
+  }
+
   #grant(): LeaseGrantRequest {
     this.#lastLease += 1;
     return { type: 'leaseGrant', id: BigInt(this.#lastLease), ttlSeconds: TTL_SECONDS_MIN };
@@ -105,6 +120,8 @@ export class Requests {
         return { ...this.#range(), revision: -1 - random.integer(30) };
       case 'stale':
         return { ...this.#range(), stale: true };
+      case 'readTxn':
+        return this.#readTxn(random.integer(ITEMS.length), 0);
       case 'increment':
         return increment(this.#key(), 1n);
       case 'add':
@@ -118,6 +135,17 @@ export class Requests {
       default:
         return this.#operation(kind, random.chance(0.4) ? lease : 0n, 0);
     }
+  }
+
+  /** Generates a read-only transaction. Most of its keys are the few from `ITEMS[first]` on, so often one shard has all. */
+  #readTxn(first: number, depth: number): Operation {
+    const random = this.#random;
+    const near = ITEMS.slice(first, first + NEIGHBORING_KEYS);
+    const keys = (): KeyRange =>
+      random.chance(0.9) ? { key: fromByteString(random.pick(near)), end: NO_BYTES } : this.#keys();
+    const read = () => (depth === 0 && random.chance(0.1) ? this.#readTxn(first, 1) : this.#range(keys()));
+    const reads = () => Array.from({ length: 2 + random.integer(3) }, read);
+    return random.chance(0.3) ? txn([{ ...this.#compare(), ...keys() }], reads(), reads()) : txn([], reads());
   }
 
   /** Generates what `tx.add` sends, with another put. About half of all puts give the key a value within the bound. */

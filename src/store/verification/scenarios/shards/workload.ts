@@ -66,8 +66,13 @@ export function drawRequests(field: RequestsField, nodes: readonly NodeId[], unt
       inputs.push(...reads.map((request) => toInput('reader', request, atMs + PREPARATION_MS)));
       continue;
     }
-    for (let count = 0; count < burst; count += 1)
-      inputs.push(toInput(`caller${random.integer(clients)}`, requests.draw(random.pick(mix)), atMs));
+    for (let count = 0; count < burst; count += 1) {
+      const caller = `caller${random.integer(clients)}`;
+      const request = requests.draw(random.pick(mix));
+      const readBack = requests.drawReadBack(request);
+      inputs.push(toInput(caller, request, atMs));
+      if (readBack !== null) inputs.push(toInput(caller, readBack, atMs));
+    }
   }
   return inputs;
 }
