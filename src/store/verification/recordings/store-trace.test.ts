@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, encode, type Trace } from '../../../exports/kernel.ts';
 import { batchOf, type Command, SECRET_SESSION_MIN } from '../../../exports/protocols.ts';
-import { StoreRequest } from '../../api/command_pb.ts';
+import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
+import { KeyValue, RangeResponse } from '../../api/kv_pb.ts';
 import { put } from '../../machine/requests.ts';
 import { readableStep, withoutValues } from './store-trace.ts';
 
@@ -27,4 +28,13 @@ test('a timer of 0 ms keeps its delay when a step is shown', () => {
   const effects = [{ type: 'setTimer', timer: 'propose', minMs: 0, maxMs: 0 }];
   const step = { at: 0, process: address('a'), event: { type: 'start' }, choices: [], effects };
   assert.deepEqual(readableStep(step).effects, effects);
+});
+
+test('a trace without values has none in the reply to a read that a shard answers whole', () => {
+  const traceWith = (value: string) => {
+    const kvs = [KeyValue.of({ key: Buffer.from('door'), value: Buffer.from(value) })];
+    const message = { type: 'readReply', id: 1, reply: StoreResponse.encode(RangeResponse.of({ kvs })) };
+    return { steps: [{ effects: [{ type: 'send', message }] }] };
+  };
+  assert.deepEqual(withoutValues(traceWith('secret')), traceWith('------'));
 });

@@ -44,16 +44,17 @@ function blank(data: unknown): unknown {
   }
   return Object.fromEntries(
     Object.entries(data).map(([name, part]) => {
-      if (name === 'reply' && Array.isArray(part)) return [name, part.map(blankBatchReplyField)];
+      if (name === 'reply' && Array.isArray(part)) return [name, part.map(blankReplyField)];
       if (!(part instanceof Uint8Array)) return [name, blank(part)];
+      if (name === 'reply') return [name, blankReplyField(part)];
       if (name === 'value') return [name, dashes(part)];
       return [name, name === 'body' || name === 'written' ? blankRequest(part) : blank(part)];
     }),
   );
 }
 
-/** The only bytes in the flat reply to a command batch are encoded responses. */
-function blankBatchReplyField(field: unknown): unknown {
+/** The only bytes in the flat reply to a command batch, and in the reply to a whole read, are encoded responses. */
+function blankReplyField(field: unknown): unknown {
   if (!(field instanceof Uint8Array)) return blank(field);
   return StoreResponse.encode(blank(StoreResponse.decode(field)) as StoreResponse);
 }
