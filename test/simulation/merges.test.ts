@@ -39,9 +39,9 @@ const BUGS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = {
 
 /** These seeds caught a bug when last looked at, so its search begins there. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
-  'copies the rows of one source only': 2,
+  'copies the rows of one source only': 3,
   'opens the new group without the writes that followed the last copy pass': 21,
-  'loses the deduplication records': 95,
+  'loses the deduplication records': 131,
 };
 
 for (const [name, inject] of Object.entries(BUGS)) {
