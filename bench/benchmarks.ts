@@ -41,11 +41,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
     sharded: { question: 'What do a sharded put and a two-shard transaction cost?' },
     groups: { question: 'What do a thousand idle shards cost?' },
     'bulk-load': { question: 'Do writes go on while a growing store splits and moves its ranges?' },
-    scale: {
-      question: 'How does throughput grow from 1 to 64 simulated nodes?',
-      // These let it collect garbage between the turns that it times.
-      nodeFlags: ['--expose-gc', '--min-semi-space-size=256', '--max-semi-space-size=256', '--no-incremental-marking'],
-    },
+    scale: { question: 'How many checkouts a second do 3 to 48 simulated nodes serve, compared with one group?' },
     'request-reply': { question: 'How fast is request-reply, compared with grpc-js?' },
     sim: { question: 'How many events and seeds does the simulator run per second?' },
     check: { question: 'How much time and memory does the model checker need per state?' },

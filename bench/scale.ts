@@ -1,115 +1,101 @@
-/** Throughput against the number of nodes: the store's own code in the simulator, at the speed of this machine. */
+/**
+ * Throughput against the number of nodes: real members, clients and workers in the simulator, with CPU costs that are
+ * calibrated against real processes. docs/reference/performance.md describes the method.
+ */
+import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { grouped } from '../src/exports/check.ts';
-import { parseFlags, usageError } from './flags.ts';
+import { dirname } from 'node:path';
+import { type CpuCosts, scaledCosts } from '../test/service-levels/cpu.ts';
+import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
+import { type Calibration, calibrate } from './scale/calibration.ts';
 import { chartOf } from './scale/chart.ts';
 import { measureCheckoutRows, NAMESPACES, printCheckoutRows } from './scale/checkout-rows.ts';
-import type { Load } from './scale/load.ts';
-import { packetUs, realRequestUs, syncCosts } from './scale/real.ts';
-import { type Point, simulate } from './scale/simulated.ts';
+import type { Load, Point } from './scale/load.ts';
+import { type Curve, printCalibration, printCurve } from './scale/report.ts';
+import { simulate } from './scale/simulated.ts';
 
 const USAGE = `scale [flags]
-  --nodes 1,2,3,8,16,32,64  the sizes of the store
-  --across 0,10,100         percentage of requests that are cross-shard transactions
-  --callers 256             requests in flight per node
-  --rounds 3                measured requests per caller
-  --checkout-nodes 3,16     the sizes of the store for checkouts in namespaces
-  --only-checkouts          measures nothing else
-  --svg FILE                draws the curves
+  --nodes 3,4,5,6,7,8,12,24,48  the sizes of the store
+  --callers 16                  requests in flight per node
+  --rounds 8                    measured orders per caller; a point has at least 2,000
+  --factor NUMBER               skips the calibration, and multiplies the estimated CPU costs by this
+  --svg FILE                    draws the curve of checkouts
+  --across PERCENT,...          also measures puts, of which these percentages are two-shard transactions
+  --checkout-nodes NODES,...    also counts the commands for an order in ${NAMESPACES} namespaces, at these sizes
+  --only-checkouts              only counts those commands, by default at 3 and 16 nodes
   --json`;
+
+const MEMBERS = 3;
+const CALIBRATION_SHARDS = 4;
+const OPERATIONS_MIN = 2_000;
+const WARM_UP_ROUNDS = 3;
+/** One group batches better with more callers, so it gets those of this many nodes, which is beyond the crossover. */
+const ONE_GROUP_CALLER_NODES = 12;
 
 const flags = parseFlags({
   usage: USAGE,
-  quick: '--nodes 2 --across 10 --callers 16 --checkout-nodes 2',
+  quick: '--nodes 2 --across 10 --callers 1 --rounds 1',
   options: {
-    nodes: { type: 'string', default: '1,2,3,8,16,32,64' },
-    across: { type: 'string', default: '0,10,100' },
-    callers: { type: 'string', default: '256' },
-    rounds: { type: 'string', default: '3' },
-    'checkout-nodes': { type: 'string', default: '3,16' },
-    'only-checkouts': { type: 'boolean', default: false },
+    nodes: { type: 'string', default: '3,4,5,6,7,8,12,24,48' },
+    callers: { type: 'string', default: '16' },
+    rounds: { type: 'string', default: '8' },
+    factor: { type: 'string' },
     svg: { type: 'string' },
+    across: { type: 'string' },
+    'checkout-nodes': { type: 'string' },
+    'only-checkouts': { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
   },
 });
-const [sizes, shares] = [numbersOf('nodes', 1, 999), numbersOf('across', 0, 100)];
-const [[callers = 1], [rounds = 1]] = [numbersOf('callers', 1, 10_000), numbersOf('rounds', 1, 1_000)];
-
+const sizes = numbersOf('nodes', 1, 999) ?? [];
+const shares = numbersOf('across', 0, 100) ?? [];
+const countedSizes = numbersOf('checkout-nodes', 1, NAMESPACES) ?? (flags['only-checkouts'] ? [3, 16] : []);
+const callersPerNode = positiveInteger('--callers', flags.callers);
+const rounds = positiveInteger('--rounds', flags.rounds);
+const givenFactor = flags.factor === undefined ? null : positiveNumber('--factor', flags.factor);
+if (flags.svg !== undefined && flags['only-checkouts']) usageError('--svg cannot be combined with --only-checkouts');
+if (flags.svg !== undefined && !existsSync(dirname(flags.svg)))
+  usageError(`--svg must name a file in an existing directory (got "${flags.svg}")`);
 /** Factor for the length of every measurement. */
 const effort = flags.quick ? 0.01 : 1;
-const COMPARED_ROUNDS = 60 * effort;
 
-const checkoutSizes = numbersOf('checkout-nodes', 1, NAMESPACES);
+const throughput = flags['only-checkouts'] ? {} : await measureThroughput();
+const checkouts = await measureCheckoutRows(countedSizes, effort);
+if (flags.json) console.log(JSON.stringify({ ...throughput, checkouts }, null, 2));
+else if (checkouts.length > 0) printCheckoutRows(checkouts);
 
-if (flags['only-checkouts']) {
-  const checkouts = await measureCheckoutRows(checkoutSizes, effort);
-  if (flags.json) console.log(JSON.stringify({ checkouts }, null, 2));
-  else printCheckoutRows(checkouts);
-  process.exit(0);
+async function measureThroughput(): Promise<Calibration & { readonly curves: readonly Curve[] }> {
+  const layouts = flags.quick ? [null] : [null, CALIBRATION_SHARDS];
+  const loads = layouts.map((shards) => loadOf(MEMBERS, shards, null));
+  const calibration = givenFactor === null ? await calibrate(loads, effort) : { factor: givenFactor, comparisons: [] };
+  if (!flags.json) printCalibration(calibration);
+  const curves: Curve[] = [];
+  for (const across of [null, ...shares]) {
+    const curve = await measureCurve(across, scaledCosts(calibration.factor));
+    curves.push(curve);
+    if (!flags.json) printCurve(curve);
+    if (across === null && flags.svg !== undefined) await writeFile(flags.svg, chartOf(curve));
+  }
+  return { ...calibration, curves };
 }
 
-const costs = { packetUs: await packetUs(effort), ...(await syncCosts(effort)), factor: 1 };
-if (!flags.quick) for (const across of [null, 50, 0]) measure({ nodes: 3, across, callers }); // JIT warm-up
-const calibration = await compare({ nodes: 3, across: 0, callers });
-costs.factor = calibration.realUs / calibration.requestUs;
-const unsharded: Load = { nodes: 3, across: null, callers };
-// Real nodes share the cores. With more callers, transactions would be so slow that their coordinators time out.
-const checks = flags.quick ? [] : [await compare(unsharded), await compare({ nodes: 3, across: 100, callers: 32 })];
-const oneGroup = checks[0] ?? measure(unsharded);
-const curves = shares.map((across) => sizes.map((nodes) => measure({ nodes, across, callers })));
-const checkouts = await measureCheckoutRows(checkoutSizes, effort);
-
-if (flags.svg !== undefined) await writeFile(flags.svg, chartOf(curves, oneGroup));
-if (flags.json) console.log(JSON.stringify({ costs, checks, curves, checkouts }, null, 2));
-else {
-  console.log(`${report()}\n`);
-  printCheckoutRows(checkouts);
+async function measureCurve(across: number | null, costs: CpuCosts): Promise<Curve> {
+  const oneGroup = await simulate(loadOf(MEMBERS, null, across, ONE_GROUP_CALLER_NODES * callersPerNode), costs);
+  const sharded: Point[] = [];
+  for (const nodes of sizes) sharded.push(await simulate(loadOf(nodes, Math.max(2, nodes), across), costs));
+  return { oneGroup, sharded };
 }
 
-function numbersOf(
-  flag: 'nodes' | 'across' | 'callers' | 'rounds' | 'checkout-nodes',
-  least: number,
-  most: number,
-): number[] {
-  const numbers = flags[flag].split(',').map(Number);
-  if (numbers.every((each) => Number.isInteger(each) && each >= least && each <= most)) return numbers;
+function loadOf(nodes: number, shards: number | null, across: number | null, callers = nodes * callersPerNode): Load {
+  const operations = Math.max(Math.ceil(effort * OPERATIONS_MIN), rounds * callers);
+  return { nodes, shards, callers, across, warmUpOperations: WARM_UP_ROUNDS * callers, operations };
+}
+
+/** Returns the numbers in ascending order, or null if the flag is absent. */
+function numbersOf(flag: 'nodes' | 'across' | 'checkout-nodes', least: number, most: number): number[] | null {
+  const numbers = flags[flag]?.split(',').map(Number);
+  if (numbers === undefined) return null;
+  if (numbers.every((each) => Number.isInteger(each) && each >= least && each <= most))
+    return numbers.sort((a, b) => a - b);
   return usageError(`--${flag} takes whole numbers from ${least} to ${most} (got "${flags[flag]}")`);
-}
-
-function measure(load: Load): Point {
-  console.error(`simulating ${nameOf(load)}`);
-  return simulate(load, costs, rounds, effort);
-}
-
-async function compare(load: Load): Promise<Point & { readonly realUs: number }> {
-  console.error(`running ${nameOf(load)}`);
-  return { realUs: await realRequestUs(load, effort), ...simulate(load, costs, COMPARED_ROUNDS, effort) };
-}
-
-function nameOf({ nodes, across }: Load): string {
-  return `${nodes} ${nodes === 1 ? 'node' : 'nodes'}, ${across === null ? 'one group' : `${across}% over two groups`}`;
-}
-
-function report(): string {
-  const whole = (value: number) => grouped(Math.round(value));
-  const cell = ({ perSecond, requestUs, packets, busy }: Point) =>
-    `${whole(perSecond)} · ${whole(requestUs)} · ${packets.toFixed(1)} · ${whole(100 * busy)}%`;
-  const head = ['nodes', ...shares.map((across) => `${across}% over two groups`)];
-  const rows = sizes.map((nodes) => [
-    `${nodes}`,
-    ...curves
-      .flat()
-      .filter((point) => point.nodes === nodes)
-      .map(cell),
-  ]);
-  const line = (cells: string[]) => `| ${cells.map((each, at) => each.padStart(at === 0 ? 5 : 28)).join(' | ')} |`;
-  return `A cell has requests a second, µs of all processors and packets for each, and how busy the average processor is.
-
-${[head, head.map(() => '--:'), ...rows].map(line).join('\n')}
-
-${nameOf(oneGroup)}: ${cell(oneGroup)}
-
-A packet costs ${whole(costs.packetUs)} µs, a sync ${whole(costs.syncUs)} µs and ${costs.diskMs.toFixed(2)} ms of waiting.
-All work counts ${costs.factor.toFixed(2)} times, to match real processes (${nameOf(calibration)}: ${whole(calibration.realUs)} µs a request).
-${checks.map((each) => `Check, ${nameOf(each)}: ${whole(each.requestUs)} µs simulated, ${whole(each.realUs)} µs in real processes.`).join('\n')}`;
 }

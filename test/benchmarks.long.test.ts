@@ -29,8 +29,8 @@ function rowsOf(output) {
   return rows.map((row) => row.split(/ *\| */).slice(2, -1));
 }
 
-// These run as nodes that are killed before they write the cache.
-if (IS_WIDE) before(() => fillCompileCache(['groups.ts', 'scale/real.ts'].map((file) => join(ROOT, 'bench', file))));
+// This file runs as nodes that are killed before they write the cache.
+if (IS_WIDE) before(() => fillCompileCache([join(ROOT, 'bench/groups.ts')]));
 
 /** One benchmark with each peer, one of a sharded store, and one of the lab. The hunt runs all. */
 const USUAL = ['checkout', 'sqlite', 'client', 'jobs', 'sharded', 'check'];

@@ -1,7 +1,8 @@
-/** The rows of bench/scale.ts with checkouts in namespaces. */
+/** The rows of bench/scale.ts that count the commands for an order. */
 import { boundsBetweenNamespaces } from '../checkout/coterie-shop.ts';
 import { figure, printTable } from '../markdown.ts';
-import { type CheckoutLoad, simulateCheckouts, WORKERS_PER_NAMESPACE } from './checkouts.ts';
+import { type CheckoutLoad, simulateCheckouts } from './checkouts.ts';
+import { WORKERS_PER_NAMESPACE } from './load.ts';
 
 export const NAMESPACES = 64;
 const ORDERS_PER_SECOND = 300;

@@ -1,103 +1,148 @@
-/** The store and its callers, which are the same in the simulator and in real processes. */
-import assert from 'node:assert/strict';
-import { type Message, type NodeDefinition, type NodeId, Random } from '../../src/exports/kernel.ts';
-import { type CallOutcome, membershipOf } from '../../src/exports/protocols.ts';
-import { FORMAT } from '../../src/kernel/version.ts';
-import { fromByteString } from '../../src/store/api/byte-string.ts';
-import type { StoreRequest, StoreResponse } from '../../src/store/api/command_pb.ts';
-import { TRUSTED } from '../../src/store/machine/auth/principal.ts';
-import { toGatewayMessage } from '../../src/store/machine/node.ts';
-import { GATEWAY } from '../../src/store/machine/process-names.ts';
-import { put, txn } from '../../src/store/machine/requests.ts';
-import { ROUTER } from '../../src/store/sharding/map.ts';
-import { shardableNode } from '../../src/store/sharding/node.ts';
-import type { Route } from '../../src/store/sharding/router/router.ts';
+/** The load and its measurement, which are the same in the simulator and against real processes. */
+import { op, type Store } from '../../src/exports/coterie.ts';
+import { Random } from '../../src/exports/kernel.ts';
+import type { CpuUsage } from '../../test/service-levels/cpu.ts';
+import { boundsBetweenNamespaces, shopInNamespaces } from '../checkout/coterie-shop.ts';
+import { inTurn, newOrder, numbersBelow, requireTotals } from '../checkout/shop.ts';
 
 export interface Load {
   readonly nodes: number;
-  /** Percentage of requests that are cross-shard transactions, or null for an unsharded store. */
-  readonly across: number | null;
-  /** Callers per node, each with one request in flight. */
+  /** Each shard has one namespace. Null for a store of one group, which has one namespace too. */
+  readonly shards: number | null;
+  /** Callers in total, each with one request in flight. */
   readonly callers: number;
+  /** Null for checkouts. Otherwise the load is puts, of which this percentage are two-shard transactions. */
+  readonly across: number | null;
+  readonly warmUpOperations: number;
+  readonly operations: number;
 }
 
-/** Cumulative counters over all nodes. */
+/** The members' cumulative counters at one moment. */
 export interface Reading {
-  readonly answered: number;
-  readonly busyUs: number;
+  readonly atMs: number;
+  readonly members: readonly CpuUsage[];
 }
 
+export interface Point extends Load {
+  readonly perSecond: number;
+  /** CPU time for an operation, on the main threads of all members. */
+  readonly cpuUs: number;
+  /** The busiest member's part of `cpuUs`. */
+  readonly busiestCpuUs: number;
+  /** Messages between members for an operation. */
+  readonly peerMessages: number;
+}
+
+interface Workload {
+  /** Makes a caller's next request. */
+  call(caller: number): Promise<void>;
+  /** Waits for the work that the calls have left, and checks the result. */
+  finish?(): Promise<void>;
+}
+
+export const WORKERS_PER_NAMESPACE = 2;
+export const PRODUCTS_PER_NAMESPACE = 100;
+/** Callers wait above this, so that checkouts cannot outrun their jobs. */
+const UNPAID_PER_CALLER_MAX = 2;
+const KEYS_PER_SHARD = 100_000;
 const VALUE = new Uint8Array(256);
-const KEYS_PER_GROUP = 100_000;
-const TIMEOUT_MS = 60_000;
 
-export function namesOf({ nodes }: Load): NodeId[] {
-  return Array.from({ length: nodes }, (_, index) => `n${index}`);
+export function nameOf({ nodes, shards }: Load): string {
+  return `${nodes} ${nodes === 1 ? 'node' : 'nodes'}, ${shards === null ? 'one group' : `${shards} shards`}`;
 }
 
-/** Uses long timeouts, because real processes share this machine's cores and must not suspect each other. */
-export function nodeFor(load: Load): NodeDefinition {
-  const names = namesOf(load);
-  const initial = { ...membershipOf(names.slice(0, 3)), learners: names.slice(3), format: FORMAT };
-  return shardableNode({ initial, timing: { electionMs: 1_000, retryMs: 1_000 } });
+/**
+ * Runs the load, and reads the counters before and after its measured operations. Callers go on meanwhile, so that the
+ * interval has no ramp at either end.
+ *
+ * @throws Error  if a request fails, or stock, orders and payments do not add up
+ */
+export async function runLoad<Counters extends Reading>(
+  load: Load,
+  clients: readonly Store[],
+  read: () => Promise<Counters>,
+): Promise<readonly [from: Counters, to: Counters]> {
+  const [from, to] = [Promise.withResolvers<Counters>(), Promise.withResolvers<Counters>()];
+  const total = load.warmUpOperations + load.operations;
+  let completed = 0;
+  const onCompleted = (): void => {
+    completed += 1;
+    if (completed === load.warmUpOperations) from.resolve(read());
+    if (completed === total) to.resolve(read());
+  };
+  const workload =
+    load.across === null ? await checkouts(load, clients, onCompleted) : puts(load, clients, onCompleted);
+  const callers = numbersBelow(load.callers).map(async (caller) => {
+    while (completed < total) await workload.call(caller);
+  });
+  const [first, last] = await Promise.all([from.promise, to.promise, ...callers]);
+  await workload.finish?.();
+  return [first, last];
 }
 
-/** Returns the request that shards the store. Splits are disabled, so that a run measures a steady state. */
-export function growthFor(load: Load): Route {
-  const bounds = Array.from({ length: groupsOf(load) - 1 }, (_, index) => prefixOf(index + 1));
-  const wish = { type: 'grow', settings: { bounds, splitLoad: Number.MAX_SAFE_INTEGER } } as const;
-  return { type: 'route', id: 0, job: { type: 'wish', wish }, timeoutMs: TIMEOUT_MS };
+export function pointBetween(load: Load, from: Reading, to: Reading): Point {
+  const perOperation = (counter: keyof CpuUsage): number[] =>
+    to.members.map((usage, index) => (usage[counter] - inTurn(from.members, index)[counter]) / load.operations);
+  const sum = (numbers: number[]): number => numbers.reduce((total, number) => total + number, 0);
+  return {
+    ...load,
+    perSecond: (1_000 * load.operations) / (to.atMs - from.atMs),
+    cpuUs: sum(perOperation('busyUs')),
+    busiestCpuUs: Math.max(...perOperation('busyUs')),
+    peerMessages: sum(perOperation('peerMessages')),
+  };
 }
 
-function groupsOf({ nodes }: Load): number {
-  return Math.max(2, nodes);
+/** An order is complete when its job has marked it as paid. */
+async function checkouts(load: Load, clients: readonly Store[], onCompleted: () => void): Promise<Workload> {
+  const namespaces = load.shards ?? 1;
+  const products = PRODUCTS_PER_NAMESPACE * namespaces;
+  const workers = WORKERS_PER_NAMESPACE * namespaces;
+  const shops = clients.map((client) => shopInNamespaces(client, namespaces));
+  const random = new Random(1);
+  const waitingForPayment: (() => void)[] = [];
+  const nextPayment = () => new Promise<void>((resolve) => waitingForPayment.push(resolve));
+  let [placed, paid] = [0, 0];
+  const onPaid = (): void => {
+    paid += 1;
+    onCompleted();
+    waitingForPayment.shift()?.();
+  };
+  const place = (caller: number, product: number): Promise<void> => {
+    placed += 1;
+    return inTurn(shops, caller).checkout(newOrder(random, product, placed));
+  };
+
+  await inTurn(shops, 0).create(numbersBelow(products));
+  // The first order of a namespace creates its indexes.
+  await Promise.all(numbersBelow(namespaces).map((product) => place(0, product)));
+  for (const worker of numbersBelow(workers)) {
+    const shop = inTurn(inTurn(shops, worker).parts, Math.floor(worker / WORKERS_PER_NAMESPACE));
+    await shop.work(Math.ceil(load.callers / workers), onPaid);
+  }
+  return {
+    call: (caller) =>
+      placed - paid < UNPAID_PER_CALLER_MAX * load.callers ? place(caller, random.integer(products)) : nextPayment(),
+    async finish() {
+      while (paid < placed) await nextPayment();
+      requireTotals(await inTurn(shops, 0).totals(), placed);
+    },
+  };
 }
 
-function prefixOf(group: number): string {
-  return String(group).padStart(3, '0');
-}
-
-/** One node's closed-loop callers, which write to random shards. */
-export class Callers {
-  answered = 0;
-  #lastId = 0;
-  readonly #load: Load;
-  readonly #random: Random;
-  readonly #deliver: (process: string, message: Message) => void;
-
-  constructor(load: Load, node: NodeId, deliver: (process: string, message: Message) => void) {
-    this.#load = load;
-    this.#random = new Random(node);
-    this.#deliver = deliver;
-  }
-
-  begin(): void {
-    for (let caller = 0; caller < this.#load.callers; caller += 1) this.#ask();
-  }
-
-  onOutput(process: string, output: unknown): void {
-    const outcome = output as CallOutcome;
-    if (process !== ROUTER && process !== GATEWAY) return;
-    assert(outcome.type === 'answered', 'a request was not answered');
-    if (outcome.id === 0) return assert.equal(outcome.reply, null);
-    assert.notEqual((outcome.reply as StoreResponse).type, 'refused');
-    this.answered += 1;
-    this.#ask();
-  }
-
-  #ask(): void {
-    this.#lastId += 1;
-    const [request, id, timeoutMs] = [this.#draw(), this.#lastId, TIMEOUT_MS];
-    const route: Route = { type: 'route', id, job: { type: 'request', request, principal: TRUSTED }, timeoutMs };
-    if (this.#load.across === null) this.#deliver(GATEWAY, Object.assign(toGatewayMessage(request), { id, timeoutMs }));
-    else this.#deliver(ROUTER, route);
-  }
-
-  #draw(): StoreRequest {
-    const [random, groups] = [this.#random, groupsOf(this.#load)];
-    const putIn = (group: number) => put(fromByteString(prefixOf(group) + random.integer(KEYS_PER_GROUP)), VALUE);
-    const first = random.integer(groups);
-    if (random.integer(100) >= (this.#load.across ?? 0)) return putIn(first);
-    return txn([], [putIn(first), putIn((first + 1 + random.integer(groups - 1)) % groups)]);
-  }
+function puts({ shards, across }: Load, clients: readonly Store[], onCompleted: () => void): Workload {
+  const prefixes = shards === null ? ['a', 'b'] : ['', ...boundsBetweenNamespaces(shards, shards)];
+  const random = new Random(1);
+  const keyIn = (shard: number): string => inTurn(prefixes, shard) + random.integer(KEYS_PER_SHARD);
+  return {
+    async call(caller) {
+      const client = inTurn(clients, caller);
+      const first = random.integer(prefixes.length);
+      if (across !== null && random.chance(across / 100)) {
+        const second = first + 1 + random.integer(prefixes.length - 1);
+        await client.commit({ success: [first, second].map((shard) => op.put(keyIn(shard), VALUE)) });
+      } else await client.put(keyIn(first), VALUE);
+      onCompleted();
+    },
+  };
 }
