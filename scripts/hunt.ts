@@ -19,6 +19,7 @@ Without flags, it runs the wide tests first.
   --from SEED   The first seed. Default: a random one
   --fuzz        Run only the fuzzers
   --real        Inject faults into five real nodes in network namespaces instead
+  --upgrade     With --real: start the nodes on the previous release, and upgrade them between the faults
   --json        Print progress as JSON
   --wide        Run only the wide tests: all seeds and cases, where the suites run a sample`;
 
@@ -33,6 +34,7 @@ const { values } = parseArgs({
     from: { type: 'string' },
     fuzz: { type: 'boolean', default: false },
     real: { type: 'boolean', default: false },
+    upgrade: { type: 'boolean', default: false },
     wide: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -40,6 +42,7 @@ const { values } = parseArgs({
 });
 
 if (values.help) console.log(USAGE);
+else if (values.upgrade && !values.real) throw new RangeError('--upgrade needs --real');
 else if (values.wide) runWideTests();
 else {
   const minutes = Number(values.minutes);
@@ -78,7 +81,7 @@ async function huntRealNodes(minutes: number, from: number): Promise<void> {
   for (let seed = from; performance.now() < untilMs; seed += 1) {
     const directory = await mkdtemp(join(tmpdir(), `coterie-hunt-${seed}-`));
     const durationMs = Math.min(REAL_SEED_MS_MAX, untilMs - performance.now());
-    if (!(await runRealNodes({ seed, durationMs, directory }))) {
+    if (!(await runRealNodes({ seed, durationMs, directory, upgrade: values.upgrade }))) {
       process.exitCode = 1;
       return;
     }

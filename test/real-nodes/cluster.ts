@@ -19,18 +19,24 @@ export class RealCluster {
   readonly allNodes: RealNode[];
   readonly #logDirectory: string;
 
-  constructor(logDirectory: string) {
+  /** @param program  the file of the `coterie` command that the first nodes run */
+  constructor(logDirectory: string, program: string = MAIN) {
     this.#logDirectory = logDirectory;
     const machines = Array.from({ length: NODE_COUNT }, () => this.network.addMachine());
     const members = machines.map((machine, index) => `n${index + 1}=${peerAddress(machine)}`).join(',');
     this.nodes = machines.map(
-      (machine, index) => new RealNode(`n${index + 1}`, machine, logDirectory, ['--cluster', members]),
+      (machine, index) => new RealNode(`n${index + 1}`, machine, logDirectory, program, ['--cluster', members]),
     );
     this.allNodes = [...this.nodes];
   }
 
   get endpoints(): string[] {
     return this.nodes.map(({ client }) => client);
+  }
+
+  /** The members that run an earlier release. */
+  get outdatedNodes(): RealNode[] {
+    return this.nodes.filter(({ program }) => program !== MAIN);
   }
 
   node(name: string): RealNode {
@@ -60,12 +66,14 @@ export class RealCluster {
     );
   }
 
-  /** Adds a node on a new machine. */
+  /** Adds a node on a new machine. It runs the oldest release in the cluster, so that a join never ends an upgrade. */
   async join(replacing: RealNode | null): Promise<RealNode> {
     const [contact] = this.nodes.filter((node) => node !== replacing && node.isRunning);
     assert(contact !== undefined, 'a node can join only while a member is running');
     const flags = ['--join', contact.client, ...(replacing === null ? [] : ['--replace', replacing.name])];
-    const node = new RealNode(`n${this.allNodes.length + 1}`, this.network.addMachine(), this.#logDirectory, flags);
+    const program = this.outdatedNodes[0]?.program ?? MAIN;
+    const name = `n${this.allNodes.length + 1}`;
+    const node = new RealNode(name, this.network.addMachine(), this.#logDirectory, program, flags);
     this.allNodes.push(node);
     await node.start();
     this.nodes = [...this.nodes, node];

@@ -3,6 +3,7 @@
  *
  * 1. Clients start, and the store is sharded under their load.
  * 2. Each round injects one fault while a range is split or merged, and then waits for the cluster to recover.
+ *    With `upgrade`, the nodes start on the previous release, and one is upgraded before each round.
  * 3. The clients' observations are checked (`verdict.ts`).
  */
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -10,33 +11,52 @@ import { join } from 'node:path';
 import { connect } from '../../src/exports/coterie.ts';
 import { Random } from '../../src/exports/kernel.ts';
 import { RealCluster } from './cluster.ts';
-import { FAULTS, reshard } from './faults.ts';
+import { FAULTS, reshard, type Step } from './faults.ts';
 import type { RunOptions } from './sandbox.ts';
+import { awaitRaisedFormat, previousProgram, upgradeNextNode } from './upgrade.ts';
 import { findViolation } from './verdict.ts';
 import { Workload } from './workload.ts';
 
 const SHARDING_FLAGS = ['--at', 'g,n,u', '--split-size', '96KiB', '--dead-after', '15s'];
 
-const { seed, durationMs, directory }: RunOptions = JSON.parse(process.argv[2] ?? '');
+const { seed, durationMs, directory, upgrade }: RunOptions = JSON.parse(process.argv[2] ?? '');
 const random = new Random(seed);
 mkdirSync(directory, { recursive: true });
-const cluster = new RealCluster(directory);
+const cluster = new RealCluster(directory, upgrade ? await previousProgram() : undefined);
+let roundCount = 0;
 
 function log(text: string): void {
   console.log(`${new Date().toISOString().slice(11, 23)}  ${text}`);
 }
 
+/** Yields faults without end. Each pass has every kind once. */
+function* shuffledFaults(): Generator<Step> {
+  for (;;) yield* Object.values(FAULTS).toSorted(() => random.next() - 0.5);
+}
+
+async function runRound(workload: Workload, fault: Step): Promise<void> {
+  const index = roundCount++;
+  const round = { cluster, overview: await cluster.healthy(), random: random.fork(`round ${index}`), log };
+  await Promise.all([fault(round), reshard(round, index % 2 === 0 ? 'split' : 'merge')]);
+  workload.throwIfFailed();
+  for (const { unexpectedExit } of cluster.allNodes) if (unexpectedExit !== null) throw new Error(unexpectedExit);
+}
+
+async function upgradeBetweenFaults(workload: Workload): Promise<void> {
+  for (const fault of shuffledFaults()) {
+    await upgradeNextNode(cluster, log);
+    await runRound(workload, fault);
+    if (cluster.outdatedNodes.length === 0) return awaitRaisedFormat(cluster, log);
+  }
+}
+
 async function injectFaults(workload: Workload): Promise<void> {
   const endsAt = performance.now() + durationMs;
-  const faults = Object.values(FAULTS);
-  for (let pass = 0; pass === 0 || performance.now() < endsAt; pass += 1) {
-    for (const [index, fault] of faults.toSorted(() => random.next() - 0.5).entries()) {
-      if (pass > 0 && performance.now() >= endsAt) return;
-      const round = { cluster, overview: await cluster.healthy(), random: random.fork(`${pass} ${index}`), log };
-      await Promise.all([fault(round), reshard(round, index % 2 === 0 ? 'split' : 'merge')]);
-      workload.throwIfFailed();
-      for (const { unexpectedExit } of cluster.allNodes) if (unexpectedExit !== null) throw new Error(unexpectedExit);
-    }
+  if (upgrade) await upgradeBetweenFaults(workload);
+  const roundCountMin = roundCount + Object.keys(FAULTS).length;
+  for (const fault of shuffledFaults()) {
+    await runRound(workload, fault);
+    if (roundCount >= roundCountMin && performance.now() >= endsAt) return;
   }
 }
 

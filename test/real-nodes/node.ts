@@ -1,7 +1,6 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { closeSync, mkdirSync, openSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MAIN } from '../e2e/cluster.ts';
 import type { Machine } from './network.ts';
 
 const DISK_MEGABYTES = 256;
@@ -15,6 +14,8 @@ export class RealNode {
   readonly disk: string;
   readonly data: string;
   readonly logFile: string;
+  /** The file of the `coterie` command that the next start runs. */
+  program: string;
   /** True while a fault or a drain gives the process a reason to exit. */
   mayExit = false;
   /** Describes the first exit that the test did not cause or allow. Null if there was none. */
@@ -23,9 +24,10 @@ export class RealNode {
   #child: ChildProcess | null = null;
   #exited: Promise<void> = Promise.resolve();
 
-  constructor(name: string, machine: Machine, logDirectory: string, flags: readonly string[]) {
+  constructor(name: string, machine: Machine, logDirectory: string, program: string, flags: readonly string[]) {
     this.name = name;
     this.machine = machine;
+    this.program = program;
     this.client = `${machine.host}:2379`;
     this.disk = join('/run/disks', name);
     this.data = join(this.disk, 'data');
@@ -40,11 +42,16 @@ export class RealNode {
     return this.#child !== null;
   }
 
+  /** The format of the data directory. */
+  get format(): number {
+    return JSON.parse(readFileSync(join(this.data, 'identity.json'), 'utf8')).format;
+  }
+
   /** Starts the process unless it is running. Resolves when it serves clients, or has exited. */
   async start(): Promise<void> {
     if (this.#child !== null) return;
     const log = openSync(this.logFile, 'a');
-    const command = ['netns', 'exec', this.machine.namespace, process.execPath, MAIN, 'serve', ...this.#flags];
+    const command = ['netns', 'exec', this.machine.namespace, process.execPath, this.program, 'serve', ...this.#flags];
     const child = spawn('ip', command, { stdio: ['ignore', log, log, 'ipc'] });
     closeSync(log);
     this.#child = child;

@@ -18,6 +18,8 @@ export interface RunOptions {
   readonly durationMs: number;
   /** Receives the nodes' logs and the history, and after a failure their data. */
   readonly directory: string;
+  /** Starts the nodes on the previous release, and upgrades one in each round. Each kind of fault also occurs afterwards. */
+  readonly upgrade?: boolean;
 }
 
 /** Returns why this machine cannot run the test, or null if it can. */

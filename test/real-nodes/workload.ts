@@ -8,7 +8,7 @@ import { connectBackend } from '../../src/store/client/connect.ts';
 import { until } from '../e2e/until.ts';
 import { FENCE, type Observations } from './verdict.ts';
 
-/** Every transaction's keys start with these prefixes, which lie in different shards. */
+/** Every transaction's keys start with these prefixes, of which each shard has two at first. */
 export const PREFIXES: readonly string[] = ['b', 'e', 'h', 'k', 'p', 's', 'v', 'y'];
 const LOG = 'q/';
 const LOG_VALUE = 'x'.repeat(1_000);
@@ -46,6 +46,11 @@ export class Workload {
       ...Array.from({ length: TRANSACTION_CLIENTS }, (_, index) => {
         const [name, own] = [`client${index}`, random.fork(`client${index}`)];
         return this.#repeat(index % 2 === 0 ? 'native' : 'grpc', (store) => this.#transact(store, name, own));
+      }),
+      ...(['native', 'grpc'] as const).map((protocol) => {
+        const name = `${protocol} reader`;
+        const own = random.fork(name);
+        return this.#repeat(protocol, (store) => this.#readNeighbours(store, name, own));
       }),
       this.#repeat('native', (store) => this.#appendToLog(store)),
       this.#repeat('native', (store) => this.#holdLock(store)),
@@ -126,6 +131,18 @@ export class Workload {
       this.transactions.push({ client: `${client}@${invokeAt}`, invokeAt, completeAt, outcome, operations: appends });
       throw error;
     }
+  }
+
+  /** Reads the current lists of two neighbouring prefixes in one request. They share a shard unless a split parts them. */
+  async #readNeighbours(store: Store, client: string, random: Random): Promise<void> {
+    const first = 2 * random.integer(PREFIXES.length / 2);
+    const keys = PREFIXES.slice(first, first + 2).map((prefix) => this.#nextStep(prefix, false).key);
+    const invokeAt = performance.now();
+    const found = await store.getMany(keys);
+    const operations = keys.map(
+      (key, index): MicroOperation => ({ type: 'read', key, value: parseList(found[index]?.valueText) }),
+    );
+    this.transactions.push({ client, invokeAt, completeAt: performance.now(), outcome: 'committed', operations });
   }
 
   #nextStep(prefix: string, isAppend: boolean): { readonly key: string; readonly value: number | null } {

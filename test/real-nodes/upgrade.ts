@@ -1,0 +1,36 @@
+/** A rolling upgrade of the real nodes, from the previous release to this checkout. */
+import assert from 'node:assert/strict';
+import { FORMAT } from '../../src/kernel/version.ts';
+import { MAIN } from '../e2e/cluster.ts';
+import { RELEASE_0_6 } from '../e2e/released-data.ts';
+import { until } from '../e2e/until.ts';
+import { unpackRelease } from '../releases/archives.ts';
+import type { RealCluster } from './cluster.ts';
+
+const PREVIOUS = RELEASE_0_6;
+
+/** Returns the file of the previous release's `coterie` command. */
+export async function previousProgram(): Promise<string> {
+  return (await unpackRelease(PREVIOUS.commit)).main;
+}
+
+/** Kills an outdated node, and starts it on this checkout. No node may have raised its format before that. */
+export async function upgradeNextNode(cluster: RealCluster, log: (text: string) => void): Promise<void> {
+  const [node] = cluster.outdatedNodes;
+  assert(node !== undefined, 'a node must be left to upgrade');
+  for (const { name, format } of cluster.nodes)
+    assert.equal(format, PREVIOUS.format, `${name} has format ${format}, while ${node.name} runs ${PREVIOUS.version}`);
+  log(`upgrade ${node.name} from ${PREVIOUS.version}`);
+  await node.kill();
+  node.program = MAIN;
+  await node.start();
+}
+
+export async function awaitRaisedFormat({ nodes }: RealCluster, log: (text: string) => void): Promise<void> {
+  await until(
+    () => nodes.every(({ format }) => format === FORMAT) || undefined,
+    () =>
+      `every node must reach format ${FORMAT}: ${nodes.map(({ name, format }) => `${name} has ${format}`).join(', ')}`,
+  );
+  log(`every node has raised its format from ${PREVIOUS.format} to ${FORMAT}`);
+}
