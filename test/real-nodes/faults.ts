@@ -216,7 +216,7 @@ function pickOther<T>(items: readonly T[], excluded: T, random: Random): T {
 
 /** Picks from one to `countMax` distinct items. */
 function pickSome<T>(items: readonly T[], countMax: number, random: Random): T[] {
-  return items.toSorted(() => random.next() - 0.5).slice(0, 1 + random.integer(countMax));
+  return random.shuffle([...items]).slice(0, 1 + random.integer(countMax));
 }
 
 function names(nodes: readonly RealNode[]): string {

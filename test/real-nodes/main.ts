@@ -31,7 +31,7 @@ function log(text: string): void {
 
 /** Yields faults without end. Each pass has every kind once. */
 function* shuffledFaults(): Generator<Step> {
-  for (;;) yield* Object.values(FAULTS).toSorted(() => random.next() - 0.5);
+  for (;;) yield* random.shuffle(Object.values(FAULTS));
 }
 
 async function runRound(workload: Workload, fault: Step): Promise<void> {

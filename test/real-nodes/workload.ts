@@ -106,7 +106,7 @@ export class Workload {
 
   /** Reads up to three lists, and appends a unique value to some of them. */
   async #transact(store: Store, client: string, random: Random): Promise<void> {
-    const prefixes = PREFIXES.toSorted(() => random.next() - 0.5).slice(0, 1 + random.integer(3));
+    const prefixes = random.shuffle([...PREFIXES]).slice(0, 1 + random.integer(3));
     const steps = prefixes.map((prefix) => this.#nextStep(prefix, random.chance(0.6)));
     let operations: MicroOperation[] = [];
     const invokeAt = performance.now();
