@@ -17,7 +17,7 @@ import { simulate } from './scale/simulated.ts';
 const USAGE = `scale [flags]
   --nodes 3,4,5,6,7,8,12,24,48  the sizes of the store
   --callers 16                  requests in flight per node
-  --rounds 8                    measured orders per caller; a point has at least 2,000
+  --rounds 6                    measured orders per caller; a point has at least 1,500
   --factor NUMBER               skips the calibration, and multiplies the estimated CPU costs by this
   --svg FILE                    draws the curve of checkouts
   --across PERCENT,...          also measures puts, of which these percentages are two-shard transactions
@@ -27,7 +27,7 @@ const USAGE = `scale [flags]
 
 const MEMBERS = 3;
 const CALIBRATION_SHARDS = 4;
-const OPERATIONS_MIN = 2_000;
+const OPERATIONS_MIN = 1_500;
 const WARM_UP_ROUNDS = 3;
 /** One group batches better with more callers, so it gets those of this many nodes, which is beyond the crossover. */
 const ONE_GROUP_CALLER_NODES = 12;
@@ -38,7 +38,7 @@ const flags = parseFlags({
   options: {
     nodes: { type: 'string', default: '3,4,5,6,7,8,12,24,48' },
     callers: { type: 'string', default: '16' },
-    rounds: { type: 'string', default: '8' },
+    rounds: { type: 'string', default: '6' },
     factor: { type: 'string' },
     svg: { type: 'string' },
     across: { type: 'string' },
