@@ -65,8 +65,9 @@ if (flags.json) console.log(JSON.stringify({ ...throughput, checkouts }, null, 2
 else if (checkouts.length > 0) printCheckoutRows(checkouts);
 
 async function measureThroughput(): Promise<Calibration & { readonly curves: readonly Curve[] }> {
-  const layouts = flags.quick ? [null] : [null, CALIBRATION_SHARDS];
-  const loads = layouts.map((shards) => loadOf(MEMBERS, shards, null));
+  const loads = flags.quick
+    ? [loadOf(1, null, null)]
+    : [null, CALIBRATION_SHARDS].map((shards) => loadOf(MEMBERS, shards, null));
   const calibration = givenFactor === null ? await calibrate(loads, effort) : { factor: givenFactor, comparisons: [] };
   if (!flags.json) printCalibration(calibration);
   const curves: Curve[] = [];

@@ -21,7 +21,7 @@ export function printCalibration({ factor, comparisons }: Calibration): void {
   printTable(
     ['For an order', 'Real', 'Simulated', 'Error'],
     comparisons.flatMap(({ real, simulated }) =>
-      MEASURES.map(([measure, title]) => [
+      MEASURES.filter(([measure]) => real[measure] > 0).map(([measure, title]) => [
         `${nameOf(real)}: ${title}`,
         figure(real[measure]),
         figure(simulated[measure]),
