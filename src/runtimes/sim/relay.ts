@@ -1,12 +1,16 @@
 import { address, type NodeId } from '../../kernel/address.ts';
 import { nextHop, type Probe, type Route, Routes } from '../../kernel/routes.ts';
 import { toUs } from './delay.ts';
-import type { NetworkMessage } from './endpoint.ts';
+import { bytesOf, type NetworkMessage } from './endpoint.ts';
 import type { Engine } from './engine.ts';
 import type { Machine } from './machine.ts';
 
 /** A message counts as large if it occupies its link for this long. */
 const LARGE_TRANSMISSION_MS = 20;
+/** Interval at which a receiver notices that more of a large message has arrived. */
+const PART_INTERVAL_MS = 250;
+/** A message that fits into one read from a socket is noticed only when it is complete. */
+const READ_BYTES = 65_536;
 
 /**
  * Runs a node's `Routes` on the simulated network, from a boot to the next crash. Each hop of a probe or a relayed
@@ -42,19 +46,33 @@ export class Relay {
     this.#forward(route, message);
   }
 
-  /** A real node sees the bytes of a large message arrive. Here, an empty message behind it stands in for that. */
+  /** A real node sees the bytes of a large message arrive. Here, an empty message behind it stands in for the last ones. */
   #sendDirectly(message: NetworkMessage): void {
     const [from, to] = [this.#machine.id, message.endpoint.node];
     const link = this.#engine.network.link(from, to);
     const startUs = Math.max(link.busyUntil, this.#engine.nowUs);
     this.#engine.deliverRemotely(from, message);
     if (link.busyUntil - startUs < toUs(LARGE_TRANSMISSION_MS) || !this.#engine.relaying.has(to)) return;
+    if (bytesOf(message) > READ_BYTES) this.#reportParts(to, startUs);
     this.#hop(
       to,
       { ...message, message: { type: 'arrived' }, copy: null },
       (relay) => relay.routes.onLinkBusy(from),
       () => undefined,
     );
+  }
+
+  /** Shows the receiver that the link is busy, from `startUs` until its last queued message has been transmitted. */
+  #reportParts(to: NodeId, startUs: number): void {
+    const [from, engine] = [this.#machine.id, this.#engine];
+    const link = engine.network.link(from, to);
+    const { breaks, busyUntil } = link;
+    const report = (): void => {
+      if (link.breaks !== breaks || link.cuts.size > 0 || engine.network.isIsolated(from, to)) return;
+      engine.relaying.get(to)?.relay?.routes.onLinkBusy(from);
+    };
+    const intervalUs = toUs(PART_INTERVAL_MS);
+    for (let atUs = startUs + intervalUs; atUs < busyUntil; atUs += intervalUs) engine.at(atUs, report);
   }
 
   #forward(route: Route, message: NetworkMessage): void {
