@@ -5,17 +5,20 @@ import { type Ballot, isSameBallot } from './ballot.ts';
 import { batchOf, CommandSet, commandsOf } from './batch.ts';
 import { DrainRate } from './drain-rate.ts';
 import type { Candidate } from './election.ts';
+import { HeartbeatPace } from './heartbeat-pace.ts';
 import { commandBytes, NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';
 import { everyone, isAcceptQuorum, type Membership } from './membership.ts';
 import type { Accept, Accepted, Command, Heartbeat, HeartbeatAck, Request, Value } from './messages.ts';
-import { untilBeatMs } from './node-heartbeat.ts';
+import { NumberedQueue } from './numbered-queue.ts';
 import { driftFactor, electionTimeoutMs, LEASE_MS_MAX, leaseGapMs } from './options.ts';
 import { createProposal, noteLostHeartbeats, type Proposal, takeResends } from './proposal.ts';
+import { createProposalWindow, enterWindow, nextBatchBytesMax } from './proposal-window.ts';
 import { QuorumContact, silenceLimitMs } from './quorum-contact.ts';
 import type { Replica } from './replica.ts';
 import { isLarge, RetryTimeout } from './retry-timeout.ts';
 import { EARLY, Role } from './role.ts';
-import { hasTimeFor } from './send-window.ts';
+import { hasTimeFor } from './send-queue.ts';
+import { SendWindow } from './send-window.ts';
 import { acknowledgesItself } from './sessions.ts';
 
 /**
@@ -97,6 +100,10 @@ export interface Term {
   readonly timeout: RetryTimeout;
   /** @internal */
   readonly drainRate: DrainRate;
+  /** Applies only to groups that can quiesce. @internal */
+  readonly pace: HeartbeatPace;
+  /** Null unless the group can quiesce, and so is one of many on its links. @internal */
+  readonly window: SendWindow | null;
   /** Slot of the membership change that added each member, for the members added during this term. */
   readonly addedAt: Map<NodeId, Slot>;
   /** Time of the election, by the leader's clock. */
@@ -136,7 +143,15 @@ export interface Term {
  */
 export class Leader extends Role {
   /** @internal */
-  static readonly laterClasses: readonly object[] = [CommandSet, DrainRate, QuorumContact, RetryTimeout];
+  static readonly laterClasses: readonly object[] = [
+    CommandSet,
+    DrainRate,
+    HeartbeatPace,
+    NumberedQueue,
+    QuorumContact,
+    RetryTimeout,
+    SendWindow,
+  ];
   /** Null unless this replica is the leader. @internal */
   term: Term | null = null;
 
@@ -172,6 +187,8 @@ export class Leader extends Role {
       contact: new QuorumContact(),
       timeout: new RetryTimeout(replica.timing.retryMs),
       drainRate: new DrainRate(),
+      window: replica.quiescence === null ? null : createProposalWindow(),
+      pace: new HeartbeatPace(),
       addedAt: new Map(),
       sinceMs: this.now(),
       beatAtMs: this.now(),
@@ -313,6 +330,7 @@ export class Leader extends Role {
       if (value.type === 'listener' || (value.type === 'membership' && !this.isFounding(slot)))
         reconfiguration.slot = slot;
       const proposal = createProposal(value, term.timeout, this.now());
+      proposal.flight = enterWindow(term, proposal.bytes, this.now());
       term.proposedBytes += proposal.bytes;
       term.proposals = renewedOften(term.proposals, slot);
       term.proposals.set(slot, proposal);
@@ -351,7 +369,8 @@ export class Leader extends Role {
     return proposals.size === 0;
   }
 
-  private nextValue(term: Term, { passiveLearners, learner, limits, reconfiguration }: Replica): Value | null {
+  private nextValue(term: Term, replica: Replica): Value | null {
+    const { passiveLearners, learner, limits, reconfiguration } = replica;
     const membership = reconfiguration.next(learner.membership);
     if (membership !== null && !this.mayChangeMembers(term)) return null;
     const change = membership && reconfiguration.pending?.change;
@@ -366,13 +385,9 @@ export class Leader extends Role {
     // Clients resend their commands to a new leader, so the queue may hold copies of large values that it has recovered.
     const mayHoldCopies =
       learner.chosen < term.recoveredThrough && isLarge(Math.min(term.proposedBytes, term.queueBytes));
-    if (term.queue.length > 0 && !mayHoldCopies && !learner.isFlushBehind(limits))
-      return batchOf(
-        takeBatch(term, limits.batchBytesMax),
-        timeMs,
-        limits.packedCommandsMin,
-        learner.membership.format,
-      );
+    const bytesMax = nextBatchBytesMax(term, this.now(), replica);
+    if (term.queue.length > 0 && bytesMax > 0 && !mayHoldCopies && !learner.isFlushBehind(limits))
+      return batchOf(takeBatch(term, bytesMax), timeMs, limits.packedCommandsMin, learner.membership.format);
     const waitMs = learner.machine.wakeAtMs() - timeMs;
     if (waitMs <= 0) return term.proposals.size === 0 ? { type: 'tick', timeMs } : null;
     if (waitMs < Number.POSITIVE_INFINITY) this.setTimer('propose', waitMs);
@@ -454,8 +469,9 @@ export class Leader extends Role {
   releaseChosenProposals(chosen: Slot): void {
     const { term } = this;
     if (term === null) return;
-    for (const [slot, { value, bytes }] of term.proposals) {
+    for (const [slot, { value, bytes, flight }] of term.proposals) {
       if (slot > chosen) continue;
+      if (flight !== null) term.window?.onReply(flight, 0, this.now());
       term.proposals.delete(slot);
       term.proposedBytes -= bytes;
       term.drainRate.onChosen(bytes, isLarge(term.queueBytes), this.now());
@@ -474,21 +490,25 @@ export class Leader extends Role {
     const { term } = this;
     if (term === null) return;
     const { timing } = replica;
-    if (this.now() - term.beatAtMs > electionTimeoutMs(timing)) term.awakeSinceMs = this.now();
+    if (this.now() - term.beatAtMs > electionTimeoutMs(timing) + term.pace.extraMs) term.awakeSinceMs = this.now();
     term.beatAtMs = this.now();
+    term.pace.onTimer(this.now(), timing);
     if (!this.checkQuorum(term, replica)) return;
     if (replica.isLowOnSpace && this.hasTransfereeWithSpace(term, replica)) this.transferLeadership(replica);
     this.continueTransfer(replica);
     if (this.term === null) return;
     replica.reconfiguration.resume(replica);
     if (replica.quiescence?.tryQuiesce(term, replica)) return;
-    term.leaseMs = term.contact.nextLeaseMs(term.leaseMs, this.hasLeaseLapsed(term, replica), this.now(), replica);
+    term.leaseMs = term.contact.nextLeaseMs(term, this.hasLeaseLapsed(term, replica), this.now(), replica);
     this.sendHeartbeat(replica.participants(), replica);
     if (!term.contact.isCutOff) this.resendProposals(term, replica);
     if (this.isRenewingOnTime(replica)) this.collectDue(term, replica);
     if (term.due.length > 0) this.propose(replica);
     if (replica.soleMember?.tryPause(term, replica)) return;
-    this.setTimer('heartbeat', replica.quiescence === null ? timing.heartbeatMs : untilBeatMs(this.now(), timing));
+    this.setTimer(
+      'heartbeat',
+      replica.quiescence === null ? timing.heartbeatMs : term.pace.schedule(this.now(), timing),
+    );
   }
 
   /** Returns whether a command, a membership change, a transfer or the wait for earlier leases is unfinished. */

@@ -18,6 +18,8 @@ export interface Proposal extends Transmission {
   copies: number;
   /** The members that have lost the heartbeats around the latest copy. */
   lostBy: NodeId[];
+  /** Its number in the window of `proposal-window.ts`, or null if it is not counted there. */
+  flight: number | null;
 }
 
 interface Resend {
@@ -36,6 +38,7 @@ export function createProposal(value: Value, timeout: RetryTimeout, nowMs: numbe
     waitingSinceMs: nowMs,
     copies: 1,
     lostBy: [],
+    flight: null,
     isResent: false,
     doublings: timeout.inheritedDoublings(bytes),
   };

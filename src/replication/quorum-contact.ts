@@ -11,6 +11,7 @@
  *   2. Much later it steps down (Raft's CheckQuorum).
  */
 import type { NodeId } from '../kernel/address.ts';
+import type { Term } from './leader.ts';
 import { isAcceptQuorum } from './membership.ts';
 import { LEASE_MS_MAX } from './options.ts';
 import type { Replica } from './replica.ts';
@@ -46,7 +47,7 @@ export class QuorumContact {
   }
 
   /** Returns the length of lease to request next. A lapse counts only once a quorum has turned out to be merely late. */
-  nextLeaseMs(leaseMs: number, hasLapsed: boolean, nowMs: number, replica: Replica): number {
+  nextLeaseMs({ leaseMs, pace }: Term, hasLapsed: boolean, nowMs: number, replica: Replica): number {
     let factor = hasLapsed ? 1 : LEASE_NARROWING;
     if (this.lapse !== null && this.hasHeardQuorumSince(this.lapse.sinceMs, replica)) {
       factor = LEASE_WIDENING ** this.lapse.beats;
@@ -56,7 +57,7 @@ export class QuorumContact {
       this.lapse ??= { sinceMs: nowMs, beats: 0 };
       this.lapse.beats += 1;
     }
-    const leastMs = replica.timing.leaseMs;
+    const leastMs = replica.timing.leaseMs + pace.extraMs;
     return Math.floor(Math.min(LEASE_MS_MAX, leaseMs === 0 ? leastMs : Math.max(leastMs, factor * leaseMs)));
   }
 }

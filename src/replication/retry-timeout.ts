@@ -16,8 +16,13 @@
 const LARGE_BYTES = 16 * 1024;
 /** The speed of an unmeasured link: 8 Mbit/s. */
 const SLOW_MS_PER_BYTE = 0.001;
+/** For up to a second, an unmeasured link may be as slow as 1 Mbit/s. Copies would congest it before it is measured. */
+const CAUTIOUS = { msPerByte: 0.008, msMax: 1_000 };
 /** The slowest link for which a request waits if no queue is ahead of it: 0.5 Mbit/s. */
 const SLOWEST_MS_PER_BYTE = 0.016;
+/** A command crosses a link to the leader, and then one to a follower. */
+const LINKS_PER_COMMAND = 2;
+const TRANSIT_MS_MAX = 5_000;
 /** The timeout is this multiple of the expected response time. */
 const RESPONSE_TIMES = 2;
 /** Factor by which the longest response time of small exchanges fades with each new sample. */
@@ -47,6 +52,16 @@ function sizeClassOf(bytes: number): 'small' | 'large' {
   return isLarge(bytes) ? 'large' : 'small';
 }
 
+/** Returns the time that these bytes are assumed to take on a link that has not been measured. */
+export function unmeasuredMs(bytes: number): number {
+  return Math.max(bytes * SLOW_MS_PER_BYTE, Math.min(bytes * CAUTIOUS.msPerByte, CAUTIOUS.msMax));
+}
+
+/** Returns the time in which even the slowest link carries these bytes. */
+export function slowestTransferMs(bytes: number): number {
+  return bytes * SLOWEST_MS_PER_BYTE;
+}
+
 /** The measurements of one sender, for one peer or group. */
 export class RetryTimeout {
   /** Longest recent response time of a small exchange. */
@@ -69,7 +84,7 @@ export class RetryTimeout {
   expectedMs(bytes: number): number {
     const { large, smallMs } = this;
     if (!isLarge(bytes)) return smallMs;
-    if (large === null) return smallMs + bytes * SLOW_MS_PER_BYTE;
+    if (large === null) return smallMs + unmeasuredMs(bytes);
     // The measured time includes the latency, so it overstates what further bytes cost on a long link.
     const msPerByte = Math.min(large.ms / large.bytes, SLOW_MS_PER_BYTE);
     return large.ms + Math.max(0, bytes - large.bytes) * msPerByte;
@@ -120,7 +135,16 @@ export class RetryTimeout {
     const exchangeBytes = this.withReply(Math.max(bytes, aheadBytes), nowMs);
     if (waitedMs >= this.lengthMs(exchangeBytes, doublings)) return true;
     if (!isQueueShort || !isLarge(exchangeBytes)) return false;
-    return waitedMs >= Math.max(this.baseMs(exchangeBytes), 2 * this.retryMs) + exchangeBytes * SLOWEST_MS_PER_BYTE;
+    // A link that has carried a later message needs no extra caution.
+    const usualMs = Math.max(this.retryMs, RESPONSE_TIMES * (this.smallMs + exchangeBytes * SLOW_MS_PER_BYTE));
+    if (this.large === null && waitedMs >= usualMs * 2 ** Math.max(doublings, this.doublings.large)) return true;
+    return waitedMs >= Math.max(this.baseMs(exchangeBytes), 2 * this.retryMs) + slowestTransferMs(exchangeBytes);
+  }
+
+  /** Returns whether a large command that has not been lost could still be on its way, on the slowest links. */
+  mayBeInTransit({ bytes, sentAtMs }: Transmission, nowMs: number): boolean {
+    const transitMs = Math.min(TRANSIT_MS_MAX, LINKS_PER_COMMAND * slowestTransferMs(bytes));
+    return nowMs - sentAtMs < transitMs && this.isExpensive(bytes, nowMs);
   }
 
   /** Records that a copy of the request has been sent. */

@@ -1,39 +1,163 @@
 /**
- * Flow control for the commands of a session client. A command that has been sent uses the links and the log even if its
- * caller gives up. Without a limit, a load above the capacity would build a queue in which every command times out.
- * So the excess waits at the client, in order, where a command can still fail as not executed.
+ * Delay-based congestion control for one kind of request of one sender. If a request was answered after `ms`, with
+ * `bytes` in flight up to and including it, then by Little's law
+ *
+ *     limit = bytes × target response time / ms
+ *
+ * The rule does not ask whether links, disks or CPUs are slow, or how many senders share them. A reply within the target
+ * shows only a lower bound of the capacity, so it can raise the limit but not lower it.
+ *
+ * A request that a later one has overtaken waits for something of its own, such as a lock or another shard. It leaves
+ * the window and is not measured.
  */
+import { NumberedQueue } from './numbered-queue.ts';
+import { slowestTransferMs } from './retry-timeout.ts';
 
-/** Size of the window while replies take a second. It is inversely proportional to the response time. */
-const WINDOW_BYTES_AT_ONE_SECOND = 6 << 20;
-/** With less in flight, a slow reply is not this client's doing, and no command is held or shed. */
-const BUSY_BYTES = 512 << 10;
-/** Smaller commands add little to a congestion, so they are never shed, and need no room. */
-const COMMAND_BYTES_MIN = 1 << 10;
-/** A command is shed unless it has this multiple of the expected response time left. */
-const DEADLINE_MARGIN = 1.5;
+/** With less in flight, a slow reply is not this sender's doing. */
+const LIMIT_BYTES_MIN = 32 << 10;
+/** A sample of the response time always counts up to this time. */
+const SAMPLE_MS_MIN = 500;
+/** A request may spend this part of its timeout in the queues beyond the window. */
+const QUEUEING_SHARE = 1 / 4;
+/** A burst may exceed the limit until its first request has been unanswered for this time. */
+const BURST_MS = 250;
+/** Measurements are forgotten after this time. */
+export const MEMORY_MS = 10_000;
+/** Weight of a new sample in the average response time. */
+const GAIN = 0.25;
 
-export function hasTimeFor(expectedMs: number, leftMs: number): boolean {
-  return leftMs >= DEADLINE_MARGIN * expectedMs;
+interface SendWindowOptions {
+  /** The target is the shortest recent response time, plus this time in queues. */
+  readonly queueingMs: number;
+  /** Up to this time the target is at least twice the shortest response time, so that the limit can double in a round. */
+  readonly doublingMsMax: number;
+  /** Time after which the shortest response time is measured anew, in case the path has become slower. */
+  readonly rebaseMs: number;
+}
+
+/** A request that has entered the window. */
+interface Flight {
+  readonly bytes: number;
+  /** Size of the requests in flight when it was sent, including itself. */
+  readonly loadBytes: number;
+  readonly sentAtMs: number;
+  readonly timeoutMs: number;
+  /** Limit on its sample of the response time. The delay may be an outage, so one round can at most double the average. */
+  readonly sampleMsMax: number;
 }
 
 export class SendWindow {
-  /** Size of the admitted commands that have not ended. */
+  readonly flights: NumberedQueue<Flight> = new NumberedQueue();
+  /** Sum of the sizes of `flights`. */
   bytes = 0;
-  /** Sequence number of the first command that has not been admitted. */
-  next = 1;
+  /** The rate at which requests are answered, or 0 until it is measured. */
+  bytesPerMs = 0;
+  /** Size of recent replies as a multiple of their requests, and at least 1. It rises at once, and falls slowly. */
+  amplification = 1;
+  /** Average response time, or null until there is a reply. */
+  responseMs: number | null = null;
+  fastest: { readonly ms: number; readonly atMs: number } = { ms: 0, atMs: Number.NEGATIVE_INFINITY };
+  answeredAtMs: number = Number.NEGATIVE_INFINITY;
+  /** When a request last missed the target in a full window, or was shed. */
+  congestedAtMs: number = Number.NEGATIVE_INFINITY;
+  /** Null unless a late request has been given up since the last reply. It may still occupy the links until `untilMs`. */
+  stall: { readonly untilMs: number } | null = null;
+  readonly options: SendWindowOptions;
 
-  hasRoom(bytes: number, expectedMs: number): boolean {
-    return !this.appliesTo(bytes) || (this.bytes * expectedMs) / 1_000 < WINDOW_BYTES_AT_ONE_SECOND;
+  constructor(options: SendWindowOptions) {
+    this.options = options;
   }
 
-  /** Returns whether a command would only lengthen the queue, because it would probably miss its deadline. */
-  isTooLate(bytes: number, leftMs: number, expectedMs: number): boolean {
-    const hasQueue = this.bytes > 1.5 * bytes; // one earlier command like it is no queue
-    return hasQueue && this.appliesTo(bytes) && !hasTimeFor(expectedMs, leftMs);
+  /** Returns the target response time for requests with this timeout. */
+  targetMs(timeoutMs: number): number {
+    const { ms } = this.fastest;
+    const usualMs = Math.max(ms + this.options.queueingMs, Math.min(2 * ms, this.options.doublingMsMax));
+    return Math.min(usualMs, ms + QUEUEING_SHARE * timeoutMs);
   }
 
-  private appliesTo(bytes: number): boolean {
-    return bytes >= COMMAND_BYTES_MIN && this.bytes >= BUSY_BYTES;
+  limitBytes(timeoutMs: number = Number.POSITIVE_INFINITY): number {
+    return Math.max(this.leastBytes, this.bytesPerMs * this.targetMs(timeoutMs));
+  }
+
+  /** Minimum of the limit. The window counts only requests, so the minimum shrinks if their replies are larger. */
+  private get leastBytes(): number {
+    return LIMIT_BYTES_MIN / this.amplification;
+  }
+
+  hasRoom(bytes: number, timeoutMs?: number): boolean {
+    return this.bytes === 0 || this.bytes + bytes / 2 <= this.limitBytes(timeoutMs);
+  }
+
+  /** Whether nothing suggests a congestion, so that the capacity may be far above the limit. */
+  allowsBurst(nowMs: number): boolean {
+    return nowMs - this.congestedAtMs >= MEMORY_MS && nowMs - (this.flights.oldest?.sentAtMs ?? nowMs) < BURST_MS;
+  }
+
+  /** Returns the time until the requests in flight and further ones of this size are answered. */
+  drainMs(bytes: number): number {
+    return (this.bytes + bytes) / this.bytesPerMs;
+  }
+
+  /** Returns the expected response time, or 0 if replies have stopped. That is an outage, which may end at any time. */
+  expectedMs(nowMs: number): number {
+    const responseMs = this.responseMs ?? 0;
+    return nowMs - this.answeredAtMs < 2 * responseMs ? responseMs : 0;
+  }
+
+  /** Returns the number of the request's flight. */
+  enter(bytes: number, nowMs: number, timeoutMs: number = Number.POSITIVE_INFINITY): number {
+    this.bytes += bytes;
+    const sampleMsMax = Math.max(SAMPLE_MS_MIN, 2 * (this.responseMs ?? slowestTransferMs(bytes)));
+    const flight = { bytes, loadBytes: this.bytes, sentAtMs: nowMs, timeoutMs, sampleMsMax };
+    return this.flights.push(flight);
+  }
+
+  onReply(number: number, replyBytes: number, nowMs: number): void {
+    const flight = this.flights.get(number);
+    if (flight === null) return;
+    const ms = Math.max(1, nowMs - flight.sentAtMs);
+    this.updateFastest(flight, ms, nowMs);
+    this.updateAverage(Math.min(ms, flight.sampleMsMax), nowMs);
+    this.amplification = Math.max(1, replyBytes / flight.bytes, (1 - GAIN) * this.amplification);
+    this.updateRate(flight, ms, nowMs);
+    while (this.flights.firstNumber <= number) this.leave(this.flights.firstNumber);
+  }
+
+  /** Handles the end of a request without a reply. */
+  onGivenUp(number: number, nowMs: number): void {
+    const flight = this.flights.get(number);
+    if (flight === null) return;
+    const ms = nowMs - flight.sentAtMs;
+    if (ms > this.targetMs(Number.POSITIVE_INFINITY)) {
+      this.updateRate(flight, ms, nowMs);
+      this.stall = { untilMs: nowMs + Math.min(ms / 2, slowestTransferMs(flight.bytes)) };
+    }
+    this.leave(number);
+  }
+
+  private leave(number: number): void {
+    this.bytes -= this.flights.remove(number)?.bytes ?? 0;
+  }
+
+  /** If a sample that includes this sender's own queue replaced the old one, the target would grow each time. */
+  private updateFastest({ bytes }: Flight, ms: number, nowMs: number): void {
+    const hasOwnQueue = nowMs - this.congestedAtMs < MEMORY_MS && this.limitBytes() > Math.max(this.leastBytes, bytes);
+    const isOutdated = !hasOwnQueue && nowMs - this.fastest.atMs >= this.options.rebaseMs;
+    if (ms < this.fastest.ms || isOutdated) this.fastest = { ms, atMs: nowMs };
+  }
+
+  private updateAverage(ms: number, nowMs: number): void {
+    const beforeMs = this.responseMs ?? ms;
+    this.responseMs = beforeMs + Math.max(GAIN, Math.min(1, (nowMs - this.answeredAtMs) / ms)) * (ms - beforeMs);
+    this.answeredAtMs = nowMs;
+    this.stall = null;
+  }
+
+  private updateRate({ loadBytes, timeoutMs }: Flight, ms: number, nowMs: number): void {
+    this.bytesPerMs = Math.max(this.bytesPerMs, loadBytes / ms);
+    if (ms <= this.targetMs(timeoutMs)) return;
+    // The first request of a batch takes as long as the last, so those behind it count too.
+    this.bytesPerMs = Math.min(this.bytesPerMs, Math.max(loadBytes, this.bytes) / ms);
+    if (loadBytes > this.leastBytes) this.congestedAtMs = nowMs;
   }
 }

@@ -1,4 +1,5 @@
 import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
+import { assert } from '../kernel/assert.ts';
 import { renewed } from '../kernel/data/renewed.ts';
 import { type Boot, Process } from '../kernel/process.ts';
 import { isBytes } from '../kernel/realms.ts';
@@ -6,7 +7,7 @@ import type { Opened, ReadReply, Refused, Reply } from './messages.ts';
 import { DEFAULT_LIMITS } from './options.ts';
 import { requestIdBase } from './request-ids.ts';
 import { isLarge, RetryTimeout, type Transmission } from './retry-timeout.ts';
-import { SendWindow } from './send-window.ts';
+import { type QueuedRequest, SendQueue, wireTimeoutMs } from './send-queue.ts';
 import type {
   Blocked,
   Call,
@@ -20,10 +21,13 @@ import type {
   Unavailability,
 } from './session-messages.ts';
 import { NO_SESSION } from './sessions.ts';
+import { StandingDelay } from './standing-delay.ts';
 import { PROBE_ID, TargetProbe } from './target-probe.ts';
 
 interface Sent extends Transmission {
   readonly deadlineMs: number;
+  /** Null for a request that bypasses the send queue. */
+  queued: QueuedRequest | null;
   /**
    * `held`: it waits for the send window. `unsent`: it waits for a session or a replica. `refused`: the target has no
    * leader, so the last copy is no longer in flight.
@@ -60,6 +64,7 @@ const BLOCKED_TARGET_INTERVALS = 2;
 const OPEN_RETRY_INTERVALS = 2;
 /** Even at 0.5 Mbit/s, these bytes take only the two retry intervals that a limited backoff has to spare. */
 const SHORT_QUEUE_BYTES = 32 * 1024;
+const NO_BODY = new Uint8Array();
 const SECRET = { isSecret: true } as const;
 
 type SessionState =
@@ -81,6 +86,8 @@ export interface SessionClientOptions extends Pick<Boot, 'node' | 'life'> {
   readonly retryMs: number;
   /** A query that every replica answers at once with a small reply. Default: none, so no probes are sent. @internal */
   readonly probe?: unknown;
+  /** Whether the replicas are routers, which retry by themselves and would each pass on a copy. Default: false. @internal */
+  readonly isRouted?: boolean;
   /** Idle time after which the client opens a new session. Default: half of the default `sessionTtlMs`. */
   readonly idleMsMax?: number;
 }
@@ -96,7 +103,7 @@ export interface SessionClientOptions extends Pick<Boot, 'node' | 'life'> {
  * Every replica forwards to the leader. A member's gateway uses its local replica. The native client prefers the
  * leader, and moves on to the next replica after a refusal, a timeout or a disconnect.
  *
- * `send-window.ts` decides when a command is first sent, `retry-timeout.ts` when a request is resent, and
+ * `send-queue.ts` decides when a request is first sent, `retry-timeout.ts` when it is resent, and
  * `target-probe.ts` detects a silent replica meanwhile.
  */
 export class SessionClient extends Process<SessionClientMessage, 'retry', never, CallOutcome> {
@@ -149,7 +156,9 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   /** @internal */
   readonly timeout: RetryTimeout;
   /** @internal */
-  readonly window: SendWindow = new SendWindow();
+  readonly queue: SendQueue = new SendQueue();
+  /** @internal */
+  readonly delay: StandingDelay = new StandingDelay();
 
   /** @internal */
   readonly options: SessionClientOptions;
@@ -165,7 +174,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
 
   override onMessage(from: Address, message: SessionClientMessage): void {
     this.dispatch(from, message);
-    this.admitHeldCalls();
+    this.admitHeld();
   }
 
   private dispatch(from: Address, message: SessionClientMessage): void {
@@ -206,48 +215,68 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (this.isIdle()) this.session = { type: 'none' };
     const sequence = this.nextSequence;
     this.nextSequence += 1;
-    this.calls = renewed(this.calls, sequence).set(sequence, {
+    const [bytes, deadlineMs] = [call.body.length, this.now() + call.timeoutMs];
+    const queued = this.queue.add(sequence, false, call.body, deadlineMs, this.now());
+    const outstanding: Outstanding = {
       call,
-      phase: 'held',
-      bytes: call.body.length,
-      deadlineMs: this.now() + call.timeoutMs,
+      queued,
+      phase: queued.flight === null ? 'held' : 'unsent',
+      bytes,
+      deadlineMs,
       sentAtMs: this.now(),
       copies: 0,
       isResent: false,
       doublings: 0,
-    });
-    if (this.session.type === 'none' || this.isOpenOverdue()) this.open();
+    };
+    this.calls = renewed(this.calls, sequence).set(sequence, outstanding);
+    if (this.session.type === 'open') this.sendCopy(this.session.session, sequence, outstanding);
+    else if (this.session.type === 'none' || this.isOpenOverdue()) this.open();
   }
 
-  /** Sends the calls for which the window has room, in order, and sheds those that would miss their deadlines. */
-  private admitHeldCalls(): void {
-    const { window, timeout, session } = this;
-    for (; window.next < this.nextSequence; window.next += 1) {
-      const outstanding = this.calls.get(window.next);
-      if (outstanding === undefined) continue;
-      const { bytes, deadlineMs } = outstanding;
-      const expectedMs = timeout.expectedMs(bytes);
-      if (window.isTooLate(bytes, deadlineMs - this.now(), expectedMs) && this.isCongested(bytes)) {
-        this.fail(window.next, outstanding, 'overloaded');
-        continue;
-      }
-      if (!window.hasRoom(bytes, expectedMs)) return;
-      outstanding.phase = 'unsent';
-      window.bytes += bytes;
-      if (session.type === 'open') this.sendCopy(session.session, window.next, outstanding);
+  /** Sends the held requests for which there is room, and sheds those that would miss their deadlines. */
+  private admitHeld(): void {
+    while (this.queue.heldCount > 0) {
+      const next = this.queue.takeNext(this.now());
+      if (next === null) return;
+      if (next.kind === 'read') this.admitQuery(next);
+      else this.admitCall(next);
     }
   }
 
-  /** Returns whether replies keep arriving, but commands of this size have been measured to be slow. */
-  private isCongested(bytes: number): boolean {
-    const { timeout, options } = this;
-    const expectedMs = timeout.expectedMs(isLarge(bytes) ? (timeout.large?.bytes ?? 0) : bytes);
-    return expectedMs > options.retryMs && this.now() - this.heardAtMs < expectedMs;
+  private admitCall(queued: QueuedRequest): void {
+    const { id: sequence, flight } = queued;
+    const outstanding = this.calls.get(sequence);
+    assert(outstanding !== undefined, 'a call must leave the send queue when it ends');
+    outstanding.queued = queued;
+    if (flight === null) return this.fail(sequence, outstanding, this.reasonFor(outstanding));
+    outstanding.phase = 'unsent';
+    if (this.session.type === 'open') this.sendCopy(this.session.session, sequence, outstanding);
+  }
+
+  private admitQuery(queued: QueuedRequest): void {
+    const { id, flight } = queued;
+    const outstanding = this.queries.get(id);
+    assert(outstanding !== undefined, 'a query must leave the send queue when it ends');
+    outstanding.queued = queued;
+    if (flight === null) return this.failQuery(outstanding, this.reasonFor(outstanding));
+    outstanding.phase = 'unsent';
+    this.sendQuery(outstanding);
   }
 
   private endCall(sequence: number, outstanding: Outstanding): void {
     this.calls.delete(sequence);
-    this.window.bytes -= windowBytesOf(outstanding);
+    this.leaveQueue(outstanding);
+  }
+
+  private endQuery(id: number): void {
+    const outstanding = this.queries.get(this.wireId(id));
+    if (outstanding === undefined) return;
+    this.queries.delete(this.wireId(id));
+    this.leaveQueue(outstanding);
+  }
+
+  private leaveQueue({ queued }: Sent): void {
+    if (queued !== null) this.queue.remove(queued, this.now());
   }
 
   /** The retry timer resends `open` only for a call that has waited long enough, which a call with a short timeout never has. */
@@ -300,7 +329,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     const acknowledged = this.acknowledged();
     const command = { type: 'execute', client: this.self, session, sequence, acknowledged, principal, body } as const;
     if (!isLarge(body.length)) return this.send(this.target, { type: 'request', command });
-    const timeoutMs = Math.floor(Math.min(Math.max(0, outstanding.deadlineMs - this.now()), Number.MAX_SAFE_INTEGER));
+    const timeoutMs = wireTimeoutMs(outstanding.deadlineMs - this.now());
     this.send(this.target, { type: 'request', command, timeoutMs });
   }
 
@@ -321,15 +350,20 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (this.session.type !== 'open' || this.session.session !== session) return;
     const outstanding = this.calls.get(sequence);
     if (outstanding === undefined) return;
+    this.measure(outstanding, reply);
     this.endCall(sequence, outstanding);
     this.usedAtMs = this.now();
-    this.measure(outstanding, reply);
     this.noteReply(from, outstanding);
     this.output({ type: 'answered', id: outstanding.call.id, reply });
   }
 
   private measure(sent: Sent, reply: unknown): void {
-    if (!sent.isBlocked) this.timeout.onReply(sent, isBytes(reply) ? reply.length : 0, this.now());
+    if (sent.isBlocked) return;
+    const replyBytes = isBytes(reply) ? reply.length : 0;
+    this.timeout.onReply(sent, replyBytes, this.now());
+    if (!sent.queued?.flight) return;
+    this.delay.onReply(sent.queued.flight.sentAtMs, this.now());
+    this.queue.onReply(sent.queued, replyBytes, this.now());
   }
 
   private noteReply(from: Address, { sentAtMs, isResent }: Sent): void {
@@ -344,11 +378,17 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   private onQuery(query: Query | Question): void {
     this.scheduleRetry(query.timeoutMs);
     const content = query.type === 'query' ? query.query : query.question;
+    const body = isBytes(content) ? content : NO_BODY;
+    const [bytes, deadlineMs] = [body.length, this.now() + query.timeoutMs];
+    this.endQuery(query.id); // a caller may repeat a query under its id
+    const isUrgent = query.type === 'question' || query.isUrgent;
+    const queued = isUrgent ? null : this.queue.add(this.wireId(query.id), true, body, deadlineMs, this.now());
     const outstanding: OutstandingQuery = {
       query,
-      phase: 'unsent',
-      bytes: isBytes(content) ? content.length : 0,
-      deadlineMs: this.now() + query.timeoutMs,
+      queued,
+      phase: queued?.flight === null ? 'held' : 'unsent',
+      bytes,
+      deadlineMs,
       sentAtMs: this.now(),
       copies: 0,
       isResent: false,
@@ -368,7 +408,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   private sendQuery(outstanding: OutstandingQuery): void {
     const { query, copies } = outstanding;
     const to = isStale(query) ? (this.replicas[copies % this.replicas.length] ?? null) : this.target;
-    if (to === null) return;
+    if (to === null || outstanding.phase === 'held') return;
     outstanding.copies += 1;
     this.noteSent(outstanding, to);
     const id = this.wireId(query.id);
@@ -379,14 +419,14 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   private onReadReply(from: Address, { id, reply }: ReadReply): void {
     const outstanding = this.queries.get(id);
     if (outstanding === undefined) return;
-    this.queries.delete(id);
     this.measure(outstanding, reply);
+    this.endQuery(outstanding.query.id);
     if (!isStale(outstanding.query)) this.noteReply(from, outstanding);
     this.output({ type: 'answered', id: outstanding.query.id, reply });
   }
 
   private onCancel({ id }: Cancel): void {
-    this.queries.delete(this.wireId(id));
+    this.endQuery(id);
     for (const [sequence, outstanding] of this.calls)
       if (outstanding.call.id === id) this.endCall(sequence, outstanding);
   }
@@ -402,6 +442,8 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
       if (reason === 'overloaded') for (const [sequence, call] of this.calls) this.fail(sequence, call, reason);
       return;
     }
+    const query = session === NO_SESSION ? this.queries.get(of) : undefined;
+    if (query !== undefined && reason === 'overloaded' && definite) return this.failQuery(query, reason);
     if (this.session.type !== 'open' || this.session.session !== session) return;
     const outstanding = this.calls.get(of);
     if (outstanding === undefined) return;
@@ -425,11 +467,11 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (session === NO_SESSION) {
       const outstanding = this.queries.get(of);
       if (outstanding === undefined) return;
-      this.failQuery(outstanding);
+      this.failQuery(outstanding, 'noLeader');
     } else {
       const outstanding = this.calls.get(of);
       if (outstanding === undefined || this.session.type !== 'open' || this.session.session !== session) return;
-      this.window.bytes -= windowBytesOf(outstanding);
+      this.leaveQueue(outstanding);
       outstanding.isBlocked = true;
       if (definite && isNeverDuplicated) outstanding.copies -= 1;
       if (outstanding.copies === 0) this.fail(of, outstanding, 'noLeader');
@@ -440,9 +482,9 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     this.nextTarget();
   }
 
-  private failQuery({ query: { id } }: OutstandingQuery): void {
-    this.queries.delete(this.wireId(id));
-    this.output({ type: 'unavailable', id, reason: 'noLeader' });
+  private failQuery({ query: { id } }: OutstandingQuery, reason: Unavailability): void {
+    this.endQuery(id);
+    this.output({ type: 'unavailable', id, reason });
   }
 
   private fail(sequence: number, outstanding: Outstanding, reason: Unavailability): void {
@@ -476,6 +518,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   /** Resends everything at once, because the earlier copies went to a replica that has failed or no longer leads. */
   private startOver(): void {
     this.probe?.cancel();
+    this.delay.reset();
     this.timeout.resetBackoff(this.listSent());
     this.sendAgain();
   }
@@ -488,7 +531,9 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (this.refusals >= this.replicas.length - 1) return;
     this.refusals += 1;
     this.nextTarget();
-    this.sendAgain((sent) => this.isCheap(sent) || !sent.isResent, TRIALS_MAX);
+    // A router goes on with the requests that it has not refused.
+    const follows = ({ isResent, phase }: Sent): boolean => !isResent && !(this.options.isRouted && phase === 'sent');
+    this.sendAgain((sent) => this.isCheap(sent) || follows(sent), TRIALS_MAX);
   }
 
   /** The client may have left the leader after a timeout. A reply shows that the leader was only slow. */
@@ -506,7 +551,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     this.isTimerSet = false;
     this.refusals = 0;
     this.endOverdue(nowMs);
-    this.admitHeldCalls();
+    this.admitHeld();
     const waiting = [...this.calls.values(), ...this.queries.values()];
     if (waiting.length === 0) return;
     this.probe?.onRetryTimer(this.target, this.replicas, this.timeout);
@@ -516,13 +561,16 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     );
   }
 
+  /** Returns why a request has run out of time. */
+  private reasonFor({ phase, queued }: Sent): Unavailability {
+    return phase === 'held' && queued !== null && this.queue.isServed(queued, this.now()) ? 'overloaded' : 'noLeader';
+  }
+
   private endOverdue(nowMs: number): void {
-    for (const [sequence, call] of this.calls) {
-      if (nowMs < call.deadlineMs) continue;
-      const isCrowdedOut = call.phase === 'held' && this.heardAtMs > call.sentAtMs;
-      this.fail(sequence, call, isCrowdedOut ? 'overloaded' : 'noLeader');
-    }
-    for (const query of this.queries.values()) if (nowMs >= query.deadlineMs) this.failQuery(query);
+    for (const [sequence, call] of this.calls)
+      if (nowMs >= call.deadlineMs) this.fail(sequence, call, this.reasonFor(call));
+    for (const query of this.queries.values())
+      if (nowMs >= query.deadlineMs) this.failQuery(query, this.reasonFor(query));
   }
 
   /**
@@ -551,16 +599,18 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   }
 
   private isOverdue(sent: Sent, aheadBytes: number): boolean {
-    const { node, probe, retryMs } = this.options;
+    const { node, probe, retryMs, isRouted } = this.options;
     const waitedMs = this.now() - sent.sentAtMs;
     if (waitedMs < retryMs * (sent.isBlocked ? BLOCKED_RETRY_INTERVALS : 1)) return false;
     const isLocal = this.target !== null && nodeOf(this.target) === node;
     if (sent.phase === 'unsent' || (sent.phase === 'refused' && (isLocal || this.isCheap(sent)))) return true;
+    if (waitedMs < this.delay.timeoutMs(this.now())) return false;
+    if (isRouted && sent.phase === 'sent' && this.timeout.mayBeInTransit(sent, this.now())) return false;
     // Without probes, the small requests must find out when an outage has ended, and so they do not back off.
     const servesAsProbe = probe === undefined && !isLarge(sent.bytes) && this.isCheap(sent);
     const timed = servesAsProbe ? { ...sent, doublings: 0 } : sent;
     // Nothing overtakes a lone request. But a gateway sends for all of its callers, so it knows when little is queued.
-    const isQueueShort = sent.sentAtMs < this.overtakenAtMs || (isLocal && this.window.bytes < SHORT_QUEUE_BYTES);
+    const isQueueShort = sent.sentAtMs < this.overtakenAtMs || (isLocal && this.queue.writeBytes < SHORT_QUEUE_BYTES);
     return this.timeout.isOverdue(timed, this.now(), aheadBytes, isQueueShort);
   }
 
@@ -576,13 +626,13 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
 
   /** Returns the requests that are not held back by the window: first the calls, in order, and then the queries. */
   private listSent(): Sent[] {
-    return [...this.calls.values().filter(({ phase }) => phase !== 'held'), ...this.queries.values()];
+    return [...this.calls.values(), ...this.queries.values()].filter(({ phase }) => phase !== 'held');
   }
 
   private sendAgain(isDue: (sent: Sent) => boolean = () => true, countMax = Number.POSITIVE_INFINITY): void {
     const { session } = this;
     const calls = [...this.calls].filter(([, call]) => call.phase !== 'held' && isDue(call));
-    const queries = [...this.queries.values()].filter(isDue);
+    const queries = [...this.queries.values()].filter((query) => query.phase !== 'held' && isDue(query));
     this.triedAtMs = Math.max(calls.length, queries.length) > countMax ? this.now() : null;
     if (session.type === 'open') {
       for (const [sequence, call] of calls.slice(0, countMax)) this.sendCopy(session.session, sequence, call);

@@ -18,6 +18,8 @@ export type Query = {
   readonly query: unknown;
   readonly consistency: 'linearizable' | 'stale';
   readonly timeoutMs: number;
+  /** Whether the query is never held back or shed, as for the renewal of a lease. Default: false. @internal */
+  readonly isUrgent?: boolean;
 };
 /** Asks a `SessionClient` for the answer to a leader-only query. See `StateMachine.consult`. */
 export type Question = {

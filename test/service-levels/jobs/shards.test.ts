@@ -54,6 +54,7 @@ for (const moment of ['before', 'during']) {
     Deployment.run('sharded', 1, async (deployment) => {
       const { group } = deployment.map.shards.find(({ from }) => from === 'h');
       await deployment.request({ type: 'move', group, to: ['c'] });
+      await deployment.until('the shard has moved', () => deployment.map.groups.get(group).move === null);
       const { store } = deployment.addInstance();
       const queue = store.queue('payments', { attempts: 1 });
       const keys = ['a/0', 'a/1', 'k/2', 'a/3'];

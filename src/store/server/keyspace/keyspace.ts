@@ -49,7 +49,10 @@ export interface MemberContext {
 export type Execution = StoreResult | Unfinished;
 
 /** A request for the router, with its encoding. */
-export type EncodedRequest = Pick<Job & { readonly type: 'request' }, 'request' | 'principal' | 'requestId'> & {
+export type EncodedRequest = Pick<
+  Job & { readonly type: 'request' },
+  'request' | 'principal' | 'requestId' | 'clientTimeoutMs' | 'isLight'
+> & {
   readonly encoded: Uint8Array;
 };
 

@@ -20,7 +20,7 @@ import { type ProgressGoal, ShardedWatches } from '../../sharding/watch/watches.
 import type { CallOptions, PinnedState } from '../api.ts';
 import { repairIfDamaged } from '../damaged-rows.ts';
 import { backgroundDelay, pollUntil } from '../environment.ts';
-import type { Dispatcher } from './dispatcher.ts';
+import { type Dispatcher, TIMEOUT_DEFAULT_MS } from './dispatcher.ts';
 import type {
   CompactionPolicy,
   CorePin,
@@ -39,10 +39,12 @@ import type { TimeSlicer } from './time-slicer.ts';
 import type { WatchEngine, WatchStreamState } from './watch-engine.ts';
 
 /**
- * Timeout in the router of a native client's write that may span many shards. The member does not know the client's
- * timeout, and the client's retry after a timeout here must take all locks again.
+ * Timeout in the router of a native client's write that may span many shards. An older client does not send its
+ * timeout, and its retry after a timeout here must take all locks again.
  */
 const NATIVE_WRITE_TIMEOUT_MS = 30_000;
+/** A native client cancels a request that times out. The router waits this long for that, because its own refusal would divert the client. */
+const CANCEL_DELAY_MS = 1_000;
 /** Memory that a routed request is assumed to take in addition to its encoded size. */
 const JOB_OVERHEAD_BYTES = 4 * 1024;
 /**
@@ -152,15 +154,14 @@ export class ShardedKeyspace implements Keyspace {
   }
 
   route(routed: EncodedRequest, signal: AbortSignalLike, onBlocked: (blocker: Blocker) => void): Promise<Execution> {
-    const { request } = routed;
-    const options =
-      request.type === 'put' || isIdempotent(request) ? { signal } : { signal, timeoutMs: NATIVE_WRITE_TIMEOUT_MS };
-    return this.#route(routed, options, onBlocked);
+    const { request, clientTimeoutMs = 0 } = routed;
+    const leastMs = request.type === 'put' || isIdempotent(request) ? TIMEOUT_DEFAULT_MS : NATIVE_WRITE_TIMEOUT_MS;
+    return this.#route(routed, { signal, timeoutMs: Math.max(leastMs, clientTimeoutMs + CANCEL_DELAY_MS) }, onBlocked);
   }
 
   /** @param onBlocked  given if the client retries a blocked request by itself */
   async #route(
-    { request, encoded, principal, requestId }: EncodedRequest,
+    { request, encoded, principal, requestId, clientTimeoutMs, isLight }: EncodedRequest,
     options: CallOptions,
     onBlocked?: (blocker: Blocker) => void,
   ): Promise<Execution> {
@@ -177,7 +178,17 @@ export class ShardedKeyspace implements Keyspace {
     // could execute the request twice.
     const limited = (options.timeoutMs ?? 0) > RETRY_MS_MAX ? { ...options, timeoutMs: RETRY_MS_MAX } : options;
     const retriesWhenBlocked = onBlocked !== undefined;
-    const job = { type: 'request', request, encoded, principal, requestId, bytes, retriesWhenBlocked } as const;
+    const job = {
+      type: 'request',
+      request,
+      encoded,
+      principal,
+      requestId,
+      bytes,
+      retriesWhenBlocked,
+      clientTimeoutMs,
+      isLight,
+    } as const;
     return this.#dispatcher.sendToRouter(job, limited, onBlocked, () => {
       release();
       if (this.#budget.isEmpty) {

@@ -12,7 +12,14 @@ const BLOCKED_MS_MAX = 8_000;
 
 /** Makes the router give up a step of a backup, and name the group, if a group that is down blocks the step. */
 export function backupCaller(nowMs: number): Caller {
-  return { principal: TRUSTED, bytes: 0, retriesWhenBlocked: false, giveUpAtMs: nowMs + BLOCKED_MS_MAX };
+  return {
+    principal: TRUSTED,
+    bytes: 0,
+    retriesWhenBlocked: false,
+    sinceMs: nowMs,
+    deadlineMs: Number.POSITIVE_INFINITY,
+    giveUpAtMs: nowMs + BLOCKED_MS_MAX,
+  };
 }
 
 /**

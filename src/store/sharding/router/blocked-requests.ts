@@ -28,6 +28,11 @@ export interface Caller {
   readonly principal: string;
   /** Memory that the request takes while it waits. */
   readonly bytes: number;
+  /** Whether the request waits apart from those of busy clients; see `Job`. */
+  readonly isLight?: boolean | undefined;
+  /** When the request arrived, and when its client stops waiting. */
+  readonly sinceMs: number;
+  readonly deadlineMs: number;
   /** From this time on, the request is given up if it is blocked. */
   readonly giveUpAtMs: number;
   /** Whether the client retries a blocked request by itself, and wants to know at once that it is blocked. */
@@ -108,12 +113,16 @@ function findCauses(router: Router, nowMs: number): Map<number, Cause> {
       if (frame !== undefined) causes.set(frame.root, { group, isBehindLock: false });
     }
   }
+  for (const [id, group] of router.backlog.listHeldForDownGroups(router)) {
+    const frame = router.findWaiter(id)?.frame;
+    if (frame !== undefined) causes.set(frame.root, { group, isBehindLock: false });
+  }
   for (const [id, { group, isStale, sendCount, replyType }] of links.calls) {
     if (group === CORE || checked.get(group) === null) continue;
     const frame = router.findWaiter(id)?.frame;
     if (frame === undefined || router.roots.get(frame.root)?.caller === null) continue;
     if (causes.get(frame.root)?.isBehindLock === false) continue;
-    const isSlow = nowMs - frame.sinceMs >= SLOW_HEARTBEATS * timing.heartbeatMs;
+    const isSlow = nowMs - frame.sinceMs >= Math.max(SLOW_HEARTBEATS * timing.heartbeatMs, links.queueTimeoutMs(group));
     if (!isSlow && !health.isDown(group, router)) continue;
     if (!checked.has(group)) checked.set(group, check(group));
     const cause = checked.get(group) ?? null;

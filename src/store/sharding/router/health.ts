@@ -103,8 +103,9 @@ export class GroupHealth extends Part<never> {
   check(group: GroupId, router: Router): boolean {
     const status = this.statusOf(group);
     status.neededAtMs = this.now();
+    const intervalMs = Math.max(router.timing.retryMs, router.links.queueTimeoutMs(group));
     const hasCapacity = this.countRecentProbes(router) < router.limits.parallelCommandsMax;
-    if (hasCapacity && this.now() - status.probedAtMs >= router.timing.retryMs) this.probe(group, status, router);
+    if (hasCapacity && this.now() - status.probedAtMs >= intervalMs) this.probe(group, status, router);
     return this.isDown(group, router);
   }
 

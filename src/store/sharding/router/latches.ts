@@ -142,7 +142,7 @@ export class Latches extends Part<never, 'batch'> {
     const marginMs = Math.min(TIMEOUT_MARGIN.ms, TIMEOUT_MARGIN.fraction * (deadlineMs - waiter.sinceMs));
     const isNearTimeout = this.now() >= deadlineMs - marginMs;
     const mayTimeOut = caller?.retriesWhenBlocked === true && this.now() - waiter.sinceMs > NATIVE_WAIT_MS;
-    if (isNearTimeout || (mayTimeOut && this.overloaded.has(waiter.name))) router.failAsOverloaded(name);
+    if (isNearTimeout || (mayTimeOut && this.overloaded.has(waiter.name))) router.failAsOverloaded(root);
   }
 
   /** Returns the latch with the longest queue among those that cannot be taken now, or null if all can. */

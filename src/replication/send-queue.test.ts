@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { clone } from '../kernel/data/clone.ts';
+import { type QueuedRequest, SendQueue } from './send-queue.ts';
+
+const TIMEOUT_MS = 5_000;
+const LARGE = new Uint8Array(100_000);
+const SMALL = new Uint8Array(10);
+
+/** Sends writes to a server that takes them in order, each for `serviceMs`, and from `upAtMs` on. */
+function serve(arrivalsMs: readonly number[], body: Uint8Array, serviceMs: number, upAtMs = 0) {
+  const queue = new SendQueue();
+  const counts = { inTime: 0, late: 0, shed: 0 };
+  const replies = new Map<number, QueuedRequest>();
+  let [freeAtMs, id] = [upAtMs, 0];
+  const send = (request: QueuedRequest, nowMs: number): void => {
+    freeAtMs = Math.max(freeAtMs, nowMs) + serviceMs;
+    replies.set(freeAtMs, request);
+    counts[freeAtMs <= request.deadlineMs ? 'inTime' : 'late'] += 1;
+  };
+  for (let nowMs = 0; id < arrivalsMs.length || queue.heldCount > 0; nowMs += 1) {
+    if (replies.has(nowMs)) queue.onReply(replies.get(nowMs), 0, nowMs);
+    for (; arrivalsMs[id] <= nowMs; id += 1) {
+      const request = queue.add(id, false, body, nowMs + TIMEOUT_MS, nowMs);
+      if (request.flight !== null) send(request, nowMs);
+    }
+    for (let next = queue.takeNext(nowMs); next !== null; next = queue.takeNext(nowMs)) {
+      if (next.flight === null) counts.shed += 1;
+      else send(next, nowMs);
+    }
+  }
+  return counts;
+}
+
+const every = (intervalMs: number, count: number) => Array.from({ length: count }, (_, at) => at * intervalMs);
+
+for (const [size, body] of Object.entries({ small: SMALL, large: LARGE })) {
+  test(`a minute of ${size} writes at three times the capacity keeps the server busy, and none is answered late`, () => {
+    const { inTime, late } = serve(every(10, 6_000), body, 30);
+    assert(inTime >= 2_000, `only ${inTime} succeeded`);
+    assert.equal(late, 0);
+  });
+
+  test(`a burst of ${size} writes that takes most of the timeout is not shed`, () => {
+    assert.deepEqual(serve(every(1, 400), body, 11), { inTime: 400, late: 0, shed: 0 });
+  });
+}
+
+test('an outage that ends in time sheds nothing', () => {
+  assert.deepEqual(serve(every(10, 600), SMALL, 1, 3_500), { inTime: 600, late: 0, shed: 0 });
+});
+
+test('a small write keeps its place behind a held large one, but not for long', () => {
+  const queue = new SendQueue();
+  queue.add(1, false, LARGE, TIMEOUT_MS, 0);
+  assert(queue.add(2, false, LARGE, TIMEOUT_MS, 300).flight === null);
+  const small = queue.add(3, false, SMALL, TIMEOUT_MS, 300);
+  assert.equal(queue.takeNext(400), null);
+  assert.partialDeepStrictEqual(queue.takeNext(800), { id: small.id, flight: { sentAtMs: 800 } });
+});
+
+test('requests that a later one has overtaken leave the window', () => {
+  const queue = new SendQueue();
+  const requests = every(1, 50).map((id) => queue.add(id, false, LARGE, TIMEOUT_MS, 0));
+  queue.onReply(requests.at(-1), 0, 1);
+  assert.equal(queue.writeBytes, 0);
+});
+
+test("handles still work in a copy of their process's state", () => {
+  const original = new SendQueue();
+  const handles = [0, 300].map((nowMs, id) => original.add(id, false, LARGE, TIMEOUT_MS, nowMs));
+  const { queue, requests } = clone({ queue: original, requests: handles });
+  for (const request of requests) queue.remove(request, 400);
+  assert.deepEqual([queue.writeBytes, queue.heldCount, queue.listHeld()], [0, 0, []]);
+});

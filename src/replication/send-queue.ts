@@ -1,0 +1,230 @@
+/**
+ * The rule by which clients, gateways and routers shed an overload. A request that has been sent uses links, CPUs and the
+ * log even if its caller gives up, so a load above the capacity would build a queue in which every request times out.
+ *   1. A sender keeps only as much in flight as is answered promptly (`send-window.ts`).
+ *   2. The excess is held here, in order, where it can still fail as not executed.
+ *   3. A held request is shed once it has too little time left for its reply.
+ *
+ * Reads, small writes and large writes each have a window, so that an excess of one kind sheds no other. A read's size
+ * is unknown until it is answered, so held reads only go ahead of those that have had a large reply before.
+ */
+import { hash } from '../kernel/data/hash.ts';
+import { NumberedQueue } from './numbered-queue.ts';
+import { isLarge } from './retry-timeout.ts';
+import { MEMORY_MS, SendWindow } from './send-window.ts';
+
+const WINDOW = { queueingMs: 800, doublingMsMax: 2_000, rebaseMs: MEMORY_MS };
+/** A smaller request costs mostly CPU time, and counts as this size. */
+const SMALL_BYTES = 1 << 10;
+/** Default for the size of a burst that is sent before its first reply. */
+const BURST_BYTES = 6 << 20;
+/** In an overload, a request is shed unless it has this multiple of the expected response time left. */
+const DEADLINE_MARGIN = 1.5;
+const BURST_MARGIN = 1.1;
+/** Whatever was measured, a request that has waited needs this much time, or half of its timeout if that is less. */
+const LEFT_MS_MIN = 500;
+/** Small and large writes keep their order until one has been held for this time. */
+const ORDERED_MS = 500;
+/** Number of reads with large replies that are remembered. */
+const LARGE_READS_MAX = 1_024;
+
+const KINDS = ['smallWrite', 'largeWrite', 'read'] as const;
+type Kind = (typeof KINDS)[number];
+
+/** The sender's handle for a request. When a held request is admitted, `takeNext` returns its new handle. */
+export interface QueuedRequest {
+  /** The sender's name for the request. The ids of writes must ascend. */
+  readonly id: number;
+  readonly kind: Kind;
+  readonly bytes: number;
+  readonly sinceMs: number;
+  readonly deadlineMs: number;
+  /** A read's encoding, or null for a write. */
+  readonly read: Uint8Array | null;
+  /** Hash of `read`. Null until it is needed. */
+  digest: number | null;
+  /** Its number among the held requests, or null if it is not held. */
+  heldAs: number | null;
+  /** Null unless the request has been admitted. */
+  flight: { readonly number: number; readonly sentAtMs: number } | null;
+}
+
+interface Lane {
+  readonly window: SendWindow;
+  readonly held: NumberedQueue<QueuedRequest>;
+  heldBytes: number;
+}
+
+export function hasTimeFor(expectedMs: number, leftMs: number): boolean {
+  return leftMs >= DEADLINE_MARGIN * expectedMs;
+}
+
+/** Returns the time left as the count that messages carry, by which their receivers shed. */
+export function wireTimeoutMs(leftMs: number): number {
+  return Math.floor(Math.min(Math.max(0, leftMs), Number.MAX_SAFE_INTEGER));
+}
+
+export class SendQueue {
+  readonly lanes: Record<Kind, Lane> = { smallWrite: createLane(), largeWrite: createLane(), read: createLane() };
+  heldCount = 0;
+  /** Digests of the reads that have had large replies while others were held. */
+  readonly largeReads: Set<number> = new Set();
+  readonly burstBytes: number;
+
+  constructor(burstBytes: number = BURST_BYTES) {
+    this.burstBytes = burstBytes;
+  }
+
+  /** Size of the writes in flight. */
+  get writeBytes(): number {
+    return this.lanes.smallWrite.window.bytes + this.lanes.largeWrite.window.bytes;
+  }
+
+  /** Whether the queue has neither requests nor recent measurements. */
+  isUnused(nowMs: number): boolean {
+    const isIdle = ({ window }: Lane): boolean => window.bytes === 0 && nowMs - window.answeredAtMs >= MEMORY_MS;
+    return this.heldCount === 0 && Object.values(this.lanes).every(isIdle);
+  }
+
+  /** Whether requests of this kind are being answered, which tells an overload from an outage. */
+  isServed({ kind }: QueuedRequest, nowMs: number): boolean {
+    return this.lanes[kind].window.expectedMs(nowMs) > 0;
+  }
+
+  listHeld(): QueuedRequest[] {
+    return KINDS.flatMap((kind) => this.lanes[kind].held.items.filter((request) => request !== null));
+  }
+
+  /**
+   * The caller sends the request at once, unless it is held.
+   * @param sinceMs  when the request arrived, if it has already waited for something else
+   */
+  add(
+    id: number,
+    isRead: boolean,
+    body: Uint8Array,
+    deadlineMs: number,
+    nowMs: number,
+    sinceMs: number = nowMs,
+  ): QueuedRequest {
+    const kind = kindOf(isRead, body.length);
+    const bytes = Math.max(SMALL_BYTES, body.length);
+    const request: QueuedRequest = {
+      id,
+      kind,
+      bytes,
+      sinceMs,
+      deadlineMs,
+      read: isRead ? body : null,
+      digest: null,
+      heldAs: null,
+      flight: null,
+    };
+    const lane = this.lanes[kind];
+    const { window, held } = lane;
+    const fits =
+      window.hasRoom(bytes, timeoutOf(request)) || (window.bytes < this.burstBytes && window.allowsBurst(nowMs));
+    const hasTime = window.bytes === 0 || !isNearDeadline(request, nowMs);
+    if (fits && hasTime && held.size === 0 && !this.followsHeldWrite(request, nowMs)) {
+      admit(request, window, nowMs);
+    } else {
+      request.heldAs = held.nextNumber;
+      held.push({ ...request });
+      lane.heldBytes += bytes;
+      this.heldCount += 1;
+    }
+    return request;
+  }
+
+  /** Returns a request that is no longer held, or null if all must wait. It is shed if it has no `flight`. */
+  takeNext(nowMs: number): QueuedRequest | null {
+    if (this.heldCount === 0) return null;
+    for (const kind of KINDS) {
+      const lane = this.lanes[kind];
+      const { window, held } = lane;
+      const { oldest } = held;
+      if (oldest === null) continue;
+      const isShed = isTooLate(oldest, lane, nowMs);
+      const isPaused = kind === 'largeWrite' && window.stall !== null && nowMs < window.stall.untilMs;
+      if (!isShed && (isPaused || !window.hasRoom(0))) continue;
+      const request = isShed ? oldest : (this.findPreferred(lane) ?? oldest);
+      if (!isShed && (!window.hasRoom(request.bytes, timeoutOf(request)) || this.followsHeldWrite(request, nowMs)))
+        continue;
+      this.remove(request, nowMs);
+      if (isShed) window.congestedAtMs = nowMs;
+      else admit(request, window, nowMs);
+      return request;
+    }
+    return null;
+  }
+
+  /** Returns a held request that goes ahead of the oldest, if there is one. */
+  private findPreferred(lane: Lane): QueuedRequest | null {
+    // After a timeout, the oldest request would soon time out too, and so would each one behind it.
+    if (lane.window.stall !== null) return lane.held.newest;
+    if (lane !== this.lanes.read || this.largeReads.size === 0) return null;
+    return lane.held.items.find((request) => request !== null && !this.largeReads.has(digestOf(request))) ?? null;
+  }
+
+  onReply(request: QueuedRequest, replyBytes: number, nowMs: number): void {
+    const { window, held } = this.lanes[request.kind];
+    if (request.flight !== null) window.onReply(request.flight.number, replyBytes, nowMs);
+    if (request.kind !== 'read' || held.size === 0 || !isLarge(replyBytes)) return;
+    if (this.largeReads.size >= LARGE_READS_MAX) this.largeReads.clear();
+    this.largeReads.add(digestOf(request));
+  }
+
+  /** Frees the request's place in the queue or in the window, if it has one. */
+  remove(request: QueuedRequest, nowMs: number): void {
+    const lane = this.lanes[request.kind];
+    if (request.flight !== null) lane.window.onGivenUp(request.flight.number, nowMs);
+    if (request.heldAs === null || lane.held.remove(request.heldAs) === null) return;
+    request.heldAs = null;
+    lane.heldBytes -= request.bytes;
+    this.heldCount -= 1;
+  }
+
+  private followsHeldWrite({ id, kind }: QueuedRequest, nowMs: number): boolean {
+    if (kind === 'read') return false;
+    const other = this.lanes[kind === 'smallWrite' ? 'largeWrite' : 'smallWrite'].held.oldest;
+    return other !== null && other.id < id && nowMs - other.sinceMs < ORDERED_MS;
+  }
+}
+
+function createLane(): Lane {
+  return { window: new SendWindow(WINDOW), held: new NumberedQueue(), heldBytes: 0 };
+}
+
+function admit(request: QueuedRequest, window: SendWindow, nowMs: number): void {
+  request.flight = { number: window.enter(request.bytes, nowMs, timeoutOf(request)), sentAtMs: nowMs };
+}
+
+function isNearDeadline(request: QueuedRequest, nowMs: number): boolean {
+  return request.deadlineMs - nowMs < Math.min(LEFT_MS_MIN, timeoutOf(request) / 2);
+}
+
+function timeoutOf({ sinceMs, deadlineMs }: QueuedRequest): number {
+  return deadlineMs - sinceMs;
+}
+
+function digestOf(request: QueuedRequest): number {
+  request.digest ??= hash(request.read).low;
+  return request.digest;
+}
+
+function kindOf(isRead: boolean, bytes: number): Kind {
+  if (isRead) return 'read';
+  return bytes < SMALL_BYTES ? 'smallWrite' : 'largeWrite';
+}
+
+/** The full margin applies only if some request must fail anyway. A backlog that can drain in time is a burst. */
+function isTooLate(request: QueuedRequest, { window, held, heldBytes }: Lane, nowMs: number): boolean {
+  const [expectedMs, leftMs] = [window.expectedMs(nowMs), request.deadlineMs - nowMs];
+  if (isNearDeadline(request, nowMs)) return true;
+  if (expectedMs === 0) return false;
+  const targetMs = window.targetMs(timeoutOf(request));
+  const isOverloaded = nowMs + window.drainMs(heldBytes) > (held.newest ?? request).deadlineMs;
+  if (!isOverloaded) return leftMs < BURST_MARGIN * expectedMs;
+  // The window is full, so the response time is about to approach the target.
+  return !hasTimeFor(Math.max(expectedMs, Math.min(targetMs, 2 * expectedMs)), leftMs);
+}

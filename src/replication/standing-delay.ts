@@ -1,0 +1,34 @@
+/** The delay is the shortest of this many response times. */
+const SAMPLES = 4;
+/** A request is not presumed lost before this multiple of the delay. */
+const DELAYS = 3;
+const TIMEOUT_MS_MAX = 4_000;
+
+/**
+ * The time that all recent requests have taken, counted from their first copies. `RetryTimeout` cannot measure a resent
+ * request, so it learns nothing once queues make every request time out. A loss or a lock delays only some requests,
+ * while a queue delays all, so the shortest response time tells them apart.
+ */
+export class StandingDelay {
+  readonly samplesMs: number[] = new Array(SAMPLES).fill(0);
+  shortestMs = 0;
+  answeredAtMs: number = Number.NEGATIVE_INFINITY;
+
+  onReply(firstSentAtMs: number, nowMs: number): void {
+    this.samplesMs.shift();
+    this.samplesMs.push(nowMs - firstSentAtMs);
+    this.shortestMs = Math.min(...this.samplesMs);
+    this.answeredAtMs = nowMs;
+  }
+
+  /** Returns the wait that queues explain. */
+  timeoutMs(nowMs: number): number {
+    return nowMs - this.answeredAtMs < TIMEOUT_MS_MAX ? Math.min(TIMEOUT_MS_MAX, DELAYS * this.shortestMs) : 0;
+  }
+
+  /** Forgets the samples, because a failure has explained them. */
+  reset(): void {
+    this.samplesMs.fill(0);
+    this.shortestMs = 0;
+  }
+}

@@ -1,0 +1,83 @@
+import { type QueuedRequest, SendQueue } from '../../../replication/send-queue.ts';
+import { onAbort } from '../../api/calls/abort.ts';
+import { notExecuted, OverloadedError } from '../../api/calls/errors.ts';
+import type { Clock } from '../kv/clock.ts';
+
+/** Interval at which held reads are checked against their deadlines. */
+const CHECK_INTERVAL_MS = 100;
+
+/**
+ * Applies the rule of `replication/send-queue.ts` to reads over gRPC. A member sheds writes itself. But a read may cost it
+ * little more than a refusal would, and it does not see the queue on the link to its client.
+ */
+export class ReadQueue {
+  readonly #clock: Clock;
+  readonly #queue = new SendQueue();
+  /** Resumes each held read, whether it is admitted or shed. */
+  readonly #resumers = new Map<number, (request: QueuedRequest) => void>();
+  #lastId = 0;
+  /** Null while no read is held. */
+  #stopTimer: (() => void) | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * @param send  sends the read, and reports the size of its reply
+   * @throws UnavailableError  if the read is shed
+   */
+  async run<Reply>(
+    body: Uint8Array,
+    deadlineMs: number,
+    signal: AbortSignal | undefined,
+    send: (onReply: (bytes: number) => void) => Promise<Reply>,
+  ): Promise<Reply> {
+    this.#lastId += 1;
+    let request = this.#queue.add(this.#lastId, true, body, deadlineMs, this.#clock.now());
+    try {
+      if (request.flight === null) request = await this.#awaitTurn(request, signal);
+      return await send((replyBytes) => this.#queue.onReply(request, replyBytes, this.#clock.now()));
+    } finally {
+      this.#queue.remove(request, this.#clock.now());
+      this.#admit();
+    }
+  }
+
+  async #awaitTurn(held: QueuedRequest, signal: AbortSignal | undefined): Promise<QueuedRequest> {
+    signal?.throwIfAborted();
+    const { promise, resolve } = Promise.withResolvers<QueuedRequest>();
+    const leave = (): void => {
+      this.#queue.remove(held, this.#clock.now());
+      resolve(held);
+    };
+    const stopListening = signal && onAbort(signal, leave);
+    this.#resumers.set(held.id, resolve);
+    this.#admit();
+    const request = await promise;
+    this.#resumers.delete(held.id);
+    stopListening?.();
+    if (request.flight !== null) return request;
+    signal?.throwIfAborted();
+    throw this.#queue.isServed(request, this.#clock.now())
+      ? new OverloadedError("the call would time out behind this client's earlier reads")
+      : notExecuted("no member has answered this client's earlier reads");
+  }
+
+  #admit(): void {
+    const nowMs = this.#clock.now();
+    for (let next = this.#queue.takeNext(nowMs); next !== null; next = this.#queue.takeNext(nowMs))
+      this.#resumers.get(next.id)?.(next);
+    if (this.#queue.heldCount > 0) {
+      this.#stopTimer ??= this.#clock.after(CHECK_INTERVAL_MS, () => this.#onTimer());
+    } else {
+      this.#stopTimer?.();
+      this.#stopTimer = null;
+    }
+  }
+
+  #onTimer(): void {
+    this.#stopTimer = null;
+    this.#admit();
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * Applies the rule of `replication/send-queue.ts` to a router's requests. Each set of groups has its own queue, so a
+ * request never waits for an overloaded group that it does not need. The native clients with a light load share a second
+ * queue, so that they are not shed with a busy one.
+ *
+ * A read takes its turn before it starts. A write does so just before its first command, when it has its credit and its
+ * latches. The writes that a copy has held back (`write-credits.ts`) are therefore paced too when the copy ends.
+ */
+import { assert } from '../../../kernel/assert.ts';
+import { Part } from '../../../kernel/process.ts';
+import { NumberedQueue } from '../../../replication/numbered-queue.ts';
+import { type QueuedRequest, SendQueue } from '../../../replication/send-queue.ts';
+import { SendWindow } from '../../../replication/send-window.ts';
+import type { GroupId } from '../../api/shard.ts';
+import { NO_BYTES } from '../../api/wire.ts';
+import { isReadOnly, isStale } from '../../machine/validate.ts';
+import type { StoreMap } from '../map.ts';
+import { shardsForRequest } from '../txn/read-write-set.ts';
+import type { Job } from './jobs.ts';
+import type { Router } from './router.ts';
+import { awaitTurn, type Continuation, subtask, Task, type Turn } from './task.ts';
+
+/** Size of a burst, in pages. By default that is as much as a leader replicates at once. */
+const BURST_PAGES = 4;
+
+/** A top-level task's place in a queue or in its window. */
+export interface BacklogPlace {
+  readonly queueName: string;
+  readonly request: QueuedRequest;
+  /** Size of the replies to its queries, as far as `GroupLinks` has measured them. */
+  replyBytes: number;
+}
+
+export class Backlog extends Part<never, 'admit'> {
+  static readonly laterClasses: readonly object[] = [NumberedQueue, SendQueue, SendWindow];
+  /** By the list of their groups. */
+  readonly queues: Map<string, SendQueue> = new Map();
+  /** The groups of each queue that may hold requests. */
+  readonly holding: Map<string, readonly GroupId[]> = new Map();
+
+  /** Settles the effect when the task may go on, which is at once unless its groups are congested. */
+  add(effectId: number, rootId: number, { groups, isRead, body }: Turn, router: Router): void {
+    const root = router.rootTask(rootId);
+    if (root.caller === null) return router.settle(effectId, null);
+    const queueName = root.caller.isLight ? `light ${groups}` : groups.join();
+    const queue = this.queues.get(queueName) ?? new SendQueue(BURST_PAGES * router.limits.historyPageBytesMax);
+    this.queues.set(queueName, queue);
+    const request = queue.add(effectId, isRead, body, root.caller.deadlineMs, this.now(), root.caller.sinceMs);
+    root.place = { queueName, request, replyBytes: 0 };
+    if (request.flight === null) this.holding.set(queueName, groups);
+    else router.settle(effectId, null);
+  }
+
+  countReply(callId: number, bytes: number, router: Router): void {
+    const frame = bytes === 0 ? undefined : router.findWaiter(callId)?.frame;
+    const place = frame === undefined ? null : router.rootTask(frame.root).place;
+    if (place !== null) place.replyBytes += bytes;
+  }
+
+  onAnswered(place: BacklogPlace | null): void {
+    if (place !== null) this.queues.get(place.queueName)?.onReply(place.request, place.replyBytes, this.now());
+    this.release(place);
+  }
+
+  release(place: BacklogPlace | null): void {
+    if (place === null) return;
+    this.queues.get(place.queueName)?.remove(place.request, this.now());
+    if (this.holding.has(place.queueName)) this.setTimer('admit', 0);
+  }
+
+  /** Yields the id of each effect that is held for a group that is down, with that group. */
+  *listHeldForDownGroups(router: Router): Generator<readonly [number, GroupId]> {
+    for (const [name, groups] of this.holding) {
+      const down = groups.find((group) => router.health.check(group, router));
+      if (down !== undefined) for (const { id } of this.queues.get(name)?.listHeld() ?? []) yield [id, down];
+    }
+  }
+
+  onTick(router: Router): void {
+    this.admit(router);
+    for (const [name, queue] of this.queues) if (queue.isUnused(this.now())) this.queues.delete(name);
+  }
+
+  admit(router: Router): void {
+    for (const name of this.holding.keys()) {
+      const queue = this.queues.get(name);
+      for (let next = queue?.takeNext(this.now()); next; next = queue?.takeNext(this.now())) resume(name, next, router);
+      if (!queue?.heldCount) this.holding.delete(name);
+    }
+  }
+}
+
+function resume(queueName: string, request: QueuedRequest, router: Router): void {
+  const root = router.findWaiter(request.id)?.frame.root;
+  assert(root !== undefined, 'a task must leave its queue when it ends');
+  if (request.flight === null) return router.failAsOverloaded(root);
+  router.rootTask(root).place = { queueName, request, replyBytes: 0 };
+  router.settle(request.id, null);
+}
+
+/** Returns a task that waits for its turn first, if the request is a linearizable read. A stale read needs no leader. */
+export function queueIfRead(
+  task: Task<unknown>,
+  { request, encoded }: Extract<Job, { type: 'request' }>,
+  map: StoreMap,
+): Task<unknown> {
+  if (!isReadOnly(request) || isStale(request) || map.shards.length === 0) return task;
+  return new QueuedReadTask(task, awaitTurn(shardsForRequest(map, request), true, encoded ?? NO_BYTES));
+}
+
+class QueuedReadTask extends Task<unknown> {
+  readonly read: Task<unknown>;
+  readonly turn: Turn;
+
+  constructor(read: Task<unknown>, turn: Turn) {
+    super();
+    this.read = read;
+    this.turn = turn;
+  }
+
+  begin(): Continuation<unknown> {
+    return this.after(this.turn, 'onTurn');
+  }
+
+  onTurn(): Continuation<unknown> {
+    return this.after(subtask(this.read), 'end');
+  }
+}
