@@ -18,9 +18,10 @@ import type { AdminRequest } from '../../src/store/sharding/placement/messages.t
 import { connectFrom } from '../../src/store/simulated/client.ts';
 import { SimulatedEndpoint } from '../../src/store/simulated/grpc-transport.ts';
 import { Incarnation } from '../../src/store/simulated/incarnation.ts';
-import { HostingMachine, hostingNode, IO } from '../../src/store/simulated/machine.ts';
+import { hostingNode, IO } from '../../src/store/simulated/machine.ts';
 import { clientAddress, simulatedMember } from '../../src/store/simulated/member.ts';
 import { VirtualTime } from '../simulation/virtual-time.ts';
+import { Cpus } from './cpu.ts';
 import { Meter } from './meter.ts';
 
 export const TOPOLOGIES = ['single group', 'sharded'] as const;
@@ -66,6 +67,8 @@ export class Deployment {
   readonly topology: Topology;
   readonly simulation: Simulation;
   readonly meter = new Meter(NAMES, (at) => this.simulation.process(at));
+  /** Work takes no time until a test sets their `costs`. */
+  readonly cpus = new Cpus();
   readonly #time: VirtualTime;
   readonly #options: DeploymentOptions;
   readonly #running = new Map<NodeId, { member: RunningMember; incarnation: Incarnation }>();
@@ -91,7 +94,7 @@ export class Deployment {
     this.#options = options;
     this.simulation = new Simulation({
       seed,
-      machine: HostingMachine,
+      machine: this.cpus.machine,
       nodes: new Map(FOUNDERS.map((name) => [name, this.#defineMember(name)])),
       network: gigabit(options.isFullSize ? 2 ** 20 : MIB),
       observer: this.meter,

@@ -13,8 +13,8 @@ const NETWORKS = {
 
 /** Limits on the cost of a success, as multiples of the calm run's. In an overload, refused requests travel too. */
 const COST_FACTORS = { withinCapacity: { bytes: 2, writes: 2 }, overload: { bytes: 4, writes: 2.5 } };
-/** The part of the capacity that must succeed in an overload. Shards share their links with the sequencer. */
-const CAPACITY_SHARES = { 'single group': 0.9, sharded: 0.5 };
+/** The part of the capacity that must succeed in an overload. */
+const CAPACITY_SHARE = 0.9;
 /** A small write after the pressure may wake an idle group, which takes this many more round trips. */
 const WAKE_ROUND_TRIPS = 4;
 
@@ -26,10 +26,10 @@ const CASES = TOPOLOGIES.flatMap((topology) =>
   ),
 );
 
-function isUsual({ topology, protocol, network, load }: (typeof CASES)[number]): boolean {
+function isUsual({ protocol, network, load }: (typeof CASES)[number]): boolean {
   if (load === 'a 1 MB put a second') return true;
-  if (protocol === 'grpc' || network === 'two sites') return false;
-  return !load.includes('puts from') || topology === 'single group';
+  if (network === 'two sites') return false;
+  return protocol === 'native' || load.includes('all regions');
 }
 
 for (const { topology, protocol, network, load: name } of sample(CASES, isUsual)) {
@@ -40,12 +40,13 @@ for (const { topology, protocol, network, load: name } of sample(CASES, isUsual)
     const pressed = await measure(setting, load);
     const figures = JSON.stringify({ calm, pressed }, (_, value) => (Array.isArray(value) ? value.length : value));
     assert.deepEqual([...calm.errors, ...calm.bystanderErrors], []);
+    assert.deepEqual(pressed.bystanderErrors, []);
 
     if (load.capacity === undefined) {
-      assert.deepEqual([...pressed.errors, ...pressed.bystanderErrors], []);
+      assert.deepEqual(pressed.errors, []);
       assert.equal(pressed.elections, 0);
     } else {
-      assert(pressed.successes >= CAPACITY_SHARES[topology] * load.capacity, `too few successes: ${figures}`);
+      assert(pressed.successes >= CAPACITY_SHARE * load.capacity, `too few successes: ${figures}`);
     }
     const factors = load.capacity === undefined ? COST_FACTORS.withinCapacity : COST_FACTORS.overload;
     assert(pressed.bytesPerSuccess <= factors.bytes * calm.bytesPerSuccess, `too many bytes: ${figures}`);

@@ -1,0 +1,127 @@
+/** Three times the capacity of the links or the CPUs: the excess is shed unexecuted, and nobody else fails. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { toByteString } from '../../../src/store/api/byte-string.ts';
+import type { Store } from '../../../src/store/client/store.ts';
+import { EVERYTHING, range } from '../../../src/store/machine/requests.ts';
+import { sample } from '../../seeds.ts';
+import { scaledCosts } from '../cpu.ts';
+import { TOPOLOGIES } from '../deployment.ts';
+import { REGIONS, Regions, TIMEOUT_MS } from './regions.ts';
+
+const SECONDS = 10;
+const CAPACITY_SHARE_MIN = 0.9;
+const UNKNOWN_SHARE_MAX = 0.1;
+/** Time for a small put after the last call has ended. */
+const RECOVERY_MS = 3_000;
+const CPU_SLOWDOWN = 60;
+/** The capacity of the CPUs is the rate of this many callers that wait for their replies. */
+const CALLERS = 48;
+
+/** The keys that each call writes. A call without any reads instead. */
+const WORKLOADS = {
+  'puts in one shard': (turn) => [`a/load/${turn}`],
+  'puts in all shards': (turn) => [`${'akt'[Math.floor(turn / 3) % 3]}/load/${turn}`],
+  'transactions across shards': (turn) => [`a/load/${turn}`, `t/load/${turn}`],
+  reads: () => [],
+} satisfies Record<string, (turn: number) => string[]>;
+
+const BOTTLENECKS = {
+  '200 kB at 10 Mbit/s': { bytes: 200_000, megabits: 10 },
+  '10 kB at 2 Mbit/s': { bytes: 10_000, megabits: 2 },
+  'slow CPUs': { bytes: 10, megabits: null },
+};
+
+const CASES = TOPOLOGIES.flatMap((topology) =>
+  (['native', 'grpc'] as const).flatMap((protocol) =>
+    Object.keys(BOTTLENECKS).flatMap((bottleneck) =>
+      Object.keys(WORKLOADS).map((workload) => {
+        const title = `${workload}, ${bottleneck}: ${topology}, ${protocol}`;
+        return { title, topology, protocol, bottleneck, workload };
+      }),
+    ),
+  ),
+);
+
+const USUAL = [
+  'puts in one shard, 200 kB at 10 Mbit/s: single group, grpc',
+  'puts in one shard, 200 kB at 10 Mbit/s: sharded, native',
+  'reads, 200 kB at 10 Mbit/s: sharded, native',
+  'transactions across shards, 200 kB at 10 Mbit/s: sharded, grpc',
+  'transactions across shards, slow CPUs: sharded, native',
+  'reads, slow CPUs: single group, grpc',
+];
+
+function call(store: Store, keys: readonly string[], bytes: number): Promise<unknown> {
+  if (keys.length === 0) return store.get('a/value');
+  const value = new Uint8Array(bytes / keys.length);
+  if (keys.length === 1) return store.put(keys[0], value);
+  return store.transact((tx) => {
+    for (const key of keys) tx.put(key, value);
+  });
+}
+
+/** Slows the CPUs, and returns the calls per second that they complete. None of these calls may fail. */
+async function slowDownCpus(regions: Regions, run: (turn: number) => Promise<unknown>): Promise<number> {
+  regions.deployment.cpus.costs = scaledCosts(CPU_SLOWDOWN);
+  const [startMs, firstTurn] = [regions.nowMs, 1e6];
+  let turn = firstTurn;
+  const runCaller = async (): Promise<void> => {
+    while (regions.nowMs - startMs < 3_000) await run(turn++);
+  };
+  await Promise.all(Array.from({ length: CALLERS }, runCaller));
+  return (1_000 * (turn - firstTurn)) / (regions.nowMs - startMs);
+}
+
+for (const { title, topology, protocol, bottleneck, workload } of sample(CASES, ({ title }) => USUAL.includes(title))) {
+  const { bytes, megabits } = BOTTLENECKS[bottleneck];
+  const keysOf = WORKLOADS[workload];
+  const links = megabits === null ? null : ({ roundTripsMs: [80, 150, 220], megabits } as const);
+
+  test(title, () =>
+    Regions.run({ topology, protocol, seed: 1, leader: 'a', links }, async (regions) => {
+      const { deployment, stores } = regions;
+      const run = (turn: number) => call(stores[REGIONS[turn % 3]], keysOf(turn), bytes);
+      const bystander = deployment.addInstance().store;
+      await bystander.put('a/value', new Uint8Array(bytes));
+      const capacity = megabits === null ? await slowDownCpus(regions, run) : (megabits * 125_000) / bytes;
+
+      const turns: Record<string, number[]> = { ok: [], unavailable: [], unknownOutcome: [] };
+      const [, small] = await Promise.all([
+        // Each region reads over a link of its own, so one region makes all large reads.
+        regions.offer(3 * capacity, SECONDS, (turn) =>
+          run(workload === 'reads' && links !== null ? 0 : turn).then(
+            () => turns.ok.push(turn),
+            ({ code }) => turns[code].push(turn),
+          ),
+        ),
+        regions.offer(2, SECONDS, (turn) => (turn % 2 ? bystander.put('k/small', 'x') : bystander.get('a/small'))),
+      ]);
+      const figures = JSON.stringify({ capacity, turns }, (_, value) => (Array.isArray(value) ? value.length : value));
+      assert(turns.ok.length >= CAPACITY_SHARE_MIN * capacity * SECONDS, `too few successes: ${figures}`);
+      assert(turns.unknownOutcome.length <= UNKNOWN_SHARE_MAX * 3 * capacity * SECONDS, `too few are shed: ${figures}`);
+      assert.deepEqual(
+        small.flatMap(({ error }) => error ?? []),
+        [],
+      );
+      const after = await regions.time(() => stores.a.put('a/small', 'x'));
+      assert(
+        after.error === null && after.endMs - after.startMs <= RECOVERY_MS,
+        `still slow: ${JSON.stringify(after)}`,
+      );
+
+      deployment.cpus.costs = null;
+      await deployment.sleep(TIMEOUT_MS);
+      const { kvs } = await deployment.leader.call(range(EVERYTHING.key, { end: EVERYTHING.end, keysOnly: true }));
+      const stored = new Set(kvs.map(({ key }) => toByteString(key)));
+      assert.deepEqual(
+        turns.unavailable.flatMap(keysOf).filter((key) => stored.has(key)),
+        [],
+      );
+      assert.deepEqual(
+        turns.ok.flatMap(keysOf).filter((key) => !stored.has(key)),
+        [],
+      );
+    }),
+  );
+}
