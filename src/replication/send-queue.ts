@@ -86,7 +86,7 @@ export class SendQueue {
     return this.heldCount === 0 && Object.values(this.lanes).every(isIdle);
   }
 
-  /** Whether requests of this kind are being answered, which tells an overload from an outage. */
+  /** Whether requests of this kind are being answered, which distinguishes an overload from an outage. */
   isServed({ kind }: QueuedRequest, nowMs: number): boolean {
     return this.lanes[kind].window.expectedMs(nowMs) > 0;
   }

@@ -14,6 +14,7 @@ import type {
   CallOutcome,
   Cancel,
   LeaderFound,
+  PrioritizedQuery,
   Query,
   Question,
   Reachable,
@@ -375,7 +376,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     this.sendAgain((other) => other.sentAtMs < triedAtMs && (other.phase === 'refused' || this.isCheap(other)));
   }
 
-  private onQuery(query: Query | Question): void {
+  private onQuery(query: PrioritizedQuery | Question): void {
     this.scheduleRetry(query.timeoutMs);
     const content = query.type === 'query' ? query.query : query.question;
     const body = isBytes(content) ? content : NO_BODY;

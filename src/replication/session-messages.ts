@@ -18,9 +18,9 @@ export type Query = {
   readonly query: unknown;
   readonly consistency: 'linearizable' | 'stale';
   readonly timeoutMs: number;
-  /** Whether the query is never held back or shed, as for the renewal of a lease. Default: false. @internal */
-  readonly isUrgent?: boolean;
 };
+/** The store's own queries. An urgent one, such as the renewal of a lease, is never held back or shed. */
+export type PrioritizedQuery = Query & { readonly isUrgent?: boolean };
 /** Asks a `SessionClient` for the answer to a leader-only query. See `StateMachine.consult`. */
 export type Question = {
   readonly type: 'question';

@@ -7,7 +7,7 @@ const TIMEOUT_MS_MAX = 4_000;
 /**
  * The time that all recent requests have taken, counted from their first copies. `RetryTimeout` cannot measure a resent
  * request, so it learns nothing once queues make every request time out. A loss or a lock delays only some requests,
- * while a queue delays all, so the shortest response time tells them apart.
+ * while a queue delays all, so the shortest response time distinguishes them.
  */
 export class StandingDelay {
   readonly samplesMs: number[] = new Array(SAMPLES).fill(0);
