@@ -79,6 +79,10 @@ test('a busy node pauses between queries from the second slow reply on, for a bo
   assert.deepEqual(later, [20, 20]);
 });
 
+test('a node whose queries wait behind large messages does not pause', () => {
+  assert.deepEqual(new SlowSequencer().pausesAfter([90, 90, 90], { isBusy: true }).slice(1), [0, 0]);
+});
+
 test('a node with one caller never pauses', () => {
   assert.deepEqual(new SlowSequencer().pausesAfter([30, 30, 30], { isBusy: false }), [0, 0, 0]);
 });

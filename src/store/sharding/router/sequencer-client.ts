@@ -6,8 +6,11 @@ import { CORE, replicaName } from '../map.ts';
 import type { FetchNow, RevisionsAssigned, SequencerReply } from '../messages.ts';
 import type { Router } from './router.ts';
 
-/** A shorter queueing delay causes no pause. It may be jitter, and timers are no finer. */
-const QUEUEING_DELAY_MS_MIN = 1;
+/**
+ * The queueing delays that cause a pause. A shorter one may be jitter. A longer one fills the next query anyway, and
+ * often means a slow link, on which that query must leave ahead of the local leaders' proposals.
+ */
+const QUEUEING_DELAY_MS = { min: 1, max: 50 };
 /** The pause between two queries is this multiple of the queueing delay. */
 const PAUSE_FACTOR = 2;
 const PAUSE_MS_MAX = 20;
@@ -94,7 +97,8 @@ export class SequencerClient extends Part<RevisionsAssigned | FetchNow, Sequence
     this.inFlight = null;
 
     if (reply === null) this.pause(router.timing.heartbeatMs / 4);
-    else if (isBusy && delayMs >= QUEUEING_DELAY_MS_MIN) this.pause(Math.min(PAUSE_FACTOR * delayMs, PAUSE_MS_MAX));
+    else if (isBusy && delayMs >= QUEUEING_DELAY_MS.min && delayMs <= QUEUEING_DELAY_MS.max)
+      this.pause(Math.min(PAUSE_FACTOR * delayMs, PAUSE_MS_MAX));
     else this.prepareQuery(router);
   }
 
