@@ -543,10 +543,8 @@ export class Leader extends Role {
     if (this.term?.proposals.size === 0 && replica.participants().length > 1) this.setTimer('tell', ANNOUNCE_DELAY_MS);
   }
 
-  /** Waiting commands, such as those that a shard's leader holds back for their revisions, mean that a proposal follows. */
   onAnnounceTimer(replica: Replica): void {
-    if (this.term?.proposals.size === 0 && this.term.queueBytes === 0)
-      this.sendHeartbeat(replica.participants(), replica);
+    if (this.term?.proposals.size === 0) this.sendHeartbeat(replica.participants(), replica);
   }
 
   sendHeartbeat(nodes: Iterable<NodeId>, replica: Replica, busyMs = 0): void {

@@ -6,12 +6,16 @@ import { FORMAT } from '../../kernel/version.ts';
 import { Replica } from '../../replication/replica.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import type { StoreRequest } from '../api/command_pb.ts';
+import { TRUSTED } from '../machine/auth/principal.ts';
 import { electionTiming } from '../machine/election-settings.ts';
 import { REPLICA } from '../machine/process-names.ts';
 import { put, range, txn } from '../machine/requests.ts';
 import { NODES, SimulatedCluster } from './cluster.fixture.ts';
+import { replicaName } from './map.ts';
 import { type ShardableNodeOptions, shardableNode } from './node.ts';
+import { GroupReplica } from './shard/replica.ts';
 
+const LOW = 2;
 const ROUND_TRIP_MS = 100;
 const TIMING = electionTiming({ name: 'timeout', ms: 1_000 }, { name: 'interval', ms: 100 }, RangeError);
 const [GET, PUT] = [range(bytes('a')), put(bytes('a'), bytes(''))];
@@ -96,3 +100,32 @@ for (const [name, timing] of [
     assert.equal(store.ballots, ballots);
   });
 }
+
+test("a shard's followers learn of a write at once, although the next write waits for a distant sequencer", () => {
+  const store = new Regions({ timing: TIMING });
+  store.grow(['m']);
+  store.settle();
+  const replicas = store.simulation
+    .all(GroupReplica)
+    .map(([, replica]) => replica)
+    .filter(({ machine }) => machine.shard.group === LOW);
+  const heir = NODES.find((node) => node !== store.leader);
+  for (const node of NODES) store.simulation.deliver(node, replicaName(LOW), { type: 'abdicate', heir });
+  store.until(() => replicas.some(({ isLeader, node }) => isLeader && node === heir));
+  const write = () => store.begin({ type: 'request', request: PUT, principal: TRUSTED }, heir);
+  store.reply(write());
+
+  const lagsMs = Array.from({ length: 5 }, () => {
+    store.wait(TIMING.heartbeatMs / 5);
+    const first = write();
+    store.wait(1.9 * ROUND_TRIP_MS); // the first write is about to be chosen
+    const second = write();
+    const { revision } = store.reply(first);
+    const answeredAtMs = store.simulation.nowMs;
+    store.until(() => replicas.every(({ machine }) => machine.state.revision >= revision));
+    const lagMs = Math.round(store.simulation.nowMs - answeredAtMs);
+    store.reply(second);
+    return lagMs;
+  });
+  assert(Math.max(...lagsMs) < 0.6 * ROUND_TRIP_MS, `followers lagged by ${lagsMs} ms`);
+});

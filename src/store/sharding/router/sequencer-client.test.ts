@@ -6,7 +6,7 @@ import { TRUSTED } from '../../machine/auth/principal.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { put, range } from '../../machine/requests.ts';
 import { ByHand, keysIn } from '../by-hand.fixture.ts';
-import { ROUTER } from '../map.ts';
+import { ROUTER, replicaName } from '../map.ts';
 
 const LOW = 2;
 
@@ -105,4 +105,20 @@ test('a read is answered although a waiting leader never fetches', () => {
   store.replies.release();
   assert.equal(keysIn(store.reply(read)), '');
   assert.equal(permits.held.length, 1);
+});
+
+test('a leader whose next write waits for a near sequencer sends no extra heartbeat', () => {
+  const store = new SlowSequencer();
+  const { term } = store.simulation.process(address(store.node, replicaName(LOW))).leader;
+  const votes = store.holdAll(({ to, message }) => processOf(to) === replicaName(LOW) && message.type === 'accepted');
+  const first = store.send(put(bytes('a'), bytes('')));
+  store.answerAfter(0);
+  store.send(put(bytes('b'), bytes('')));
+  store.until(() => votes.held.length >= 2 && store.replies.held.length > 0);
+  const regularBeat = term.beat + 1;
+  store.until(() => term.beat === regularBeat);
+  votes.release();
+  store.reply(first);
+  store.wait(10);
+  assert.equal(term.beat, regularBeat);
 });

@@ -16,6 +16,8 @@ const PAUSE_FACTOR = 2;
 const PAUSE_MS_MAX = 20;
 /** How long a query waits for the local leaders' answers to `fetchNow`. They answer at once, unless they no longer lead. */
 const LEADERS_TIMEOUT_MS = 1;
+/** A sequencer whose shortest round trip takes longer counts as being in another region. */
+const NEAR_ROUND_TRIP_MS_MAX = 5;
 
 /** Asks for `count` revisions for the leader of `group`, or for a task's read revision if `group` is null. */
 export type RevisionFetch = { readonly id: number; readonly count: number; readonly group: GroupId | null };
@@ -70,7 +72,9 @@ export class SequencerClient extends Part<RevisionsAssigned | FetchNow, Sequence
 
   private prepareQuery({ node }: Router): void {
     if (this.queued.length > 0) this.setTimer('fetch', this.waitingGroups.size > 0 ? LEADERS_TIMEOUT_MS : 0);
-    for (const group of this.waitingGroups) this.send(address(node, replicaName(group)), { type: 'fetchNow' });
+    const isSequencerNear = this.roundTrips !== null && this.roundTrips.shortestMs <= NEAR_ROUND_TRIP_MS_MAX;
+    for (const group of this.waitingGroups)
+      this.send(address(node, replicaName(group)), { type: 'fetchNow', isSequencerNear });
     this.waitingGroups.clear();
   }
 
