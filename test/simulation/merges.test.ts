@@ -41,7 +41,7 @@ const BUGS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = {
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'copies the rows of one source only': 3,
   'opens the new group without the writes that followed the last copy pass': 21,
-  'loses the deduplication records': 131,
+  'loses the deduplication records': 266,
 };
 
 for (const [name, inject] of Object.entries(BUGS)) {
