@@ -73,3 +73,22 @@ test("handles still work in a copy of their process's state", () => {
   for (const request of requests) queue.remove(request, 400);
   assert.deepEqual([queue.writeBytes, queue.heldCount, queue.listHeld()], [0, 0, []]);
 });
+
+test('the work for a held request does not grow with their number', () => {
+  const queue = new SendQueue(0);
+  const requests = every(1, 1_000).map((id) => queue.add(id, true, SMALL, TIMEOUT_MS, 0));
+  const { held } = queue.lanes.read;
+  let accesses = 0;
+  const get = (items: object, key: string | symbol): unknown => {
+    accesses += 1;
+    return Reflect.get(items, key);
+  };
+  Object.assign(held, { items: new Proxy(held.items, { get }) });
+  const sent = requests.filter(({ flight }) => flight !== null);
+  for (const request of sent) {
+    queue.onReply(request, LARGE.length, 100);
+    for (let next = queue.takeNext(100); next !== null; next = queue.takeNext(100)) sent.push(next);
+  }
+  assert.equal(sent.length, requests.length);
+  assert(accesses < 50 * requests.length, `${accesses} accesses`);
+});

@@ -53,6 +53,8 @@ interface Lane {
   readonly window: SendWindow;
   readonly held: NumberedQueue<QueuedRequest>;
   heldBytes: number;
+  /** The held reads with lower numbers are known to have large replies. */
+  searchFrom: number;
 }
 
 export function hasTimeFor(expectedMs: number, leftMs: number): boolean {
@@ -163,7 +165,17 @@ export class SendQueue {
     // After a timeout, the oldest request would soon time out too, and so would each one behind it.
     if (lane.window.stall !== null) return lane.held.newest;
     if (lane !== this.lanes.read || this.largeReads.size === 0) return null;
-    return lane.held.items.find((request) => request !== null && !this.largeReads.has(digestOf(request))) ?? null;
+    return this.findSmallRead(lane);
+  }
+
+  private findSmallRead(lane: Lane): QueuedRequest | null {
+    const { held } = lane;
+    lane.searchFrom = Math.max(lane.searchFrom, held.firstNumber);
+    for (; lane.searchFrom < held.nextNumber; lane.searchFrom += 1) {
+      const request = held.get(lane.searchFrom);
+      if (request !== null && !this.largeReads.has(digestOf(request))) return request;
+    }
+    return null;
   }
 
   onReply(request: QueuedRequest, replyBytes: number, nowMs: number): void {
@@ -192,7 +204,7 @@ export class SendQueue {
 }
 
 function createLane(): Lane {
-  return { window: new SendWindow(WINDOW), held: new NumberedQueue(), heldBytes: 0 };
+  return { window: new SendWindow(WINDOW), held: new NumberedQueue(), heldBytes: 0, searchFrom: 0 };
 }
 
 function admit(request: QueuedRequest, window: SendWindow, nowMs: number): void {
