@@ -74,6 +74,40 @@ test("handles still work in a copy of their process's state", () => {
   assert.deepEqual([queue.writeBytes, queue.heldCount, queue.listHeld()], [0, 0, []]);
 });
 
+/** Returns a queue whose first request was answered in 5 ms, and the 500 requests that it has sent at 10 ms. */
+function fillWindow(isRead: boolean, timeoutMs = TIMEOUT_MS) {
+  const queue = new SendQueue();
+  let lastId = 0;
+  const add = (nowMs: number) => queue.add(++lastId, isRead, SMALL, nowMs + timeoutMs, nowMs);
+  queue.onReply(add(0), 0, 5);
+  return { queue, add, sent: Array.from({ length: 500 }, () => add(10)) };
+}
+
+test('an election does not shed a request whose short timeout outlasts it', () => {
+  const { queue, add, sent } = fillWindow(false, 1_000);
+  const { id } = add(300);
+  assert.equal(queue.takeNext(900), null);
+  for (const request of sent) queue.onReply(request, 0, 950);
+  assert.partialDeepStrictEqual(queue.takeNext(950), { id, flight: { sentAtMs: 950 } });
+});
+
+test('held writes keep their order when earlier ones are cancelled', () => {
+  const { queue, add, sent } = fillWindow(false);
+  const ids = [add(300).id, add(400).id];
+  for (const request of sent) queue.remove(request, 1_000);
+  assert.deepEqual([queue.takeNext(1_000).id, queue.takeNext(1_000).id], ids);
+});
+
+test('reads that wait for a dead shard or a lock let others pass, one at a time until one is answered', () => {
+  const { queue, add } = fillWindow(true);
+  const [first, second] = [add(300), add(300)];
+  const trial = queue.takeNext(300);
+  assert.partialDeepStrictEqual(trial, { id: second.id, flight: { sentAtMs: 300 } });
+  assert.equal(queue.takeNext(304), null);
+  queue.onReply(trial, 0, 305);
+  assert.partialDeepStrictEqual(queue.takeNext(305), { id: first.id, flight: { sentAtMs: 305 } });
+});
+
 test('the work for a held request does not grow with their number', () => {
   const queue = new SendQueue(0);
   const requests = every(1, 1_000).map((id) => queue.add(id, true, SMALL, TIMEOUT_MS, 0));

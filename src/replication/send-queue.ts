@@ -21,8 +21,9 @@ const BURST_BYTES = 6 << 20;
 /** In an overload, a request is shed unless it has this multiple of the expected response time left. */
 const DEADLINE_MARGIN = 1.5;
 const BURST_MARGIN = 1.1;
-/** Whatever was measured, a request that has waited needs this much time, or half of its timeout if that is less. */
-const LEFT_MS_MIN = 500;
+/** Bounds on the time that a held request must have left even in an outage. The shares are of its timeout. */
+const RESERVE = { shareMin: 1 / 10, shareMax: 1 / 2, msMax: 500 };
+const TRIAL_INTERVAL_MS = 250;
 /** Small and large writes keep their order until one has been held for this time. */
 const ORDERED_MS = 500;
 /** Number of reads with large replies that are remembered. */
@@ -126,7 +127,7 @@ export class SendQueue {
     const { window, held } = lane;
     const fits =
       window.hasRoom(bytes, timeoutOf(request)) || (window.bytes < this.burstBytes && window.allowsBurst(nowMs));
-    const hasTime = window.bytes === 0 || !isNearDeadline(request, nowMs);
+    const hasTime = window.bytes === 0 || !isNearDeadline(request, window, nowMs);
     if (fits && hasTime && held.size === 0 && !this.followsHeldWrite(request, nowMs)) {
       admit(request, window, nowMs);
     } else {
@@ -143,29 +144,37 @@ export class SendQueue {
     if (this.heldCount === 0) return null;
     for (const kind of KINDS) {
       const lane = this.lanes[kind];
-      const { window, held } = lane;
-      const { oldest } = held;
+      const { oldest } = lane.held;
       if (oldest === null) continue;
-      const isShed = isTooLate(oldest, lane, nowMs);
-      const isPaused = kind === 'largeWrite' && window.stall !== null && nowMs < window.stall.untilMs;
-      if (!isShed && (isPaused || !window.hasRoom(0))) continue;
-      const request = isShed ? oldest : (this.findPreferred(lane) ?? oldest);
-      if (!isShed && (!window.hasRoom(request.bytes, timeoutOf(request)) || this.followsHeldWrite(request, nowMs)))
-        continue;
+      if (isTooLate(oldest, lane, nowMs)) {
+        this.remove(oldest, nowMs);
+        lane.window.congestedAtMs = nowMs;
+        return oldest;
+      }
+      const request = this.findAdmissible(oldest, lane, nowMs);
+      if (request === null) continue;
       this.remove(request, nowMs);
-      if (isShed) window.congestedAtMs = nowMs;
-      else admit(request, window, nowMs);
+      admit(request, lane.window, nowMs);
       return request;
     }
     return null;
   }
 
+  private findAdmissible(oldest: QueuedRequest, lane: Lane, nowMs: number): QueuedRequest | null {
+    const { window, held } = lane;
+    if (oldest.kind === 'largeWrite' && window.stall !== null && nowMs < window.stall.untilMs) return null;
+    const request = this.findPreferred(oldest, lane, nowMs) ?? oldest;
+    if (this.followsHeldWrite(request, nowMs)) return null;
+    if (window.hasRoom(request.bytes, timeoutOf(request))) return request;
+    return oldest.read !== null && isTrialDue(window, nowMs) ? held.newest : null;
+  }
+
   /** Returns a held request that goes ahead of the oldest, if there is one. */
-  private findPreferred(lane: Lane): QueuedRequest | null {
-    // After a timeout, the oldest request would soon time out too, and so would each one behind it.
-    if (lane.window.stall !== null) return lane.held.newest;
-    if (lane !== this.lanes.read || this.largeReads.size === 0) return null;
-    return this.findSmallRead(lane);
+  private findPreferred(oldest: QueuedRequest, lane: Lane, nowMs: number): QueuedRequest | null {
+    // With less time than a request that was given up, the oldest would time out too, and so would each one behind it.
+    const { stall } = lane.window;
+    if (stall !== null && !hasTimeFor(stall.waitedMs, oldest.deadlineMs - nowMs)) return lane.held.newest;
+    return oldest.read === null || this.largeReads.size === 0 ? null : this.findSmallRead(lane);
   }
 
   private findSmallRead(lane: Lane): QueuedRequest | null {
@@ -211,8 +220,20 @@ function admit(request: QueuedRequest, window: SendWindow, nowMs: number): void 
   request.flight = { number: window.enter(request.bytes, nowMs, timeoutOf(request)), sentAtMs: nowMs };
 }
 
-function isNearDeadline(request: QueuedRequest, nowMs: number): boolean {
-  return request.deadlineMs - nowMs < Math.min(LEFT_MS_MIN, timeoutOf(request) / 2);
+/** Fast replies need less of a short timeout, whose rest may be needed to outlast an election. */
+function isNearDeadline(request: QueuedRequest, { responseMs }: SendWindow, nowMs: number): boolean {
+  const timeoutMs = timeoutOf(request);
+  const neededMs = Math.max(RESERVE.shareMin * timeoutMs, 2 * (responseMs ?? 0));
+  return request.deadlineMs - nowMs < Math.min(neededMs, RESERVE.shareMax * timeoutMs, RESERVE.msMax);
+}
+
+/**
+ * Whether to send one read beyond a full window. Those in flight may all wait for a dead shard or a lock, which only the
+ * reply to a later read can show. If replies are large, a slow link is the more likely cause.
+ */
+function isTrialDue(window: SendWindow, nowMs: number): boolean {
+  if (window.expectedMs(nowMs) > 0 || isLarge(window.amplification * SMALL_BYTES)) return false;
+  return nowMs - (window.flights.newest?.sentAtMs ?? nowMs) >= TRIAL_INTERVAL_MS;
 }
 
 function timeoutOf({ sinceMs, deadlineMs }: QueuedRequest): number {
@@ -232,7 +253,7 @@ function kindOf(isRead: boolean, bytes: number): Kind {
 /** The full margin applies only if some request must fail anyway. A backlog that can drain in time is a burst. */
 function isTooLate(request: QueuedRequest, { window, held, heldBytes }: Lane, nowMs: number): boolean {
   const [expectedMs, leftMs] = [window.expectedMs(nowMs), request.deadlineMs - nowMs];
-  if (isNearDeadline(request, nowMs)) return true;
+  if (isNearDeadline(request, window, nowMs)) return true;
   if (expectedMs === 0) return false;
   const targetMs = window.targetMs(timeoutOf(request));
   const isOverloaded = nowMs + window.drainMs(heldBytes) > (held.newest ?? request).deadlineMs;

@@ -15,8 +15,8 @@ import { slowestTransferMs } from './retry-timeout.ts';
 
 /** With less in flight, a slow reply is not this sender's doing. */
 const LIMIT_BYTES_MIN = 32 << 10;
-/** A sample of the response time always counts up to this time. */
-const SAMPLE_MS_MIN = 500;
+/** A sample of the response time always counts up to this time, or this share of the timeout if that is less. */
+const SAMPLE_MIN = { ms: 500, share: 1 / 10 };
 /** A request may spend this part of its timeout in the queues beyond the window. */
 const QUEUEING_SHARE = 1 / 4;
 /** A burst may exceed the limit until its first request has been unanswered for this time. */
@@ -61,7 +61,7 @@ export class SendWindow {
   /** When a request last missed the target in a full window, or was shed. */
   congestedAtMs: number = Number.NEGATIVE_INFINITY;
   /** Null unless a late request has been given up since the last reply. It may still occupy the links until `untilMs`. */
-  stall: { readonly untilMs: number } | null = null;
+  stall: { readonly waitedMs: number; readonly untilMs: number } | null = null;
   readonly options: SendWindowOptions;
 
   constructor(options: SendWindowOptions) {
@@ -107,7 +107,8 @@ export class SendWindow {
   /** Returns the number of the request's flight. */
   enter(bytes: number, nowMs: number, timeoutMs: number = Number.POSITIVE_INFINITY): number {
     this.bytes += bytes;
-    const sampleMsMax = Math.max(SAMPLE_MS_MIN, 2 * (this.responseMs ?? slowestTransferMs(bytes)));
+    const countedMs = Math.min(SAMPLE_MIN.ms, SAMPLE_MIN.share * timeoutMs);
+    const sampleMsMax = Math.max(countedMs, 2 * (this.responseMs ?? slowestTransferMs(bytes)));
     const flight = { bytes, loadBytes: this.bytes, sentAtMs: nowMs, timeoutMs, sampleMsMax };
     return this.flights.push(flight);
   }
@@ -130,7 +131,7 @@ export class SendWindow {
     const ms = nowMs - flight.sentAtMs;
     if (ms > this.targetMs(Number.POSITIVE_INFINITY)) {
       this.updateRate(flight, ms, nowMs);
-      this.stall = { untilMs: nowMs + Math.min(ms / 2, slowestTransferMs(flight.bytes)) };
+      this.stall = { waitedMs: ms, untilMs: nowMs + Math.min(ms / 2, slowestTransferMs(flight.bytes)) };
     }
     this.leave(number);
   }
