@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clone } from '../kernel/data/clone.ts';
-import { type QueuedRequest, SendQueue } from './send-queue.ts';
+import { type Access, type QueuedRequest, SendQueue } from './send-queue.ts';
 
 const TIMEOUT_MS = 5_000;
 const LARGE = new Uint8Array(100_000);
@@ -21,7 +21,7 @@ function serve(arrivalsMs: readonly number[], body: Uint8Array, serviceMs: numbe
   for (let nowMs = 0; id < arrivalsMs.length || queue.heldCount > 0; nowMs += 1) {
     if (replies.has(nowMs)) queue.onReply(replies.get(nowMs), 0, nowMs);
     for (; arrivalsMs[id] <= nowMs; id += 1) {
-      const request = queue.add(id, false, body, nowMs + TIMEOUT_MS, nowMs);
+      const request = queue.add(id, 'write', body, nowMs + TIMEOUT_MS, nowMs);
       if (request.flight !== null) send(request, nowMs);
     }
     for (let next = queue.takeNext(nowMs); next !== null; next = queue.takeNext(nowMs)) {
@@ -52,39 +52,39 @@ test('an outage that ends in time sheds nothing', () => {
 
 test('a small write keeps its place behind a held large one, but not for long', () => {
   const queue = new SendQueue();
-  queue.add(1, false, LARGE, TIMEOUT_MS, 0);
-  assert(queue.add(2, false, LARGE, TIMEOUT_MS, 300).flight === null);
-  const small = queue.add(3, false, SMALL, TIMEOUT_MS, 300);
+  queue.add(1, 'write', LARGE, TIMEOUT_MS, 0);
+  assert(queue.add(2, 'write', LARGE, TIMEOUT_MS, 300).flight === null);
+  const small = queue.add(3, 'write', SMALL, TIMEOUT_MS, 300);
   assert.equal(queue.takeNext(400), null);
   assert.partialDeepStrictEqual(queue.takeNext(800), { id: small.id, flight: { sentAtMs: 800 } });
 });
 
 test('requests that a later one has overtaken leave the window', () => {
   const queue = new SendQueue();
-  const requests = every(1, 50).map((id) => queue.add(id, false, LARGE, TIMEOUT_MS, 0));
+  const requests = every(1, 50).map((id) => queue.add(id, 'write', LARGE, TIMEOUT_MS, 0));
   queue.onReply(requests.at(-1), 0, 1);
   assert.equal(queue.writeBytes, 0);
 });
 
 test("handles still work in a copy of their process's state", () => {
   const original = new SendQueue();
-  const handles = [0, 300].map((nowMs, id) => original.add(id, false, LARGE, TIMEOUT_MS, nowMs));
+  const handles = [0, 300].map((nowMs, id) => original.add(id, 'write', LARGE, TIMEOUT_MS, nowMs));
   const { queue, requests } = clone({ queue: original, requests: handles });
   for (const request of requests) queue.remove(request, 400);
   assert.deepEqual([queue.writeBytes, queue.heldCount, queue.listHeld()], [0, 0, []]);
 });
 
 /** Returns a queue whose first request was answered in 5 ms, and the 500 requests that it has sent at 10 ms. */
-function fillWindow(isRead: boolean, timeoutMs = TIMEOUT_MS) {
+function fillWindow(access: Access, timeoutMs = TIMEOUT_MS) {
   const queue = new SendQueue();
   let lastId = 0;
-  const add = (nowMs: number) => queue.add(++lastId, isRead, SMALL, nowMs + timeoutMs, nowMs);
+  const add = (nowMs: number) => queue.add(++lastId, access, SMALL, nowMs + timeoutMs, nowMs);
   queue.onReply(add(0), 0, 5);
   return { queue, add, sent: Array.from({ length: 500 }, () => add(10)) };
 }
 
 test('an election does not shed a request whose short timeout outlasts it', () => {
-  const { queue, add, sent } = fillWindow(false, 1_000);
+  const { queue, add, sent } = fillWindow('write', 1_000);
   const { id } = add(300);
   assert.equal(queue.takeNext(900), null);
   for (const request of sent) queue.onReply(request, 0, 950);
@@ -92,14 +92,14 @@ test('an election does not shed a request whose short timeout outlasts it', () =
 });
 
 test('held writes keep their order when earlier ones are cancelled', () => {
-  const { queue, add, sent } = fillWindow(false);
+  const { queue, add, sent } = fillWindow('write');
   const ids = [add(300).id, add(400).id];
   for (const request of sent) queue.remove(request, 1_000);
   assert.deepEqual([queue.takeNext(1_000).id, queue.takeNext(1_000).id], ids);
 });
 
 test('reads that wait for a dead shard or a lock let others pass, one at a time until one is answered', () => {
-  const { queue, add } = fillWindow(true);
+  const { queue, add } = fillWindow('read');
   const [first, second] = [add(300), add(300)];
   const trial = queue.takeNext(300);
   assert.partialDeepStrictEqual(trial, { id: second.id, flight: { sentAtMs: 300 } });
@@ -110,7 +110,7 @@ test('reads that wait for a dead shard or a lock let others pass, one at a time 
 
 test('the work for a held request does not grow with their number', () => {
   const queue = new SendQueue(0);
-  const requests = every(1, 1_000).map((id) => queue.add(id, true, SMALL, TIMEOUT_MS, 0));
+  const requests = every(1, 1_000).map((id) => queue.add(id, 'read', SMALL, TIMEOUT_MS, 0));
   const { held } = queue.lanes.read;
   let accesses = 0;
   const get = (items: object, key: string | symbol): unknown => {

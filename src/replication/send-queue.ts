@@ -7,6 +7,7 @@
  *
  * Reads, small writes and large writes each have a window, so that an excess of one kind sheds no other. A read's size
  * is unknown until it is answered, so held reads only go ahead of those that have had a large reply before.
+ * Stale reads have a window too, because they are answered while the others wait for a leader.
  */
 import { hash } from '../kernel/data/hash.ts';
 import { NumberedQueue } from './numbered-queue.ts';
@@ -29,8 +30,9 @@ const ORDERED_MS = 500;
 /** Number of reads with large replies that are remembered. */
 const LARGE_READS_MAX = 1_024;
 
-const KINDS = ['smallWrite', 'largeWrite', 'read'] as const;
+const KINDS = ['smallWrite', 'largeWrite', 'read', 'staleRead'] as const;
 type Kind = (typeof KINDS)[number];
+export type Access = 'write' | 'read' | 'staleRead';
 
 /** The sender's handle for a request. When a held request is admitted, `takeNext` returns its new handle. */
 export interface QueuedRequest {
@@ -68,7 +70,12 @@ export function wireTimeoutMs(leftMs: number): number {
 }
 
 export class SendQueue {
-  readonly lanes: Record<Kind, Lane> = { smallWrite: createLane(), largeWrite: createLane(), read: createLane() };
+  readonly lanes: Record<Kind, Lane> = {
+    smallWrite: createLane(),
+    largeWrite: createLane(),
+    read: createLane(),
+    staleRead: createLane(),
+  };
   heldCount = 0;
   /** Digests of the reads that have had large replies while others were held. */
   readonly largeReads: Set<number> = new Set();
@@ -104,13 +111,13 @@ export class SendQueue {
    */
   add(
     id: number,
-    isRead: boolean,
+    access: Access,
     body: Uint8Array,
     deadlineMs: number,
     nowMs: number,
     sinceMs: number = nowMs,
   ): QueuedRequest {
-    const kind = kindOf(isRead, body.length);
+    const kind = kindOf(access, body.length);
     const bytes = Math.max(SMALL_BYTES, body.length);
     const request: QueuedRequest = {
       id,
@@ -118,7 +125,7 @@ export class SendQueue {
       bytes,
       sinceMs,
       deadlineMs,
-      read: isRead ? body : null,
+      read: access === 'write' ? null : body,
       digest: null,
       heldAs: null,
       flight: null,
@@ -190,7 +197,7 @@ export class SendQueue {
   onReply(request: QueuedRequest, replyBytes: number, nowMs: number): void {
     const { window, held } = this.lanes[request.kind];
     if (request.flight !== null) window.onReply(request.flight.number, replyBytes, nowMs);
-    if (request.kind !== 'read' || held.size === 0 || !isLarge(replyBytes)) return;
+    if (request.read === null || held.size === 0 || !isLarge(replyBytes)) return;
     if (this.largeReads.size >= LARGE_READS_MAX) this.largeReads.clear();
     this.largeReads.add(digestOf(request));
   }
@@ -205,8 +212,8 @@ export class SendQueue {
     this.heldCount -= 1;
   }
 
-  private followsHeldWrite({ id, kind }: QueuedRequest, nowMs: number): boolean {
-    if (kind === 'read') return false;
+  private followsHeldWrite({ id, kind, read }: QueuedRequest, nowMs: number): boolean {
+    if (read !== null) return false;
     const other = this.lanes[kind === 'smallWrite' ? 'largeWrite' : 'smallWrite'].held.oldest;
     return other !== null && other.id < id && nowMs - other.sinceMs < ORDERED_MS;
   }
@@ -245,8 +252,8 @@ function digestOf(request: QueuedRequest): number {
   return request.digest;
 }
 
-function kindOf(isRead: boolean, bytes: number): Kind {
-  if (isRead) return 'read';
+function kindOf(access: Access, bytes: number): Kind {
+  if (access !== 'write') return access;
   return bytes < SMALL_BYTES ? 'smallWrite' : 'largeWrite';
 }
 

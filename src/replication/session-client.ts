@@ -217,7 +217,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     const sequence = this.nextSequence;
     this.nextSequence += 1;
     const [bytes, deadlineMs] = [call.body.length, this.now() + call.timeoutMs];
-    const queued = this.queue.add(sequence, false, call.body, deadlineMs, this.now());
+    const queued = this.queue.add(sequence, 'write', call.body, deadlineMs, this.now());
     const outstanding: Outstanding = {
       call,
       queued,
@@ -239,7 +239,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     while (this.queue.heldCount > 0) {
       const next = this.queue.takeNext(this.now());
       if (next === null) return;
-      if (next.kind === 'read') this.admitQuery(next);
+      if (next.read !== null) this.admitQuery(next);
       else this.admitCall(next);
     }
   }
@@ -383,7 +383,8 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     const [bytes, deadlineMs] = [body.length, this.now() + query.timeoutMs];
     this.endQuery(query.id); // a caller may repeat a query under its id
     const isUrgent = query.type === 'question' || query.isUrgent;
-    const queued = isUrgent ? null : this.queue.add(this.wireId(query.id), true, body, deadlineMs, this.now());
+    const access = isStale(query) ? 'staleRead' : 'read';
+    const queued = isUrgent ? null : this.queue.add(this.wireId(query.id), access, body, deadlineMs, this.now());
     const outstanding: OutstandingQuery = {
       query,
       queued,

@@ -1,4 +1,4 @@
-import { type QueuedRequest, SendQueue } from '../../../replication/send-queue.ts';
+import { type Access, type QueuedRequest, SendQueue } from '../../../replication/send-queue.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import { notExecuted, OverloadedError } from '../../api/calls/errors.ts';
 import type { Clock } from '../kv/clock.ts';
@@ -28,13 +28,14 @@ export class ReadQueue {
    * @throws UnavailableError  if the read is shed
    */
   async run<Reply>(
+    access: Access,
     body: Uint8Array,
     deadlineMs: number,
     signal: AbortSignal | undefined,
     send: (onReply: (bytes: number) => void) => Promise<Reply>,
   ): Promise<Reply> {
     this.#lastId += 1;
-    let request = this.#queue.add(this.#lastId, true, body, deadlineMs, this.#clock.now());
+    let request = this.#queue.add(this.#lastId, access, body, deadlineMs, this.#clock.now());
     try {
       if (request.flight === null) request = await this.#awaitTurn(request, signal);
       return await send((replyBytes) => this.#queue.onReply(request, replyBytes, this.#clock.now()));

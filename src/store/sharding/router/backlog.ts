@@ -39,13 +39,13 @@ export class Backlog extends Part<never, 'admit'> {
   readonly holding: Map<string, readonly GroupId[]> = new Map();
 
   /** Settles the effect when the task may go on, which is at once unless its groups are congested. */
-  add(effectId: number, rootId: number, { groups, isRead, body }: Turn, router: Router): void {
+  add(effectId: number, rootId: number, { groups, access, body }: Turn, router: Router): void {
     const root = router.rootTask(rootId);
     if (root.caller === null) return router.settle(effectId, null);
     const queueName = root.caller.isLight ? `light ${groups}` : groups.join();
     const queue = this.queues.get(queueName) ?? new SendQueue(BURST_PAGES * router.limits.historyPageBytesMax);
     this.queues.set(queueName, queue);
-    const request = queue.add(effectId, isRead, body, root.caller.deadlineMs, this.now(), root.caller.sinceMs);
+    const request = queue.add(effectId, access, body, root.caller.deadlineMs, this.now(), root.caller.sinceMs);
     root.place = { queueName, request, replyBytes: 0 };
     if (request.flight === null) this.holding.set(queueName, groups);
     else router.settle(effectId, null);
@@ -105,7 +105,7 @@ export function queueIfRead(
   map: StoreMap,
 ): Task<unknown> {
   if (!isReadOnly(request) || isStale(request) || map.shards.length === 0) return task;
-  return new QueuedReadTask(task, awaitTurn(shardsForRequest(map, request), true, encoded ?? NO_BYTES));
+  return new QueuedReadTask(task, awaitTurn(shardsForRequest(map, request), 'read', encoded ?? NO_BYTES));
 }
 
 class QueuedReadTask extends Task<unknown> {
