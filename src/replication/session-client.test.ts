@@ -91,3 +91,35 @@ test('a client that was paused beyond a deadline does not resend the call, even 
   assert.equal(sent({ type: 'reachable', replicas: [address('b')] }, 700_000), 0);
   assert.match(JSON.stringify(run({ type: 'timer', timer: 'retry' }, 700_000)), /unknownOutcome/);
 });
+
+/** A client that only reads. Each function returns the types of the effects, except for timers. */
+function startReader() {
+  const client = new SessionClient({ node: 'client', life: 1, replica: REPLICA, retryMs: 100 });
+  const handle = (event: Parameters<typeof step>[1], now: number) =>
+    step(client, event, { self: address('client'), now, choose: () => 0 })
+      .map(({ type }) => type)
+      .filter((type) => type === 'send' || type === 'output');
+  const give = (message: SessionClientMessage, now: number) => handle({ type: 'message', from: REPLICA, message }, now);
+  return {
+    give,
+    read: (id: number, now: number) => give({ type: 'query', id, query: null, consistency: 'linearizable', timeoutMs: 5_000 }, now),
+    retry: (now: number) => handle({ type: 'timer', timer: 'retry' }, now),
+  };
+}
+
+test('a read that a full member refuses is retried while it has most of its time', () => {
+  const { give, read, retry } = startReader();
+  const refusal = { type: 'refused', of: 1, session: 0, reason: 'overloaded', definite: true } as const;
+  read(1, 0);
+  assert.deepEqual([give(refusal, 1), retry(100), give(refusal, 3_500)], [[], ['send'], ['output']]);
+});
+
+test('the wait for an election does not delay later retries', () => {
+  const { give, read, retry } = startReader();
+  const ids = [1, 2, 3, 4];
+  for (const id of ids) read(id, 0);
+  give({ type: 'leaderFound', leader: REPLICA, round: 2 }, 1_500);
+  for (const id of ids) assert.deepEqual(give({ type: 'readReply', id, reply: null }, 1_501), ['output']);
+  read(5, 1_600);
+  assert.deepEqual(retry(1_700), ['send']);
+});

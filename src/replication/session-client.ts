@@ -445,7 +445,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
       return;
     }
     const query = session === NO_SESSION ? this.queries.get(of) : undefined;
-    if (query !== undefined && reason === 'overloaded' && definite) return this.failQuery(query, reason);
+    if (query !== undefined && reason === 'overloaded' && definite) return this.onQueryShed(query);
     if (this.session.type !== 'open' || this.session.session !== session) return;
     const outstanding = this.calls.get(of);
     if (outstanding === undefined) return;
@@ -457,6 +457,12 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     // are sent in a new session.
     for (const [sequence, call] of this.calls) if (call.copies > 0) this.fail(sequence, call, 'noLeader');
     this.open();
+  }
+
+  /** An early refusal means that a burst has filled the member's memory for requests, so a retry may well succeed. */
+  private onQueryShed(outstanding: OutstandingQuery): void {
+    const { deadlineMs, query } = outstanding;
+    if (deadlineMs - this.now() < query.timeoutMs / 2) this.failQuery(outstanding, 'overloaded');
   }
 
   /**
@@ -520,7 +526,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   /** Resends everything at once, because the earlier copies went to a replica that has failed or no longer leads. */
   private startOver(): void {
     this.probe?.cancel();
-    this.delay.reset();
+    this.delay.reset(this.now());
     this.timeout.resetBackoff(this.listSent());
     this.sendAgain();
   }

@@ -13,8 +13,10 @@ export class StandingDelay {
   readonly samplesMs: number[] = new Array(SAMPLES).fill(0);
   shortestMs = 0;
   answeredAtMs: number = Number.NEGATIVE_INFINITY;
+  resetAtMs: number = Number.NEGATIVE_INFINITY;
 
   onReply(firstSentAtMs: number, nowMs: number): void {
+    if (firstSentAtMs < this.resetAtMs) return;
     this.samplesMs.shift();
     this.samplesMs.push(nowMs - firstSentAtMs);
     this.shortestMs = Math.min(...this.samplesMs);
@@ -26,8 +28,9 @@ export class StandingDelay {
     return nowMs - this.answeredAtMs < TIMEOUT_MS_MAX ? Math.min(TIMEOUT_MS_MAX, DELAYS * this.shortestMs) : 0;
   }
 
-  /** Forgets the samples, because a failure has explained them. */
-  reset(): void {
+  /** Forgets the samples, and those of the requests in flight, because a failure has explained them. */
+  reset(nowMs: number): void {
+    this.resetAtMs = nowMs;
     this.samplesMs.fill(0);
     this.shortestMs = 0;
   }
