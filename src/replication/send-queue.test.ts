@@ -50,10 +50,10 @@ test('an outage that ends in time sheds nothing', () => {
   assert.deepEqual(serve(every(10, 600), SMALL, 1, 3_500), { inTime: 600, late: 0, shed: 0 });
 });
 
-test('a small write keeps its place behind a held large one, but not for long', () => {
+test('a small write keeps its place behind a held large one with a longer timeout, but not for long', () => {
   const queue = new SendQueue();
   queue.add(1, 'write', LARGE, TIMEOUT_MS, 0);
-  assert(queue.add(2, 'write', LARGE, TIMEOUT_MS, 300).flight === null);
+  assert(queue.add(2, 'write', LARGE, 10 * TIMEOUT_MS, 300).flight === null);
   const small = queue.add(3, 'write', SMALL, TIMEOUT_MS, 300);
   assert.equal(queue.takeNext(400), null);
   assert.partialDeepStrictEqual(queue.takeNext(800), { id: small.id, flight: { sentAtMs: 800 } });

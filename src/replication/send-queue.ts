@@ -25,7 +25,7 @@ const BURST_MARGIN = 1.1;
 /** Bounds on the time that a held request must have left even in an outage. The shares are of its timeout. */
 const RESERVE = { shareMin: 1 / 10, shareMax: 1 / 2, msMax: 500 };
 const TRIAL_INTERVAL_MS = 250;
-/** Small and large writes keep their order until one has been held for this time. */
+/** Small and large writes always keep their order until one has been held for this time. */
 const ORDERED_MS = 500;
 /** Number of reads with large replies that are remembered. */
 const LARGE_READS_MAX = 1_024;
@@ -56,6 +56,7 @@ interface Lane {
   readonly window: SendWindow;
   readonly held: NumberedQueue<QueuedRequest>;
   heldBytes: number;
+  shedAtMs: number;
   /** The held reads with lower numbers are known to have large replies. */
   searchFrom: number;
 }
@@ -155,6 +156,7 @@ export class SendQueue {
       if (oldest === null) continue;
       if (isTooLate(oldest, lane, nowMs)) {
         this.remove(oldest, nowMs);
+        lane.shedAtMs = nowMs;
         lane.window.congestedAtMs = nowMs;
         return oldest;
       }
@@ -212,15 +214,26 @@ export class SendQueue {
     this.heldCount -= 1;
   }
 
-  private followsHeldWrite({ id, kind, read }: QueuedRequest, nowMs: number): boolean {
+  /** Small and large writes keep their order, unless the earlier kind is failing or its caller is more patient. */
+  private followsHeldWrite({ id, kind, read, deadlineMs }: QueuedRequest, nowMs: number): boolean {
     if (read !== null) return false;
-    const other = this.lanes[kind === 'smallWrite' ? 'largeWrite' : 'smallWrite'].held.oldest;
-    return other !== null && other.id < id && nowMs - other.sinceMs < ORDERED_MS;
+    const { held, window, shedAtMs } = this.lanes[kind === 'smallWrite' ? 'largeWrite' : 'smallWrite'];
+    const other = held.oldest;
+    if (other === null || other.id > id) return false;
+    if (nowMs - other.sinceMs < ORDERED_MS) return true;
+    const isFailing = window.stall !== null || nowMs - shedAtMs < MEMORY_MS;
+    return !isFailing && other.deadlineMs <= deadlineMs + ORDERED_MS;
   }
 }
 
 function createLane(): Lane {
-  return { window: new SendWindow(WINDOW), held: new NumberedQueue(), heldBytes: 0, searchFrom: 0 };
+  return {
+    window: new SendWindow(WINDOW),
+    held: new NumberedQueue(),
+    heldBytes: 0,
+    shedAtMs: Number.NEGATIVE_INFINITY,
+    searchFrom: 0,
+  };
 }
 
 function admit(request: QueuedRequest, window: SendWindow, nowMs: number): void {
@@ -263,7 +276,9 @@ function isTooLate(request: QueuedRequest, { window, held, heldBytes }: Lane, no
   if (isNearDeadline(request, window, nowMs)) return true;
   if (expectedMs === 0) return false;
   const targetMs = window.targetMs(timeoutOf(request));
-  const isOverloaded = nowMs + window.drainMs(heldBytes) > (held.newest ?? request).deadlineMs;
+  // The first replies to a burst understate the rate, so the few requests behind it prove no overload.
+  const isOverloaded =
+    heldBytes >= window.bytes && nowMs + window.drainMs(heldBytes) > (held.newest ?? request).deadlineMs;
   if (!isOverloaded) return leftMs < BURST_MARGIN * expectedMs;
   // The window is full, so the response time is about to approach the target.
   return !hasTimeFor(Math.max(expectedMs, Math.min(targetMs, 2 * expectedMs)), leftMs);
