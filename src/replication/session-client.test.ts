@@ -102,7 +102,8 @@ function startReader() {
   const give = (message: SessionClientMessage, now: number) => handle({ type: 'message', from: REPLICA, message }, now);
   return {
     give,
-    read: (id: number, now: number) => give({ type: 'query', id, query: null, consistency: 'linearizable', timeoutMs: 5_000 }, now),
+    read: (id: number, now: number) =>
+      give({ type: 'query', id, query: null, consistency: 'linearizable', timeoutMs: 5_000 }, now),
     retry: (now: number) => handle({ type: 'timer', timer: 'retry' }, now),
   };
 }
