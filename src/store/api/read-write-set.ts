@@ -46,3 +46,8 @@ export function rangesOf(request: StoreRequest, into: RangeRequest[] = []): Rang
 export function requestSpan({ key, end = NO_BYTES }: { readonly key: Uint8Array; readonly end?: Uint8Array }): Span {
   return spanOf({ key, end });
 }
+
+/** Whether a request executes no compare and no operation, and so only asks for the revision, as a new watch does. */
+export function touchesNoKeys(request: StoreRequest): boolean {
+  return request.type === 'txn' && request.compares.length === 0 && request.success.every(touchesNoKeys);
+}

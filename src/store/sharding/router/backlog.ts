@@ -11,6 +11,7 @@ import { Part } from '../../../kernel/process.ts';
 import { NumberedQueue } from '../../../replication/numbered-queue.ts';
 import { type QueuedRequest, SendQueue } from '../../../replication/send-queue.ts';
 import { SendWindow } from '../../../replication/send-window.ts';
+import { touchesNoKeys } from '../../api/read-write-set.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { isReadOnly, isStale } from '../../machine/validate.ts';
@@ -98,13 +99,13 @@ function resume(queueName: string, request: QueuedRequest, router: Router): void
   router.settle(request.id, null);
 }
 
-/** Returns a task that waits for its turn first, if the request is a linearizable read. A stale read needs no leader. */
+/** Returns a task that waits for its turn first, if the request is a read that needs a shard's leader. */
 export function queueIfRead(
   task: Task<unknown>,
   { request, encoded }: Extract<Job, { type: 'request' }>,
   map: StoreMap,
 ): Task<unknown> {
-  if (!isReadOnly(request) || isStale(request) || map.shards.length === 0) return task;
+  if (!isReadOnly(request) || isStale(request) || touchesNoKeys(request) || map.shards.length === 0) return task;
   return new QueuedReadTask(task, awaitTurn(shardsForRequest(map, request), 'read', encoded ?? NO_BYTES));
 }
 
