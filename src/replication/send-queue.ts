@@ -41,6 +41,8 @@ export interface QueuedRequest {
   readonly kind: Kind;
   readonly bytes: number;
   readonly sinceMs: number;
+  /** Whether it waited for something else before it was added. */
+  readonly hasWaited: boolean;
   readonly deadlineMs: number;
   /** A read's encoding, or null for a write. */
   readonly read: Uint8Array | null;
@@ -125,6 +127,7 @@ export class SendQueue {
       kind,
       bytes,
       sinceMs,
+      hasWaited: sinceMs < nowMs,
       deadlineMs,
       read: access === 'write' ? null : body,
       digest: null,
@@ -240,10 +243,13 @@ function admit(request: QueuedRequest, window: SendWindow, nowMs: number): void 
   request.flight = { number: window.enter(request.bytes, nowMs, timeoutOf(request)), sentAtMs: nowMs };
 }
 
-/** Fast replies need less of a short timeout, whose rest may be needed to outlast an election. */
+/**
+ * Fast replies need less of a short timeout, whose rest may be needed to outlast an election. But requests that have
+ * waited elsewhere, as for a split, are released together, and will be slower than the replies so far.
+ */
 function isNearDeadline(request: QueuedRequest, { responseMs }: SendWindow, nowMs: number): boolean {
   const timeoutMs = timeoutOf(request);
-  const neededMs = Math.max(RESERVE.shareMin * timeoutMs, 2 * (responseMs ?? 0));
+  const neededMs = request.hasWaited ? timeoutMs : Math.max(RESERVE.shareMin * timeoutMs, 2 * (responseMs ?? 0));
   return request.deadlineMs - nowMs < Math.min(neededMs, RESERVE.shareMax * timeoutMs, RESERVE.msMax);
 }
 
