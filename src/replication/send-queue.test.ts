@@ -91,6 +91,14 @@ test('an election does not shed a request whose short timeout outlasts it', () =
   assert.partialDeepStrictEqual(queue.takeNext(950), { id, flight: { sentAtMs: 950 } });
 });
 
+test('requests that have waited for a leader need less time left than those that a split has throttled', () => {
+  for (const wasThrottled of [false, true]) {
+    const queue = new SendQueue();
+    const [, second] = [1, 2].map((id) => queue.add(id, 'write', SMALL, 1_000, 550, { sinceMs: 0, wasThrottled }));
+    assert.equal(second.flight === null, wasThrottled);
+  }
+});
+
 test('held writes keep their order when earlier ones are cancelled', () => {
   const { queue, add, sent } = fillWindow('write');
   const ids = [add(300).id, add(400).id];

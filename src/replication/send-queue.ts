@@ -41,8 +41,8 @@ export interface QueuedRequest {
   readonly kind: Kind;
   readonly bytes: number;
   readonly sinceMs: number;
-  /** Whether it waited for something else before it was added. */
-  readonly hasWaited: boolean;
+  /** Whether the copy of a shard has held it back. */
+  readonly wasThrottled: boolean;
   readonly deadlineMs: number;
   /** A read's encoding, or null for a write. */
   readonly read: Uint8Array | null;
@@ -110,7 +110,7 @@ export class SendQueue {
 
   /**
    * The caller sends the request at once, unless it is held.
-   * @param sinceMs  when the request arrived, if it has already waited for something else
+   * @param earlier  given if the request may have waited for something else since it arrived
    */
   add(
     id: number,
@@ -118,7 +118,7 @@ export class SendQueue {
     body: Uint8Array,
     deadlineMs: number,
     nowMs: number,
-    sinceMs: number = nowMs,
+    earlier?: Pick<QueuedRequest, 'sinceMs' | 'wasThrottled'>,
   ): QueuedRequest {
     const kind = kindOf(access, body.length);
     const bytes = Math.max(SMALL_BYTES, body.length);
@@ -126,8 +126,8 @@ export class SendQueue {
       id,
       kind,
       bytes,
-      sinceMs,
-      hasWaited: sinceMs < nowMs,
+      sinceMs: earlier?.sinceMs ?? nowMs,
+      wasThrottled: earlier?.wasThrottled ?? false,
       deadlineMs,
       read: access === 'write' ? null : body,
       digest: null,
@@ -244,12 +244,12 @@ function admit(request: QueuedRequest, window: SendWindow, nowMs: number): void 
 }
 
 /**
- * Fast replies need less of a short timeout, whose rest may be needed to outlast an election. But requests that have
- * waited elsewhere, as for a split, are released together, and will be slower than the replies so far.
+ * Fast replies need less of a short timeout, whose rest may be needed to outlast an election. But throttled requests
+ * are released together, and will be slower than the replies so far.
  */
 function isNearDeadline(request: QueuedRequest, { responseMs }: SendWindow, nowMs: number): boolean {
   const timeoutMs = timeoutOf(request);
-  const neededMs = request.hasWaited ? timeoutMs : Math.max(RESERVE.shareMin * timeoutMs, 2 * (responseMs ?? 0));
+  const neededMs = request.wasThrottled ? timeoutMs : Math.max(RESERVE.shareMin * timeoutMs, 2 * (responseMs ?? 0));
   return request.deadlineMs - nowMs < Math.min(neededMs, RESERVE.shareMax * timeoutMs, RESERVE.msMax);
 }
 

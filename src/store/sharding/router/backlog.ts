@@ -46,7 +46,8 @@ export class Backlog extends Part<never, 'admit'> {
     const queueName = root.caller.isLight ? `light ${groups}` : groups.join();
     const queue = this.queues.get(queueName) ?? new SendQueue(BURST_PAGES * router.limits.historyPageBytesMax);
     this.queues.set(queueName, queue);
-    const request = queue.add(effectId, access, body, root.caller.deadlineMs, this.now(), root.caller.sinceMs);
+    const earlier = { sinceMs: root.caller.sinceMs, wasThrottled: root.admitByMs !== null };
+    const request = queue.add(effectId, access, body, root.caller.deadlineMs, this.now(), earlier);
     root.place = { queueName, request, replyBytes: 0 };
     if (request.flight === null) this.holding.set(queueName, groups);
     else router.settle(effectId, null);
