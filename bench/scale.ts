@@ -5,9 +5,9 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { type CpuCosts, scaledCosts } from '../test/service-levels/cpu.ts';
+import { scaledCosts } from '../test/service-levels/cpu.ts';
 import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
-import { type Calibration, calibrate } from './scale/calibration.ts';
+import { type Calibration, calibrate, type Factors, factorsOf } from './scale/calibration.ts';
 import { chartOf } from './scale/chart.ts';
 import { measureCheckoutRows, NAMESPACES, printCheckoutRows } from './scale/checkout-rows.ts';
 import type { Load, Point } from './scale/load.ts';
@@ -18,7 +18,7 @@ const USAGE = `scale [flags]
   --nodes 3,4,5,6,7,8,12,24,48  the sizes of the store
   --callers 16                  requests in flight per node
   --rounds 6                    measured orders per caller; a point has at least 1,500
-  --factor NUMBER               skips the calibration, and multiplies the estimated CPU costs by this
+  --factor ONE_GROUP[,SHARDS]   skips the calibration, and multiplies the estimated CPU costs by these
   --svg FILE                    draws the curve of checkouts
   --across PERCENT,...          also measures puts, of which these percentages are two-shard transactions
   --checkout-nodes NODES,...    also counts the commands for an order in ${NAMESPACES} namespaces, at these sizes
@@ -52,7 +52,8 @@ const shares = numbersOf('across', 0, 100) ?? [];
 const countedSizes = numbersOf('checkout-nodes', 1, NAMESPACES) ?? (flags['only-checkouts'] ? [3, 16] : []);
 const callersPerNode = positiveInteger('--callers', flags.callers);
 const rounds = positiveInteger('--rounds', flags.rounds);
-const givenFactor = flags.factor === undefined ? null : positiveNumber('--factor', flags.factor);
+const givenFactors = flags.factor?.split(',').map((text) => positiveNumber('--factor', text)) ?? [];
+if (givenFactors.length > 2) usageError(`--factor takes one or two numbers (got "${flags.factor}")`);
 if (flags.svg !== undefined && flags['only-checkouts']) usageError('--svg cannot be combined with --only-checkouts');
 if (flags.svg !== undefined && !existsSync(dirname(flags.svg)))
   usageError(`--svg must name a file in an existing directory (got "${flags.svg}")`);
@@ -68,11 +69,12 @@ async function measureThroughput(): Promise<Calibration & { readonly curves: rea
   const loads = flags.quick
     ? [loadOf(1, null, null)]
     : [null, CALIBRATION_SHARDS].map((shards) => loadOf(MEMBERS, shards, null));
-  const calibration = givenFactor === null ? await calibrate(loads, effort) : { factor: givenFactor, comparisons: [] };
+  const calibration =
+    givenFactors.length === 0 ? await calibrate(loads, effort) : { factors: factorsOf(givenFactors), comparisons: [] };
   if (!flags.json) printCalibration(calibration);
   const curves: Curve[] = [];
   for (const across of [null, ...shares]) {
-    const curve = await measureCurve(across, scaledCosts(calibration.factor));
+    const curve = await measureCurve(across, calibration.factors);
     curves.push(curve);
     if (!flags.json) printCurve(curve);
     if (across === null && flags.svg !== undefined) await writeFile(flags.svg, chartOf(curve));
@@ -80,8 +82,12 @@ async function measureThroughput(): Promise<Calibration & { readonly curves: rea
   return { ...calibration, curves };
 }
 
-async function measureCurve(across: number | null, costs: CpuCosts): Promise<Curve> {
-  const oneGroup = await simulate(loadOf(MEMBERS, null, across, ONE_GROUP_CALLER_NODES * callersPerNode), costs);
+async function measureCurve(across: number | null, factors: Factors): Promise<Curve> {
+  const oneGroup = await simulate(
+    loadOf(MEMBERS, null, across, ONE_GROUP_CALLER_NODES * callersPerNode),
+    scaledCosts(factors.oneGroup),
+  );
+  const costs = scaledCosts(factors.sharded);
   const sharded: Point[] = [];
   for (const nodes of sizes) sharded.push(await simulate(loadOf(nodes, Math.max(2, nodes), across), costs));
   return { oneGroup, sharded };

@@ -1,7 +1,9 @@
 /**
- * Fits the CPU model to this machine. The estimated costs keep their proportions, and are multiplied by one factor: the
- * geometric mean of real by simulated CPU time. One factor cannot match every figure, so the rest is the model's error.
+ * Fits the CPU model to this machine. The estimated costs keep their proportions, and are multiplied by the ratio of
+ * real to simulated CPU time on the busiest member, which limits the throughput. One group and shards each have their
+ * own factor, because the estimates err in favour of shards. The other figures show the model's remaining error.
  */
+import assert from 'node:assert/strict';
 import { ESTIMATED_COSTS, scaledCosts } from '../../test/service-levels/cpu.ts';
 import type { Load, Point } from './load.ts';
 import { measureReal, type RealPoint } from './real.ts';
@@ -13,8 +15,13 @@ export interface Comparison {
   readonly simulated: Point;
 }
 
+export interface Factors {
+  readonly oneGroup: number;
+  readonly sharded: number;
+}
+
 export interface Calibration {
-  readonly factor: number;
+  readonly factors: Factors;
   readonly comparisons: readonly Comparison[];
 }
 
@@ -22,7 +29,10 @@ export interface Calibration {
 const REAL_WARM_UP_ORDERS = 10_000;
 const REAL_ORDERS = 5_000;
 
-/** @param effort  factor for the length of the real runs */
+/**
+ * @param loads  that of one group, and then that of shards. A single load serves for both
+ * @param effort  factor for the length of the real runs
+ */
 export async function calibrate(loads: readonly Load[], effort: number): Promise<Calibration> {
   const length = {
     warmUpOperations: Math.ceil(effort * REAL_WARM_UP_ORDERS),
@@ -30,10 +40,19 @@ export async function calibrate(loads: readonly Load[], effort: number): Promise
   };
   const measured = new Map<Load, RealPoint>();
   for (const load of loads) measured.set(load, await measureReal({ ...load, ...length }));
-  let product = 1;
-  for (const [load, real] of measured) product *= real.cpuUs / (await simulate(load, ESTIMATED_COSTS)).cpuUs;
-  const factor = product ** (1 / loads.length);
+  const factors: number[] = [];
   const comparisons: Comparison[] = [];
-  for (const [load, real] of measured) comparisons.push({ real, simulated: await simulate(load, scaledCosts(factor)) });
-  return { factor, comparisons };
+  for (const [load, real] of measured) {
+    const estimated = await simulate(load, ESTIMATED_COSTS);
+    // Rounded as it is printed, so that `--factor` repeats the curve exactly.
+    const factor = Number((real.busiestCpuUs / estimated.busiestCpuUs).toPrecision(3));
+    factors.push(factor);
+    comparisons.push({ real, simulated: await simulate(load, scaledCosts(factor)) });
+  }
+  return { factors: factorsOf(factors), comparisons };
+}
+
+export function factorsOf([oneGroup, sharded]: readonly number[]): Factors {
+  assert(oneGroup !== undefined, 'there must be a factor');
+  return { oneGroup, sharded: sharded ?? oneGroup };
 }

@@ -16,7 +16,7 @@ const MEASURES = [
 ] as const;
 const CPU_RATIO_TARGET = 2;
 
-export function printCalibration({ factor, comparisons }: Calibration): void {
+export function printCalibration({ factors, comparisons }: Calibration): void {
   const signed = new Intl.NumberFormat('en', { style: 'percent', signDisplay: 'exceptZero' });
   printTable(
     ['For an order', 'Real', 'Simulated', 'Error'],
@@ -29,7 +29,9 @@ export function printCalibration({ factor, comparisons }: Calibration): void {
       ]),
     ),
   );
-  console.log(`The simulated costs are ${figure(factor)} times the estimates.\n`);
+  console.log(
+    `The simulated costs are ${factors.oneGroup} times the estimates for one group, and ${factors.sharded} times for shards.\n`,
+  );
   const [oneGroup, sharded] = comparisons.map(({ real }) => real);
   if (oneGroup === undefined || sharded === undefined) return;
   const ratio = (measure: 'allThreadsCpuUs' | 'cpuUs' | 'peerMessages') => figure(sharded[measure] / oneGroup[measure]);
