@@ -39,6 +39,12 @@ test('an instance is alive, and neither ready nor healthy, until it has opened',
   assert.doesNotMatch(await get('/readyz?verbose'), /open|503/);
 });
 
+test('a joining member is not ready before it has learned of itself, even if its reads then succeed', async (t) => {
+  t.after(() => (member.standing = {}));
+  member.standing = { members: [] };
+  assert.match(await get('/readyz'), /^503 .*\[-\]non_learner failed/s);
+});
+
 test('without a leader a member is alive and not ready, and a full one is ready and not healthy', async () => {
   member.standing = { leader: null };
   assert.equal(await get('/livez'), '200 ok\n');
