@@ -28,7 +28,7 @@ export function notExecuted(why: string): UnavailableError {
 /** The request was not executed because the store is overloaded. Retry with backoff. */
 export class OverloadedError extends UnavailableError {
   constructor(why: string) {
-    const advised = `${why}; retry with backoff, send fewer concurrent requests, or read with a smaller limit`;
+    const advised = `${why}; retry with backoff, send fewer or smaller requests at a time, or allow a longer timeout`;
     super(`not executed: ${advised}`, { why: advised });
   }
 }
@@ -36,7 +36,8 @@ export class OverloadedError extends UnavailableError {
 /** The request was not executed because no leader accepted it before its timeout. */
 export class NoLeaderError extends UnavailableError {
   constructor() {
-    const why = 'no leader was reached in time; check that a majority of the members is running and connected';
+    const why =
+      'no leader was reached in time; check that a majority of the members is running and connected, and not overloaded';
     super(`not executed: ${why}`, { why });
   }
 }

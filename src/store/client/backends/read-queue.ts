@@ -62,7 +62,9 @@ export class ReadQueue {
     signal?.throwIfAborted();
     throw this.#queue.isServed(request, this.#clock.now())
       ? new OverloadedError("the call would time out behind this client's earlier reads")
-      : notExecuted("no member has answered this client's earlier reads");
+      : notExecuted(
+          "no member has answered this client's earlier reads; check that the members are running, and not overloaded",
+        );
   }
 
   #admit(): void {
