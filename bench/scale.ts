@@ -15,7 +15,7 @@ import { type Curve, printCalibration, printCurve } from './scale/report.ts';
 import { simulate } from './scale/simulated.ts';
 
 const USAGE = `scale [flags]
-  --nodes 3,4,5,6,7,8,12,24,48  the sizes of the store
+  --nodes NODES,...             the sizes of the store; by default nine, from 3 to 48
   --callers 16                  requests in flight per node
   --rounds 6                    measured orders per caller; a point has at least 1,500
   --factor ONE_GROUP[,SHARDS]   skips the calibration, and multiplies the estimated CPU costs by these
@@ -29,14 +29,14 @@ const MEMBERS = 3;
 const CALIBRATION_SHARDS = 4;
 const OPERATIONS_MIN = 1_500;
 const WARM_UP_ROUNDS = 3;
-/** One group batches better with more callers, so it gets those of this many nodes, which is beyond the crossover. */
+/** One group batches better with more callers, so it gets those of this many nodes, which is near the crossover. */
 const ONE_GROUP_CALLER_NODES = 12;
 
 const flags = parseFlags({
   usage: USAGE,
   quick: '--nodes 2 --across 10 --callers 1 --rounds 1',
   options: {
-    nodes: { type: 'string', default: '3,4,5,6,7,8,12,24,48' },
+    nodes: { type: 'string', default: '3,4,6,8,10,12,16,24,48' },
     callers: { type: 'string', default: '16' },
     rounds: { type: 'string', default: '6' },
     factor: { type: 'string' },
