@@ -25,7 +25,7 @@ const RESUMED_MAX = 256;
  */
 const TIMEOUT_MARGIN = { ms: 1_500, fraction: 0.3 };
 /**
- * The router does not know a native client's timeout. It applies the margin to the default one, but only once a caller
+ * Older native clients send no timeout. So for all native clients the margin applies to the default, but only once a caller
  * has waited longer than that and then given up, so that patient callers keep their places.
  */
 const NATIVE_WAIT_MS = 3_500;

@@ -7,7 +7,7 @@ const CACHED_LEASES_MAX = 256;
 const CACHED_KEY_BYTES_MAX = 1_024;
 
 /**
- * Tells whether a lease has a key in this shard, which every replica must know for each put with a lease. A scan of the
+ * Checks whether a lease has a key in this shard, which every replica must know for each put with a lease. A scan of the
  * storage finds the lease's oldest key, which is cached. A cached key is checked against the index at each use, so the
  * cache needs no invalidation, and replicas with different caches get the same result.
  */
