@@ -8,12 +8,14 @@
  *   4. Remove the declarations that no entry point reaches, and the modules that held only types.
  *   5. For a fast start, save the CLI's overview, bundle its client commands, and merge the modules of the store.
  *   6. Compact the white space.
+ * If COTERIE_BUILD_CACHE names a directory, a build of the same sources is kept there and reused. The tests set it.
  */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { build, transformSync } from 'esbuild';
+import { cachedBuild } from './build-cache.js';
 import { bundleCli } from './bundle-cli.js';
 import { bundleStudio, licensesOf } from './bundle-studio.js';
 import { compactCode } from './compact-code.js';
@@ -25,16 +27,22 @@ const BUNDLER_DIRECTIVE = /\/\* *(?:webpack[A-Z]|turbopack[A-Z]|@vite-ignore)/;
 
 const output = resolve(process.argv[2] ?? join(ROOT, 'dist'));
 if (process.argv[2] === undefined) rmSync(output, { recursive: true, force: true });
-compile();
-await addStudio();
-removeBrowserModules();
-removePrivateDeclarations();
-removeEmptyModules();
-addOverview();
-await bundleCli(realpathSync(output));
-await mergeModules(realpathSync(output));
-for (const file of [...builtFiles('.js'), ...builtFiles('.cjs')])
-  writeFileSync(file, compactCode(readFileSync(file, 'utf8')));
+const cache = process.env.COTERIE_BUILD_CACHE;
+if (cache) cpSync(cachedBuild(resolve(cache)), output, { recursive: true });
+else await buildPackage();
+
+async function buildPackage() {
+  compile();
+  await addStudio();
+  removeBrowserModules();
+  removePrivateDeclarations();
+  removeEmptyModules();
+  addOverview();
+  await bundleCli(realpathSync(output));
+  await mergeModules(realpathSync(output));
+  for (const file of [...builtFiles('.js'), ...builtFiles('.cjs')])
+    writeFileSync(file, compactCode(readFileSync(file, 'utf8')));
+}
 
 function tsc(flags) {
   const compiler = join(ROOT, 'node_modules/typescript/bin/tsc');

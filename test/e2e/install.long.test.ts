@@ -11,6 +11,7 @@ import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
+import { REUSE_BUILD } from '../built.ts';
 import { IS_WIDE } from '../seeds.ts';
 import { NODES } from './nodes.ts';
 import { freePorts } from './ports.ts';
@@ -57,9 +58,11 @@ before(async () => {
   }
   const commit = 'git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm test';
   await shell(`git init -q && git add . && ${commit}`, checkout);
-  // npm installs from git by packing a clone, so outside the hunt one build serves as both sources.
-  const [source, cwd] = IS_WIDE ? ['', checkout] : [`'git+${pathToFileURL(checkout)}'`, directory];
-  [packed] = JSON.parse(await shell(`NODE_ENV=production npm pack --silent --json ${source}`, cwd));
+  // npm installs from git by packing a clone, so outside the hunt one tarball serves as both sources.
+  const [source, cwd] = IS_WIDE ? ['.', checkout] : [`git+${pathToFileURL(checkout)}`, directory];
+  const env = { ...environment(), ...REUSE_BUILD, NODE_ENV: 'production' };
+  const pack = ['pack', '--silent', '--json', source];
+  [packed] = JSON.parse((await promisify(execFile)('npm', pack, { cwd, env, maxBuffer: 1e7 })).stdout);
   tarball = join(cwd, `coterie-${version}.tgz`);
 });
 after(() => rm(directory, { recursive: true }));

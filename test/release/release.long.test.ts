@@ -11,6 +11,7 @@ import { join, resolve } from 'node:path';
 import { after, afterEach, before, describe, type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { ARCHITECTURE, install, VERSION } from '../../scripts/release/shared.ts';
+import { REUSE_BUILD } from '../built.ts';
 import { execute } from '../e2e/command.ts';
 import { Program, ROOT } from '../e2e/program.ts';
 import { until } from '../e2e/until.ts';
@@ -59,7 +60,7 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
     const given = process.env['RELEASE_DIRECTORY'];
     release = given ? resolve(given) : join(work, 'release');
     // The fastest compression saves CPU time, and changes nothing that is tested.
-    const env = { ...process.env, NODE_OPTIONS: undefined, GZIP: '--fast' };
+    const env = { ...process.env, ...REUSE_BUILD, NODE_OPTIONS: undefined, GZIP: '--fast' };
     if (!given) await promisify(execFile)('npm', ['run', 'release', '--', '--out', release], { cwd: ROOT, env });
   });
   afterEach(() => Program.killAll());
