@@ -5,8 +5,8 @@
 
 import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
-import { isTooLarge } from '../../kv/transact/commit-if.ts';
 import { type OpenTransaction, retryOnConflict } from '../../kv/transact/transact.ts';
+import { BatchSize } from '../batch-size.ts';
 import { type PaceOptions, Pacer } from './pacer.ts';
 
 /** The sizes of the entries are unknown until the first batch has read some. */
@@ -35,34 +35,34 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
 ): AsyncGenerator<Result> {
   const waiting: Item[] = [];
   const pacer = new Pacer(store.clock, { signal, entriesPerSecond });
-  let size = Math.min(firstItems, pacer.batchEntriesMax);
+  const size = new BatchSize(Math.min(ITEMS_MAX, pacer.batchEntriesMax), Math.min(firstItems, pacer.batchEntriesMax));
   let growth = 2;
   let lastCommitted = 0;
-  const halve = (): void => {
-    size = Math.ceil(Math.min(size, waiting.length) / 2);
-    growth = CAUTIOUS_GROWTH;
-  };
+  const batchLength = (): number => Math.min(size.items, waiting.length);
   const commitFirst = async (): Promise<Result> => {
     await pacer.afterBatch(lastCommitted);
     for (;;) {
       let runs = 0;
       const run = (transaction: OpenTransaction): Promise<Result> => {
         runs += 1;
-        if (runs > 1) halve();
-        const batch = waiting.slice(0, size);
+        if (runs > 1) {
+          size.halve(batchLength());
+          growth = CAUTIOUS_GROWTH;
+        }
+        const batch = waiting.slice(0, size.items);
         transaction.mayDropOptionalWrites = batch.length === 1;
         return body(transaction, batch);
       };
       try {
         const result = await retryOnConflict(store, run, { signal });
-        const { length } = waiting.splice(0, size);
+        const { length } = waiting.splice(0, size.items);
         lastCommitted = length;
         const fitting = Math.floor((TARGET_BYTES * length) / Math.max(1, result.bytes));
-        size = Math.max(1, Math.min(Math.ceil(size * growth), fitting, ITEMS_MAX, pacer.batchEntriesMax));
+        size.resize(Math.min(Math.ceil(size.items * growth), fitting));
         return result;
       } catch (error) {
         if (!(error instanceof RefusedError)) throw error;
-        if (isTooLarge(error) && Math.min(size, waiting.length) > 1) halve();
+        if (size.halveIfTooLarge(error, batchLength())) growth = CAUTIOUS_GROWTH;
         // The lease of an entry has expired, so that entry is about to be deleted.
         else if (error.code === 'leaseNotFound') await store.clock.wait(RETRY_MS, signal);
         else throw error;
@@ -71,7 +71,7 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
   };
   for await (const item of items) {
     waiting.push(item);
-    while (waiting.length >= size) yield await commitFirst();
+    while (waiting.length >= size.items) yield await commitFirst();
   }
   while (waiting.length > 0) yield await commitFirst();
   await pacer.afterBatch(lastCommitted);

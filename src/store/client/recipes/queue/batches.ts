@@ -7,6 +7,7 @@ import type { CallOptions } from '../../kv/options/call-options.ts';
 import type { OperationResult } from '../../kv/results.ts';
 import type { Selection } from '../../kv/selection.ts';
 import { isTooLarge } from '../../kv/transact/commit-if.ts';
+import { BatchSize } from '../batch-size.ts';
 import { LIMITS } from './limits.ts';
 
 /** An upper estimate of the encoded size of an operation or a compare, without its key and value. */
@@ -65,17 +66,16 @@ export async function commitEach(
   options: CallOptions = {},
 ): Promise<OperationResult[]> {
   const results: OperationResult[] = [];
-  let countMax = operations.length;
+  const size = new BatchSize(operations.length);
   let refusal: unknown = null;
   for (let rest = operations; rest.length > 0; ) {
-    const count = countFitting(rest, countMax, bytesOf, 2 * LIMITS.batchBytes);
+    const count = countFitting(rest, size.items, bytesOf, 2 * LIMITS.batchBytes);
     try {
       const { results: own, revision } = await store.commit({ success: rest.slice(0, count) }, options);
       results.push(...own.map((result) => ({ ...result, revision }))); // etcd gives a nested transaction no revision
     } catch (error) {
+      if (size.halveIfTooLarge(error, count)) continue;
       if (!isTooLarge(error)) throw error;
-      countMax = Math.ceil(count / 2);
-      if (count > 1) continue;
       refusal = error;
     }
     rest = rest.slice(count);

@@ -14,6 +14,7 @@ import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
 import type { Selection } from '../../../kv/selection.ts';
 import { commitIf, isTooLarge } from '../../../kv/transact/commit-if.ts';
+import { BatchSize } from '../../batch-size.ts';
 import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
 import { type PaceOptions, Pacer } from '../pacer.ts';
 import { lastKeyRead, type Reader, snapshotsOf } from '../snapshot.ts';
@@ -119,11 +120,10 @@ export class IndexScan {
     const last = await lastKeyRead(this.#store, { prefix: pass.prefix }, shape);
     if (last === null) return;
     let from = start;
-    const limitMax = Math.min(BATCH_KEYS_MAX, this.#pacer.batchEntriesMax);
-    let limit = limitMax;
+    const size = new BatchSize(Math.min(BATCH_KEYS_MAX, this.#pacer.batchEntriesMax));
     for (;;) {
       const batch = await snapshotsOf(this.#store).run(this.#options, (reader) =>
-        this.#read(reader, pass, { from, to: successor(last) }, limit),
+        this.#read(reader, pass, { from, to: successor(last) }, size.items),
       );
       if (batch === null) return;
       const outcome = await handle(batch);
@@ -131,11 +131,11 @@ export class IndexScan {
         const { length } = batch.kvs;
         const fitting = Math.ceil((BATCH_BYTES_MAX * length) / Math.max(1, batch.bytes));
         from = batch.next;
-        limit = Math.min(2 * length, fitting, limitMax);
+        size.resize(Math.min(2 * length, fitting));
         await this.#pacer.afterBatch(length);
       } else if (outcome === 'failed') {
-        if (limit === 1) await this.#store.clock.wait(RETRY_MS, this.#options.signal);
-        limit = Math.ceil(limit / 2);
+        if (size.items === 1) await this.#store.clock.wait(RETRY_MS, this.#options.signal);
+        size.halve(size.items);
       }
     }
   }

@@ -4,7 +4,7 @@ import type { Operation } from '../../../../api/kv_pb.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { compare, op, type Txn } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
-import { isTooLarge } from '../../../kv/transact/commit-if.ts';
+import { BatchSize } from '../../batch-size.ts';
 import { leaveGroup } from '../groups.ts';
 import { isUnchanged, type JobKeys, type StateKey } from '../records/job-keys.ts';
 import type { JobOutcomes } from '../records/job-outcomes.ts';
@@ -69,10 +69,10 @@ export async function cancelUnclaimed(
     );
     return results.filter((result) => result.type === 'txn' && result.succeeded).length;
   } catch (error) {
-    if (!isTooLarge(error) || jobs.length === 1) throw error;
-    const half = Math.ceil(jobs.length / 2);
-    const first = await cancelUnclaimed(store, keys, outcomes, jobs.slice(0, half), sharesOutcome, options);
-    return first + (await cancelUnclaimed(store, keys, outcomes, jobs.slice(half), sharesOutcome, options));
+    const size = new BatchSize(jobs.length);
+    if (!size.halveIfTooLarge(error, jobs.length)) throw error;
+    const first = await cancelUnclaimed(store, keys, outcomes, jobs.slice(0, size.items), sharesOutcome, options);
+    return first + (await cancelUnclaimed(store, keys, outcomes, jobs.slice(size.items), sharesOutcome, options));
   }
 }
 

@@ -7,6 +7,7 @@ import { compare, op } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
 import { asOutageOf } from '../../../kv/outage-errors.ts';
 import { isTooLarge } from '../../../kv/transact/commit-if.ts';
+import { BatchSize } from '../../batch-size.ts';
 import { bytesOf, countFitting } from '../batches.ts';
 import type { JobKeys } from '../records/job-keys.ts';
 import { isOutcomeUnknown } from '../worker/worker-errors.ts';
@@ -31,12 +32,12 @@ export async function addMany(
     else distinct.set(addition.id, addition);
   }
   const jobs = [...distinct.values()];
-  let countMax = BATCH_JOBS_MAX;
+  const size = new BatchSize(BATCH_JOBS_MAX);
   let isSizeChecked = false;
   for (let first = 0; first < jobs.length; ) {
-    const next = jobs.slice(first, first + countMax);
+    const next = jobs.slice(first, first + size.items);
     const operations = next.map(({ txn }) => op.txn(txn()));
-    const success = operations.slice(0, countFitting(operations, countMax, bytesOf, BATCH_BYTES_MAX));
+    const success = operations.slice(0, countFitting(operations, size.items, bytesOf, BATCH_BYTES_MAX));
     if (!isSizeChecked && success.length < jobs.length) {
       await checkLargest(store, keys, additions, options);
       isSizeChecked = true;
@@ -50,8 +51,7 @@ export async function addMany(
       }
       first += success.length;
     } catch (error) {
-      if (!isTooLarge(error) || success.length === 1) throw error;
-      countMax = Math.ceil(success.length / 2);
+      if (!size.halveIfTooLarge(error, success.length)) throw error;
     }
   }
   for (const id of repeated) onDuplicate(id);

@@ -12,6 +12,7 @@ import type { Operation } from '../../../../../api/kv_pb.ts';
 import type { Lock } from '../../../../../api/read-write-set.ts';
 import { afterUnfaked } from '../../../../kv/after-unfaked.ts';
 import type { Clock } from '../../../../kv/clock.ts';
+import { BatchSize } from '../../../batch-size.ts';
 import { bytesOf } from '../../batches.ts';
 import { LIMITS } from '../../limits.ts';
 import { LockSet, locksOf } from './lock-set.ts';
@@ -50,8 +51,8 @@ export class CompletionBatcher<Completion, Outcome> {
   #open: Batch<Completion, Outcome> | null = null;
   /** The batch in flight for which `#open` waits, or null. */
   #awaited: Batch<Completion, Outcome> | null = null;
-  /** Halves when the store refuses a batch as too large, because its limits may be below etcd's defaults. */
-  #completionsMax: number = Math.min(BATCH_COMPLETIONS_MAX, LIMITS.batchJobs);
+  /** Never grows again under this lease. */
+  readonly #size: BatchSize = new BatchSize(Math.min(BATCH_COMPLETIONS_MAX, LIMITS.batchJobs));
 
   constructor(options: BatcherOptions<Completion, Outcome>) {
     this.#options = options;
@@ -73,9 +74,9 @@ export class CompletionBatcher<Completion, Outcome> {
     return batch.outcome;
   }
 
-  /** Called when the store has refused a batch of `count` completions for its size. */
-  onTooLarge(count: number): void {
-    this.#completionsMax = Math.min(this.#completionsMax, Math.ceil(count / 2));
+  /** Called when a batch of `count` completions has failed with an error. */
+  onError(error: unknown, count: number): void {
+    this.#size.halveIfTooLarge(error, count);
   }
 
   #mayShare(locks: readonly Lock[], bytes: number): boolean {
@@ -101,7 +102,7 @@ export class CompletionBatcher<Completion, Outcome> {
 
   #hasSpace(batch: Batch<Completion, Outcome>, locks: readonly Lock[], bytes: number): boolean {
     return (
-      batch.completions.length < this.#completionsMax &&
+      batch.completions.length < this.#size.items &&
       batch.locks.size + locks.length <= BATCH_LOCKS_MAX &&
       batch.bytes + bytes <= BYTES_SHARE * LIMITS.batchBytes
     );

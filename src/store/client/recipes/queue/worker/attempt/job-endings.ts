@@ -24,7 +24,7 @@ import type { KeyValueStore } from '../../../../kv/key-value-store.ts';
 import type { Lease } from '../../../../kv/lease.ts';
 import { compare, op } from '../../../../kv/operations.ts';
 import { keysRead, type TxnResult } from '../../../../kv/results.ts';
-import { commitIf, isGuardFailure, isTooLarge } from '../../../../kv/transact/commit-if.ts';
+import { commitIf, isGuardFailure } from '../../../../kv/transact/commit-if.ts';
 import { isTransient } from '../../../retry.ts';
 import { bytesOf, countFitting, inChunks } from '../../batches.ts';
 import type { JobKeys } from '../../records/job-keys.ts';
@@ -221,7 +221,7 @@ export class Endings {
       return succeeded || { cause: request.isInDoubt ? 'other' : 'claimGone' };
     } catch (error) {
       if (isOutcomeUnknown(error)) throw error;
-      if (isTooLarge(error)) this.#batcher.onTooLarge(count);
+      this.#batcher.onError(error, count);
       return isGuardFailure(error) ? { cause: 'conflict', error } : { cause: 'other' };
     }
   }

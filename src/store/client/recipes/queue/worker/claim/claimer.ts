@@ -23,6 +23,7 @@ import { RefusedError } from '../../../../kv/errors.ts';
 import type { KeyValue } from '../../../../kv/key-value.ts';
 import { keysRead, type OperationResult, type TxnResult } from '../../../../kv/results.ts';
 import { isTooLarge } from '../../../../kv/transact/commit-if.ts';
+import { BatchSize } from '../../../batch-size.ts';
 import { LIMITS } from '../../limits.ts';
 import type { StateKey } from '../../records/job-keys.ts';
 import type { EndingBatch } from '../attempt/job-endings.ts';
@@ -64,7 +65,7 @@ export class Claimer {
   readonly #contention: Contention;
   readonly #chooser: JobChooser;
   /** Halves when the store refuses a batch, and grows by one when it accepts one. */
-  #batchJobs: number = LIMITS.batchJobs;
+  readonly #batchSize: BatchSize = new BatchSize(LIMITS.batchJobs);
   /** The head of the queue as it was read during the last commit. */
   #hint: QueueHead | null = null;
   /** An idle worker has found no job. It watches the queue, and reads again when a turn has come. */
@@ -93,7 +94,7 @@ export class Claimer {
     const { store, tasks, endings, watches } = this.#session;
     this.#contention.expire();
     const head = this.#shouldRead() ? await tasks.runIfReady('claim', () => this.#readAndPromote()) : null;
-    const batch = endings.takeBatch(this.#batchJobs);
+    const batch = endings.takeBatch(this.#batchSize.items);
     if (head === null && batch === null) {
       if (this.#wantsJobs && this.#waitsForTurn) watches.watchQueue();
       return false;
@@ -257,7 +258,7 @@ export class Claimer {
 
     const { results, revision } = response;
     turns.onWrite(store.clock.now() - sentAtMs);
-    this.#batchJobs = Math.min(this.#batchJobs + 1, LIMITS.batchJobs);
+    this.#batchSize.resize(this.#batchSize.items + 1);
     // The claim has counted on these slots, so they cannot wait for `JobRunner.run` to return.
     if (batch !== null && nestedResult(results[0]).succeeded) for (const id of ending) running.delete(id);
     return claim === null ? response : { ...nestedResult(results.at(-1)), revision };
@@ -301,7 +302,7 @@ export class Claimer {
   /** Handles only the claim, because `EndingBatch.settle` retries the endings. */
   #onCommitFailed(error: unknown, claim: Claim | null, endingCount: number): void {
     const count = Math.max(claim?.jobs.length ?? 0, endingCount);
-    if (count > 1) this.#batchJobs = Math.ceil(count / 2);
+    if (count > 1) this.#batchSize.halve(count);
     if (claim === null) return;
     if (isOutcomeUnknown(error)) this.#registration.invalidate();
     // The claim may succeed at once without the endings, or with fewer jobs.
@@ -377,7 +378,7 @@ export class Claimer {
   /** @param endingCount  the number of jobs that end in the transaction of the claim */
   #freeSlots(endingCount: number): number {
     const { concurrency, running } = this.#session;
-    return Math.min(concurrency - running.size + endingCount, this.#batchJobs);
+    return Math.min(concurrency - running.size + endingCount, this.#batchSize.items);
   }
 }
 
