@@ -13,6 +13,7 @@ import { DirectoryLock } from '../../runtimes/host/directory/lock.ts';
 import { isLockFile } from '../../runtimes/host/directory/lock-claim.ts';
 import { NodeStartError } from '../../runtimes/host/node-start-error.ts';
 import { fromByteString } from '../api/byte-string.ts';
+import { until } from '../api/calls/retry.ts';
 import { ALL_KEYS, type GroupId, owns, type Shard } from '../api/shard.ts';
 import type { Versions } from '../machine/mvcc/versions.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
@@ -51,7 +52,6 @@ interface Part {
 }
 
 const TEMPORARY_COPY = 'salvage-incomplete';
-const POLL_INTERVAL_MS = 10;
 
 export async function salvage(directory: string, target: string): Promise<Salvaged> {
   const owner = await ownerAfterMigration(directory);
@@ -149,7 +149,7 @@ async function executeVotes({ node, core, name, environment }: HostedMember): Pr
     const force = { group, round, lastSlot: 0, revision, mapVersion, survivors: [name] };
     node.deliver<ForceQuorum>(replicaName(group), { type: 'forceQuorum', ...force });
     await environment.yieldToEventLoop();
-    while (node.queuedEvents > 0) await environment.sleep(POLL_INTERVAL_MS);
+    await until(environment, () => node.queuedEvents === 0);
     const isIntact = catchUp.damage === null;
     assert(!isIntact || acceptor.promised.round >= round, `the replica of group ${group} has not executed its votes`);
     const isKnown = isIntact || reloadShardingState(replica) === true;

@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { retry } from '../api/calls/retry.ts';
 import { clusterService, MemberListRequest } from '../api/cluster_pb.ts';
 import type { Shard } from '../api/shard.ts';
 import { shardsService } from '../api/shards_pb.ts';
@@ -98,17 +99,15 @@ export class Shards implements AsyncDisposable {
   }
 
   async #showWithRetries(): Promise<Overview> {
-    for (let failures = 1; ; failures += 1) {
-      try {
-        return await this.show();
-      } catch (error) {
-        if (!(error instanceof UnavailableError)) throw error;
-        if (failures === FAILED_POLLS_MAX)
-          throw new AdminError(
-            "the store became unavailable while waiting for the shard change to finish. The change has started, and will continue when the store is available again: see 'coterie status'",
-          );
-      }
-      await setTimeout(POLL_INTERVAL_MS);
+    const isRetryable = (error: unknown): boolean => error instanceof UnavailableError;
+    const retries = { intervalMs: POLL_INTERVAL_MS, attemptsMax: FAILED_POLLS_MAX, isRetryable };
+    try {
+      return await retry({ sleep: setTimeout }, () => this.show(), retries);
+    } catch (error) {
+      if (!isRetryable(error)) throw error;
+      throw new AdminError(
+        "the store became unavailable while waiting for the shard change to finish. The change has started, and will continue when the store is available again: see 'coterie status'",
+      );
     }
   }
 }

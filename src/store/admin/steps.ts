@@ -2,16 +2,16 @@ import { setTimeout } from 'node:timers/promises';
 import { decode } from '../../kernel/data/decode.ts';
 import { encode } from '../../kernel/data/encode.ts';
 import type { Schema } from '../../kernel/data/schema.ts';
+import { retry } from '../api/calls/retry.ts';
 import type { Method } from '../api/codec.ts';
 import type { Step } from '../api/shards_pb.ts';
 import { RejectedError, type RemoteBackend } from '../client/backends/remote.ts';
-import { UnavailableError, UnknownOutcomeError } from '../client/kv/errors.ts';
+import { isUnavailableOrUnknown } from '../client/kv/errors.ts';
 import { AdminError } from './errors.ts';
 
 /** Timeout of one attempt at a step. It is longer than the member's own, so that the member's error arrives. */
 export const STEP_TIMEOUT_MS = 20_000;
-const RETRY_FOR_MS = 60_000;
-const RETRY_PAUSE_MS = 200;
+const STEP_RETRIES = { intervalMs: 200, timeoutMs: 60_000, isRetryable: isUnavailableOrUnknown };
 
 /** Sends one step of a restore or a disaster recovery, once. The step's type determines `Reply`. */
 export async function sendStep<Request, Reply>(
@@ -28,18 +28,7 @@ export async function sendStep<Request, Reply>(
   }
 }
 
-export function isTemporary(error: unknown): error is UnavailableError | UnknownOutcomeError {
-  return error instanceof UnavailableError || error instanceof UnknownOutcomeError;
-}
-
 /** Repeats an idempotent step for up to a minute while the store is unavailable. */
-export async function withRetries<Reply>(attempt: () => Promise<Reply>): Promise<Reply> {
-  const deadlineMs = performance.now() + RETRY_FOR_MS;
-  for (; ; await setTimeout(RETRY_PAUSE_MS)) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (!isTemporary(error) || performance.now() > deadlineMs) throw error;
-    }
-  }
+export function retryStep<Reply>(attempt: () => Promise<Reply>): Promise<Reply> {
+  return retry({ sleep: setTimeout, realNow: () => performance.now() }, attempt, STEP_RETRIES);
 }

@@ -2,9 +2,10 @@ import { DamagedRowError } from '../../kernel/storage/storage.ts';
 import type { Replica } from '../../replication/replica.ts';
 import { damageOf } from '../../replication/row-repair.ts';
 import { notExecuted } from '../api/calls/errors.ts';
+import { until } from '../api/calls/retry.ts';
 import { isIndexDamage } from '../machine/damage.ts';
 import { REPLICA } from '../machine/process-names.ts';
-import { type Environment, pollUntil } from './environment.ts';
+import type { Environment } from './environment.ts';
 import type { MemberContext } from './keyspace/keyspace.ts';
 
 /** After this time, a client does better to try another member. */
@@ -28,5 +29,5 @@ export async function waitForRepair(
   isCancelled: () => boolean,
 ): Promise<boolean> {
   const isRepaired = (): boolean => damageOf(learner.storage, row) === null;
-  return pollUntil(environment, isRepaired, REPAIR_TIMEOUT_MS, isCancelled);
+  return until(environment, isRepaired, { timeoutMs: REPAIR_TIMEOUT_MS, isCancelled });
 }

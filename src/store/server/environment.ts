@@ -29,20 +29,3 @@ export interface Environment {
 export function backgroundDelay(environment: Environment, delayMs: number): Promise<void> {
   return new Promise((resolve) => environment.setTimer(delayMs, resolve));
 }
-
-const POLL_INTERVAL_MS = 10;
-
-/** Polls `condition` until it holds. Returns false if the timeout expires or `isCancelled` returns true first. */
-export async function pollUntil(
-  environment: Environment,
-  condition: () => boolean,
-  timeoutMs: number,
-  isCancelled: () => boolean,
-): Promise<boolean> {
-  const deadlineMs = environment.realNow() + timeoutMs;
-  while (!isCancelled() && environment.realNow() < deadlineMs) {
-    if (condition()) return true;
-    await environment.sleep(POLL_INTERVAL_MS);
-  }
-  return false;
-}

@@ -14,8 +14,8 @@ import { recover as recoverStore } from '../../../store/admin/recovery/recover.t
 import { SurvivorConnections } from '../../../store/admin/recovery/survivors.ts';
 import { Shards } from '../../../store/admin/shards.ts';
 import { LONG_REVISION } from '../../../store/admin/start-revision.ts';
-import { isTemporary } from '../../../store/admin/steps.ts';
 import { describeKeys } from '../../../store/api/calls/blocker.ts';
+import { isUnavailableOrUnknown } from '../../../store/client/kv/errors.ts';
 import { Layout } from '../../../store/sharding/placement/layout.ts';
 import type { Overview } from '../../../store/sharding/placement/messages.ts';
 import type { Arguments } from '../../arguments.ts';
@@ -94,7 +94,7 @@ Example:
       using progress = new ProgressLine(terminal, given.has('json'));
       const show = (line: string | null): void => void (line !== null && progress.update(() => line));
       revision = await recoverStore(survivors, plan, Date.now(), show).catch((cause) => {
-        if (!isTemporary(cause)) throw cause;
+        if (!isUnavailableOrUnknown(cause)) throw cause;
         throw new AdminError(`the recovery did not finish: ${cause.message}. Run this command again`, { cause });
       });
       const endpoints = plan.survivors.map((node) => survivors.addressOf(node));

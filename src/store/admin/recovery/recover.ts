@@ -21,6 +21,7 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { equal } from '../../../kernel/data/equal.ts';
+import { until } from '../../api/calls/retry.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import type { LeasePage, NodeState, RecoveryStep, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
 import type { ReplicaId } from '../../sharding/core/corrupt-alarms.ts';
@@ -141,12 +142,13 @@ class Recovery {
   }
 
   async #waitFor(activity: string, isDone: (plan: RecoveryPlan) => boolean): Promise<RecoveryPlan> {
-    for (let polls = 0; polls < POLLS_MAX; polls += 1) {
+    const poll = async (): Promise<RecoveryPlan | false> => {
       this.#onProgress(activity);
       const plan = await this.#inspect();
-      if (isDone(plan)) return plan;
-      await this.#survivors.sleep(POLL_INTERVAL_MS);
-    }
+      return isDone(plan) && plan;
+    };
+    const finalPlan = await until(this.#survivors, poll, { intervalMs: POLL_INTERVAL_MS, attemptsMax: POLLS_MAX });
+    if (finalPlan !== false) return finalPlan;
     throw new AdminError(`the recovery timed out while ${activity}: see 'coterie shards', and run it again`);
   }
 

@@ -4,11 +4,11 @@ import { assert } from '../../../kernel/assert.ts';
 import { shardsService } from '../../api/shards_pb.ts';
 import type { RemoteBackend } from '../../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend } from '../../client/connect.ts';
-import { UnavailableError } from '../../client/kv/errors.ts';
+import { isUnavailableOrUnknown, UnavailableError } from '../../client/kv/errors.ts';
 import { type NodeState, type RecoveryStep, recoveryStepV7 } from '../../server/maintenance/recovery-steps.ts';
 import { AdminError } from '../errors.ts';
 import { isListening } from '../local-address.ts';
-import { isTemporary, STEP_TIMEOUT_MS, sendStep, withRetries } from '../steps.ts';
+import { retryStep, STEP_TIMEOUT_MS, sendStep } from '../steps.ts';
 import type { RecoveryPlan } from './plan.ts';
 import type { Survivors } from './recover.ts';
 
@@ -61,7 +61,7 @@ export class SurvivorConnections implements Survivors, AsyncDisposable {
           type: 'inspect',
         });
       } catch (error) {
-        if (!isTemporary(error)) throw error;
+        if (!isUnavailableOrUnknown(error)) throw error;
         if (attempt === INSPECT_ATTEMPTS) return error;
       } finally {
         await probe.close();
@@ -100,7 +100,7 @@ export class SurvivorConnections implements Survivors, AsyncDisposable {
   }
 
   send<Reply>(node: NodeId, step: RecoveryStep): Promise<Reply> {
-    return withRetries(() => sendStep(this.#connection(node).backend, shardsService.recover, recoveryStepV7, step));
+    return retryStep(() => sendStep(this.#connection(node).backend, shardsService.recover, recoveryStepV7, step));
   }
 
   sleep(delayMs: number): Promise<void> {

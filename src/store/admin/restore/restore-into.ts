@@ -10,7 +10,7 @@ import { type RestoreStep, type RestoreTarget, restoreStepV7 } from '../../serve
 import type { RestoreRun } from '../../sharding/restore/commands.ts';
 import { AdminError, quoteKey } from '../errors.ts';
 import { Shards } from '../shards.ts';
-import { STEP_TIMEOUT_MS, sendStep, withRetries } from '../steps.ts';
+import { retryStep, STEP_TIMEOUT_MS, sendStep } from '../steps.ts';
 import { KeySample } from './key-sample.ts';
 
 /** The cluster that receives the data. */
@@ -148,8 +148,8 @@ export function connectDestination(
   const backend = connectBackend(endpoints, { ...options, timeoutMs: STEP_TIMEOUT_MS });
   const shards = new Shards(endpoints, options, { onProgress: () => {}, onObstacle: () => {} });
   return {
-    send: (step) => withRetries(() => sendStep(backend, shardsService.restore, restoreStepV7, step)),
-    split: (at) => withRetries(() => shards.change({ type: 'split', at })),
+    send: (step) => retryStep(() => sendStep(backend, shardsService.restore, restoreStepV7, step)),
+    split: (at) => retryStep(() => shards.change({ type: 'split', at })),
     [Symbol.asyncDispose]: async () => {
       await Promise.all([backend.close(), shards[Symbol.asyncDispose]()]);
     },

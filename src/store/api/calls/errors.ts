@@ -98,4 +98,9 @@ export class ShardUnknownOutcomeError extends UnknownOutcomeError {
   }
 }
 
+/** Whether the store could not be reached, or did not respond in time. An idempotent request may be sent again. */
+export function isUnavailableOrUnknown(error: unknown): error is UnavailableError | UnknownOutcomeError {
+  return error instanceof UnavailableError || error instanceof UnknownOutcomeError;
+}
+
 brandErrors(UnavailableError, AnswerGoneError, UnknownOutcomeError);

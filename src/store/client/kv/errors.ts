@@ -4,7 +4,12 @@ import type { ListenErrorCode } from '../../../runtimes/host/net/listen-error.ts
 import type { StoreErrorCode } from '../../api/command_pb.ts';
 import { withCallerStack } from './caller-stack.ts';
 
-export { AnswerGoneError, UnavailableError, UnknownOutcomeError } from '../../api/calls/errors.ts';
+export {
+  AnswerGoneError,
+  isUnavailableOrUnknown,
+  UnavailableError,
+  UnknownOutcomeError,
+} from '../../api/calls/errors.ts';
 
 /**
  * The `code` of every error that this package throws:

@@ -2,7 +2,7 @@
  * Records on an error who failed to answer. An error's class does not show that, and a job's handler may use several
  * stores, of which only its queue's can excuse a failed attempt. A store and its namespaces count as one.
  */
-import { AnswerGoneError, UnavailableError, UnknownOutcomeError } from './errors.ts';
+import { AnswerGoneError, isUnavailableOrUnknown } from './errors.ts';
 import { rootOf } from './scope.ts';
 
 /** A property, unlike an entry in a `WeakMap`, survives the copies that `rejectForCaller` makes. */
@@ -10,7 +10,7 @@ const OUTAGE_OF = Symbol('outageOf');
 
 /** Whether the error is that of a call which got no answer, from any store. */
 export function isUnanswered(error: unknown): error is Error {
-  return error instanceof UnavailableError || error instanceof UnknownOutcomeError || error instanceof AnswerGoneError;
+  return isUnavailableOrUnknown(error) || error instanceof AnswerGoneError;
 }
 
 /** Marks the error as the effect of an outage of `source`, unless it already has a source. */

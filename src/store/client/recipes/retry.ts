@@ -1,28 +1,23 @@
+import { type RetryClock, retry } from '../../api/calls/retry.ts';
 import type { Clock } from '../kv/clock.ts';
 import { RefusedError } from '../kv/errors.ts';
 import { isUnanswered } from '../kv/outage-errors.ts';
 import { StoppedError } from '../kv/stopped.ts';
 
-const RETRY_MS = 100;
+const TRANSIENT_RETRIES = { intervalMs: 100, isRetryable: isTransient };
 
-/**
- * Retries an idempotent operation until it succeeds, fails with a permanent error, or the signal aborts.
- *
- * @param operation  receives the number of earlier attempts, each of which may have been applied or may still be
- */
-export async function retryTransient<T>(
+/** The `retry` of all recipes. It goes on until the operation succeeds or fails for good, or the signal aborts. */
+export function retryTransient<T>(
   clock: Clock,
   signal: AbortSignal | undefined,
   operation: (earlierAttempts: number) => Promise<T>,
 ): Promise<T> {
-  for (let earlierAttempts = 0; ; earlierAttempts += 1) {
-    try {
-      return await operation(earlierAttempts);
-    } catch (error) {
-      if (!isTransient(error)) throw error;
-    }
-    await clock.wait(RETRY_MS, signal);
-  }
+  return retry(abortable(clock, signal), operation, TRANSIENT_RETRIES);
+}
+
+/** Returns a clock whose pauses keep the process alive, and reject with the signal's reason when it aborts. */
+export function abortable(clock: Clock, signal: AbortSignal | undefined): RetryClock {
+  return { sleep: (delayMs) => clock.wait(delayMs, signal) };
 }
 
 /** Whether a retry may succeed. */

@@ -1,12 +1,13 @@
 import { errorMessage } from '../../../kernel/realms.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
+import { until } from '../../api/calls/retry.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { Call, CallOutcome, Endpoint } from '../backends/endpoint.ts';
 import type { GrpcEndpoint } from '../backends/grpc-endpoint.ts';
 import { localClock } from '../kv/clock.ts';
 import { UnavailableError } from '../kv/errors.ts';
 import type { OwnerConnection } from './owner-connection.ts';
-import { type OwnerLink, pause, TAKEOVER_MS_MAX } from './owner-link.ts';
+import { type OwnerLink, pause, REDIAL_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
 
 const CLOSE_WAITS_MAX = 10;
 
@@ -108,6 +109,6 @@ export class OwnerEndpoint implements Endpoint {
 
 /** A gRPC call can learn that the owner has gone just before the native connection does. */
 async function hasClosed(connection: OwnerConnection): Promise<boolean> {
-  for (let waits = 0; waits < CLOSE_WAITS_MAX && !connection.isClosed; waits += 1) await pause();
+  await until({ sleep: pause }, () => connection.isClosed, { intervalMs: REDIAL_MS, attemptsMax: CLOSE_WAITS_MAX });
   return connection.isClosed;
 }

@@ -1,12 +1,13 @@
 import { errorMessage } from '../../../kernel/realms.ts';
 import { DamagedRowError } from '../../../kernel/storage/storage.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
+import { until } from '../../api/calls/retry.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
 import { replicaName } from '../../sharding/map.ts';
 import { GroupReplica } from '../../sharding/shard/replica.ts';
 import { waitForRepair } from '../damaged-rows.ts';
-import { backgroundDelay, pollUntil } from '../environment.ts';
+import { backgroundDelay } from '../environment.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
 import { hashPage, type Page, type PageHash, SECTIONS, type StoreReplica } from './page.ts';
 
@@ -42,7 +43,10 @@ export class PageHasher {
   /** Waits until the replica has executed `slot`, and returns whether it has. */
   reach(group: GroupId, slot: number): Promise<boolean> {
     const hasReached = (): boolean => (this.replicaOf(group)?.learner.chosen ?? -1) >= slot;
-    return pollUntil(this.#context.environment, hasReached, CATCH_UP_TIMEOUT_MS, () => this.replicaOf(group) === null);
+    return until(this.#context.environment, hasReached, {
+      timeoutMs: CATCH_UP_TIMEOUT_MS,
+      isCancelled: () => this.replicaOf(group) === null,
+    });
   }
 
   /** Resolves with null if the page cannot be read. After the repair of a damaged row, it starts over. */

@@ -2,6 +2,7 @@ import type { Outcome } from '../../../replication/state-machine.ts';
 import type { AbortSignalLike } from '../../api/calls/abort.ts';
 import { ShardUnavailableError } from '../../api/calls/errors.ts';
 import { RETRY_MS_MAX } from '../../api/calls/native-messages.ts';
+import { until } from '../../api/calls/retry.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import type { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { Blocker, GroupId } from '../../api/shard.ts';
@@ -19,7 +20,7 @@ import type { Job } from '../../sharding/router/jobs.ts';
 import { type ProgressGoal, ShardedWatches } from '../../sharding/watch/watches.ts';
 import type { CallOptions, PinnedState } from '../api.ts';
 import { repairIfDamaged } from '../damaged-rows.ts';
-import { backgroundDelay, pollUntil } from '../environment.ts';
+import { backgroundDelay } from '../environment.ts';
 import { type Dispatcher, TIMEOUT_DEFAULT_MS } from './dispatcher.ts';
 import type {
   CompactionPolicy,
@@ -295,7 +296,10 @@ export class ShardedKeyspace implements Keyspace {
   async waitForFreedSpace(isEnough: () => boolean): Promise<void> {
     const { core, environment, lifecycle } = this.#context;
     const graceMs = core.machine.state.compacted < 0 ? 0 : core.machine.shardingLimits.compactionGraceMs;
-    await pollUntil(environment, isEnough, graceMs + FREED_SPACE_REPORT_MS, () => lifecycle.isClosing);
+    await until(environment, isEnough, {
+      timeoutMs: graceMs + FREED_SPACE_REPORT_MS,
+      isCancelled: () => lifecycle.isClosing,
+    });
   }
 
   waitForSweepStart(): Promise<void> {

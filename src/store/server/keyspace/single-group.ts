@@ -2,6 +2,7 @@ import { assert } from '../../../kernel/assert.ts';
 import { DamagedRowError } from '../../../kernel/storage/storage.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
 import { notExecuted, UnavailableError } from '../../api/calls/errors.ts';
+import { until } from '../../api/calls/retry.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { GroupId } from '../../api/shard.ts';
 import type { WatchCreate } from '../../api/watch_pb.ts';
@@ -18,7 +19,6 @@ import type { CoreMachine } from '../../sharding/core/machine.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
 import type { CallOptions, PinnedState } from '../api.ts';
 import { repairIfDamaged, waitForRepair } from '../damaged-rows.ts';
-import { pollUntil } from '../environment.ts';
 import { requireClusterSupport } from './cluster-format.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type {
@@ -206,7 +206,7 @@ export class SingleGroupKeyspace implements Keyspace {
   async waitForFreedSpace(isEnough: () => boolean): Promise<void> {
     const { environment, lifecycle } = this.#context;
     const isDone = (): boolean => !this.#machine.stats().sweeping || isEnough();
-    await pollUntil(environment, isDone, FREED_SPACE_TIMEOUT_MS, () => lifecycle.isClosing);
+    await until(environment, isDone, { timeoutMs: FREED_SPACE_TIMEOUT_MS, isCancelled: () => lifecycle.isClosing });
   }
 
   async waitForSweepStart(): Promise<void> {}

@@ -1,6 +1,7 @@
 import { address } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
+import { until } from '../../api/calls/retry.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { applyCorruptAlarmCommand, type CorruptAlarmCommand } from '../../sharding/core/corrupt-alarms.ts';
@@ -8,9 +9,9 @@ import { coreCommandV6 } from '../../sharding/formats/requests.ts';
 import { encodeEnvelope } from '../../sharding/messages.ts';
 import type { AdminHost } from './admin-host.ts';
 
-const POLL_INTERVAL_MS = 50;
-const POLLS_PER_ATTEMPT = 10;
-const ATTEMPTS_MAX = 6;
+/** The wait after each submission of the command. */
+const POLLING = { intervalMs: 50, attemptsMax: 10 };
+const SUBMISSIONS_MAX = 6;
 
 /**
  * Changes the CORRUPT alarms, and returns whether this member has applied the change within three seconds. Submits
@@ -36,9 +37,9 @@ export async function changeCorruptAlarms(
     principal: TRUSTED,
     body,
   };
-  for (let polls = 0; polls < ATTEMPTS_MAX * POLLS_PER_ATTEMPT && !isApplied(); polls += 1) {
-    if (polls % POLLS_PER_ATTEMPT === 0) node.deliver(REPLICA, { type: 'request', command });
-    await sleep(POLL_INTERVAL_MS);
+  for (let submissions = 0; submissions < SUBMISSIONS_MAX && !isApplied(); submissions += 1) {
+    node.deliver(REPLICA, { type: 'request', command });
+    await until({ sleep }, isApplied, POLLING);
   }
   return isApplied();
 }

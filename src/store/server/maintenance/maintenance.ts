@@ -1,10 +1,10 @@
 import type { Log } from '../../../runtimes/host/log.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
+import { until } from '../../api/calls/retry.ts';
 import type { RetentionPolicy } from '../../api/member-status.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import type { Member, PinnedState } from '../api.ts';
-import { pollUntil } from '../environment.ts';
 import type { CorePin, Keyspace, MemberContext } from '../keyspace/keyspace.ts';
 import { AutoCompaction } from './auto-compaction.ts';
 import { CorePins } from './core-pins.ts';
@@ -117,6 +117,6 @@ export class Maintenance {
 
   #waitFor(condition: () => boolean, timeoutMs: number): Promise<boolean> {
     const { environment, lifecycle } = this.#parts;
-    return pollUntil(environment, condition, timeoutMs, () => lifecycle.isClosing);
+    return until(environment, condition, { timeoutMs, isCancelled: () => lifecycle.isClosing });
   }
 }

@@ -1,6 +1,6 @@
 import type { Log } from '../../../runtimes/host/log.ts';
+import { until } from '../../api/calls/retry.ts';
 import type { Member } from '../api.ts';
-import { pollUntil } from '../environment.ts';
 import type { Keyspace, MemberContext } from '../keyspace/keyspace.ts';
 
 /** How long a write waits for the alarm to be committed, and again for it to be applied locally. */
@@ -56,7 +56,7 @@ export class Quota {
       { timeoutMs: ALARM_TIMEOUT_MS },
     );
     // On a follower, the `setAlarm` call can return before the alarm is applied locally, so wait for that too.
-    await pollUntil(environment, isResolved, ALARM_TIMEOUT_MS, () => lifecycle.isClosing);
+    await until(environment, isResolved, { timeoutMs: ALARM_TIMEOUT_MS, isCancelled: () => lifecycle.isClosing });
     const { bytes } = keyspace;
     this.#onLog?.(
       `raises NOSPACE: the store holds ${bytes} bytes, and the quota is ${this.#limitBytes}. ` +

@@ -7,6 +7,7 @@ import { everyone, isMember } from '../../../replication/membership.ts';
 import type { Replica } from '../../../replication/replica.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
+import { until } from '../../api/calls/retry.ts';
 import type { GroupId, Shard } from '../../api/shard.ts';
 import { activeCorruptAlarms, alarmsRowV8, type CorruptAlarm } from '../../sharding/core/corrupt-alarms.ts';
 import type { CoreRecoveryCommand, GroupRecoveryCommand } from '../../sharding/disaster-recovery/commands.ts';
@@ -118,8 +119,7 @@ export interface LeasePage {
 }
 
 const LEASES_PER_PAGE = 2_000;
-const ELECTION_POLLS = 200;
-const POLL_INTERVAL_MS = 25;
+const ELECTION_POLLING = { intervalMs: 25, attemptsMax: 200 };
 
 export async function executeRecoveryStep(host: AdminHost, step: RecoveryStep): Promise<NodeState | LeasePage | null> {
   if (step.type === 'inspect') return inspectNode(host);
@@ -259,10 +259,7 @@ async function discard(host: AdminHost, { group, mapVersion }: RecoveryStep & { 
   if (replica === null || isComplete(replica)) return;
   // The next replica votes once its membership has this version, which is the one that `forceQuorum` gives it.
   host.node.deliver<RemoveReplica>(replicaName(group), { type: 'dismiss', version: mapVersion - 1 });
-  for (let polls = 0; polls < ELECTION_POLLS; polls += 1) {
-    if (findGroupReplica(host, group) !== replica) return;
-    await host.sleep(POLL_INTERVAL_MS);
-  }
+  if (await until(host, () => findGroupReplica(host, group) !== replica, ELECTION_POLLING)) return;
   throw new UnavailableError(`${host.node.node} has not deleted its incomplete replica of group ${group} yet`);
 }
 
@@ -279,11 +276,8 @@ async function forceQuorum(host: AdminHost, step: ForceQuorum): Promise<void> {
   const replica = group === CORE ? host.core : groupReplica(host, group);
   host.node.deliver(replicaName(group), step);
   // A replica leads only once its promise is durable, which is written after the new membership.
-  for (let polls = 0; polls < ELECTION_POLLS; polls += 1) {
-    if (replica.isLeader && replica.acceptor.promised.round >= round) return;
-    if (isDeleted(host, group)) return;
-    await host.sleep(POLL_INTERVAL_MS);
-  }
+  const isLeading = (): boolean => replica.isLeader && replica.acceptor.promised.round >= round;
+  if (await until(host, () => isLeading() || isDeleted(host, group), ELECTION_POLLING)) return;
   throw new UnavailableError(`${host.node.node} has not become the leader of group ${group} yet`);
 }
 

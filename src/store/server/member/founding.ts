@@ -3,8 +3,8 @@
  * for that slot, and a follower can get the result of a write before it has learned the slot. Such responses are held
  * back, so that their headers have the ids.
  */
+import { until } from '../../api/calls/retry.ts';
 import type { Member } from '../api.ts';
-import { pollUntil } from '../environment.ts';
 
 /** Long enough for a first election. */
 const WAIT_MS_MAX = 3_000;
@@ -15,10 +15,5 @@ export async function waitForFounding(
   timeoutMs: number = Number.POSITIVE_INFINITY,
 ): Promise<void> {
   const waitMs = Math.min(WAIT_MS_MAX, timeoutMs / 2);
-  await pollUntil(
-    member.environment,
-    () => !member.isFounding,
-    waitMs,
-    () => false,
-  );
+  await until(member.environment, () => !member.isFounding, { timeoutMs: waitMs });
 }

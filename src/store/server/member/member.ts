@@ -7,6 +7,7 @@ import { PULSE } from '../../../replication/node-heartbeat.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { withLeaseId } from '../../api/calls/pending-calls.ts';
+import { until } from '../../api/calls/retry.ts';
 import type { StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../../api/kv_pb.ts';
 import type { MemberStatus, Reachability } from '../../api/member-status.ts';
@@ -21,7 +22,7 @@ import type { QuarantineChange } from '../../sharding/quarantine.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
 import { Router, type RouterOutput } from '../../sharding/router/router.ts';
 import type { CallOptions, ClientConnection, ClientListener, HeldReads, Member, PinnedState } from '../api.ts';
-import { type Environment, pollUntil } from '../environment.ts';
+import type { Environment } from '../environment.ts';
 import { acceptsNativeClients } from '../keyspace/cluster-format.ts';
 import { Dispatcher, TIMEOUT_DEFAULT_MS } from '../keyspace/dispatcher.ts';
 import type { KeyspaceWatches, MemberContext } from '../keyspace/keyspace.ts';
@@ -377,7 +378,10 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     await this.transferLeadership();
     const router = this.lifecycle.failure === null ? this.node.inspect(ROUTER) : null;
     const isIdle = (): boolean => !(router instanceof Router && router.isCoordinating);
-    await pollUntil(this.environment, isIdle, TRANSACTIONS_TIMEOUT_MS, () => this.lifecycle.failure !== null);
+    await until(this.environment, isIdle, {
+      timeoutMs: TRANSACTIONS_TIMEOUT_MS,
+      isCancelled: () => this.lifecycle.failure !== null,
+    });
     await this.#replicas.flush();
     await this.node.close();
     this.#dispatcher.failAll(`member ${this.name} was closed`);

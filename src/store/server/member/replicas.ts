@@ -1,12 +1,12 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { Replica } from '../../../replication/replica.ts';
+import { until } from '../../api/calls/retry.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { CORE, REPLICA_MANAGER } from '../../sharding/map.ts';
 import { findStore, GroupMachine } from '../../sharding/shard/machine.ts';
-import { pollUntil } from '../environment.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
 
 /**
@@ -140,6 +140,6 @@ export class Replicas {
 
   #waitFor(condition: () => boolean, timeoutMs: number): Promise<boolean> {
     const { environment, lifecycle } = this.#context;
-    return pollUntil(environment, condition, timeoutMs, () => lifecycle.failure !== null);
+    return until(environment, condition, { timeoutMs, isCancelled: () => lifecycle.failure !== null });
   }
 }

@@ -1,5 +1,6 @@
 /** Adds a new member to a running cluster, for `serve --join` and `open()`. It is etcd's `member add`, run by the newcomer. */
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../../runtimes/host/net/endpoint.ts';
+import { retry } from '../../api/calls/retry.ts';
 import { hasNameOrId } from '../../api/member-status.ts';
 import type { ClusterClient, JoinRuntime, MemberList, StoredMember } from './cluster-client.ts';
 
@@ -35,8 +36,8 @@ export interface Joined {
   readonly cluster: ReadonlyMap<string, Endpoint>;
 }
 
-const POLL_INTERVAL_MS = 100;
-const POLL_RETRIES = 20;
+/** A member that has just started may return an incomplete member list, so the list is read again for two seconds. */
+const LIST_RETRIES = { intervalMs: 100, attemptsMax: 21, isRetryable: (error: unknown) => error instanceof JoinError };
 
 /** The cluster cannot take a new member in its present state. */
 export class JoinError extends Error {}
@@ -50,12 +51,9 @@ export async function joinCluster(
   const { through, peer } = request;
   await using client = runtime.connect(through);
   try {
-    const before = await listWithPeerAddresses(client, runtime, through);
+    const before = await retry(runtime.clock, () => listWithPeerAddresses(client, through), LIST_RETRIES);
     const name = stored?.node ?? (await addSelf(request, client, before));
-    // A cluster that has just been founded may get its id only with its first membership change.
-    const after = await pollMemberList(client, runtime, ({ clusterId }) => clusterId !== 0n);
-    if (after === null)
-      throw new JoinError(`the cluster at ${through.join(', ')} is still starting and has no id yet: try again`);
+    const after = await retry(runtime.clock, () => listWithClusterId(client, through), LIST_RETRIES);
     return { name, clusterId: after.clusterId.toString(16), cluster: peerAddressesIn(after).set(name, peer) };
   } catch (error) {
     // If the directory already belongs to a member, ignore the failure. That member has its peers' addresses on disk,
@@ -74,35 +72,19 @@ export function peerAddressesIn({ members }: MemberList): Map<string, Endpoint> 
   return addresses;
 }
 
-/** Returns the member list once at least one member has advertised a peer address. */
-async function listWithPeerAddresses(
-  client: ClusterClient,
-  runtime: JoinRuntime,
-  through: readonly string[],
-): Promise<MemberList> {
-  const list = await pollMemberList(client, runtime, (polled) =>
-    polled.members.some((member) => member.peerAddress !== ''),
-  );
-  if (list !== null) return list;
+/** @throws JoinError unless at least one member has advertised a peer address */
+async function listWithPeerAddresses(client: ClusterClient, through: readonly string[]): Promise<MemberList> {
+  const list = await client.list();
+  if (list.members.some((member) => member.peerAddress !== '')) return list;
   const remedy = 'restart it with --peer HOST:PORT, using an address that this machine can reach';
   throw new JoinError(`the member at ${through.join(', ')} does not listen for peers: ${remedy}`);
 }
 
-/**
- * Polls the member list until `isComplete` accepts it, because a member that has just started may return an incomplete
- * list. Returns null after two seconds.
- */
-async function pollMemberList(
-  client: ClusterClient,
-  { clock }: JoinRuntime,
-  isComplete: (list: MemberList) => boolean,
-): Promise<MemberList | null> {
-  for (let retries = POLL_RETRIES; ; retries -= 1) {
-    const list = await client.list();
-    if (isComplete(list)) return list;
-    if (retries === 0) return null;
-    await clock.sleep(POLL_INTERVAL_MS);
-  }
+/** A cluster that has just been founded may get its id only with its first membership change. */
+async function listWithClusterId(client: ClusterClient, through: readonly string[]): Promise<MemberList> {
+  const list = await client.list();
+  if (list.clusterId !== 0n) return list;
+  throw new JoinError(`the cluster at ${through.join(', ')} is still starting and has no id yet: try again`);
 }
 
 /** Adds the new member, replacing any member at the same address, and returns its name. */

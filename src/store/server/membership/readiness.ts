@@ -1,6 +1,7 @@
 /** Decides when the `open` of an instance resolves, after which a rolling deploy may stop the next host. */
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { isQuarantinedMember } from '../../api/calls/member-warnings.ts';
+import { until } from '../../api/calls/retry.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import type { RunningMember } from '../member/member.ts';
 import { instanceOf } from './differences.ts';
@@ -25,15 +26,15 @@ export class QuarantinedError extends Error {}
  */
 export async function waitUntilReady(member: RunningMember, instance: StartingInstance): Promise<void> {
   const reporter = new WaitReporter(member.environment, instance.onWaiting);
-  for (;;) {
+  const isReady = async (): Promise<boolean> => {
     const status = member.status();
     if (isQuarantinedMember(status)) throw new QuarantinedError(`member ${member.name} is quarantined`);
     member.lifecycle.throwIfStopped();
     const reason = await findReasonToWait(member, status, instance);
-    if (reason === null) return;
-    reporter.report(reason);
-    await member.environment.sleep(POLL_INTERVAL_MS);
-  }
+    if (reason !== null) reporter.report(reason);
+    return reason === null;
+  };
+  await until(member.environment, isReady, { intervalMs: POLL_INTERVAL_MS });
 }
 
 async function findReasonToWait(

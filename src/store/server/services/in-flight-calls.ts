@@ -1,4 +1,5 @@
 import { renewed } from '../../../kernel/data/renewed.ts';
+import { until } from '../../api/calls/retry.ts';
 import { status } from '../../api/status-codes.ts';
 import type { Environment } from '../environment.ts';
 import { Failure } from './failure.ts';
@@ -44,8 +45,8 @@ export class InFlightCalls implements Iterable<InFlightCall> {
 
   /** Waits for all calls to end. Those still running after the timeout fail with an unknown outcome. */
   async drain(environment: Environment): Promise<void> {
-    const deadlineMs = environment.realNow() + DRAIN_TIMEOUT_MS;
-    while (this.size > 0 && environment.realNow() < deadlineMs) await environment.sleep(DRAIN_POLL_MS);
+    const polling = { intervalMs: DRAIN_POLL_MS, timeoutMs: DRAIN_TIMEOUT_MS };
+    if (await until(environment, () => this.size === 0, polling)) return;
     for (const call of [...this]) call.fail(STOPPED);
   }
 }

@@ -2,11 +2,12 @@
  * A member that is added as a voter first catches up as a learner, and is then promoted automatically. In etcd it votes
  * from the start, and scripts rely on that, so `coterie etcd` hides this step from etcd's clients.
  */
+import { until } from '../../api/calls/retry.ts';
 import type { MemberDescription, MemberStatus } from '../../api/member-status.ts';
 import type { Member } from '../api.ts';
 
-const PROMOTION_WAIT_MS_MAX = 3_000;
-const POLL_INTERVAL_MS = 50;
+/** Three seconds in all. */
+const PROMOTION_POLLING = { intervalMs: 50, attemptsMax: 60 };
 
 /** Returns whether the member that reports this status runs as `coterie etcd`. */
 export function runsAsEtcd({ name, members }: MemberStatus): boolean {
@@ -25,8 +26,5 @@ export function appearsAsLearner({ learner, isJoining }: MemberDescription, stat
 export async function waitForPromotions(member: Member): Promise<void> {
   const isPending = ({ isJoining, reachability }: MemberDescription): boolean =>
     isJoining === true && reachability === 'reachable';
-  for (let waitedMs = 0; waitedMs < PROMOTION_WAIT_MS_MAX; waitedMs += POLL_INTERVAL_MS) {
-    if (!member.status().members.some(isPending)) return;
-    await member.environment.sleep(POLL_INTERVAL_MS);
-  }
+  await until(member.environment, () => !member.status().members.some(isPending), PROMOTION_POLLING);
 }

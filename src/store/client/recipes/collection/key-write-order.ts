@@ -4,7 +4,7 @@
  *
  * Writes that take the same steps before their request are pipelined. Any other write waits for the earlier results.
  */
-import { UnavailableError, UnknownOutcomeError } from '../../kv/errors.ts';
+import { isUnavailableOrUnknown } from '../../kv/errors.ts';
 import { untilAborted } from '../../kv/until-aborted.ts';
 
 export interface OrderedWrite {
@@ -60,7 +60,7 @@ export class KeyWriteOrder {
       if (sendsAtOnce || writes.timeouts > timeoutsAtCall) ended.resolve();
       return await result;
     } catch (error) {
-      if (error instanceof UnavailableError || error instanceof UnknownOutcomeError) writes.timeouts += 1;
+      if (isUnavailableOrUnknown(error)) writes.timeouts += 1;
       throw error;
     } finally {
       // If this write was never sent, the next must still wait for all that this one would have waited for.

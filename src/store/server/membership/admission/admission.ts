@@ -2,6 +2,7 @@ import type { NodeId } from '../../../../kernel/address.ts';
 import type { Host } from '../../../../runtimes/host/host.ts';
 import { formatEndpoint } from '../../../../runtimes/host/net/endpoint.ts';
 import { describeCluster, LOST_DATA_REMEDY, type Refusal } from '../../../../runtimes/host/net/handshake.ts';
+import { until } from '../../../api/calls/retry.ts';
 import type { RunningMember } from '../../member/member.ts';
 import type { MemberOptions } from '../../member/options.ts';
 import {
@@ -25,7 +26,6 @@ import { DUPLICATE, LOST_DATA, REMOVED, RefusalFile } from './refusal-file.ts';
 
 /** How long a starting member waits for peers that neither answer nor refuse the connection. */
 const PEER_ANSWER_MS_MAX = 2_000;
-const POLL_INTERVAL_MS = 10;
 
 /** Gathers the evidence for `admit` from sockets and files, and carries out its decisions, for as long as a member runs. */
 export class Admission {
@@ -91,7 +91,7 @@ export class Admission {
     await this.#forgetRefusals(peers.size > 0);
     node.releaseMessages();
     // `Peers` stops the member unless it soon learns that it was added again.
-    while (this.#remembered.hasLoggedRemoval && lifecycle.failure === null) await environment.sleep(POLL_INTERVAL_MS);
+    await until(environment, () => !this.#remembered.hasLoggedRemoval || lifecycle.failure !== null);
     await this.#throwIfStopped();
   }
 

@@ -6,7 +6,7 @@
  * valid for at least its TTL after its last use, and for at most one interval longer. A renewal only extends a token
  * that still exists when the command executes, so it cannot undo an expiry or a revocation.
  */
-import { UnavailableError, UnknownOutcomeError } from '../../../api/calls/errors.ts';
+import { isUnavailableOrUnknown } from '../../../api/calls/errors.ts';
 import { AuthRequest } from '../../../api/command_pb.ts';
 import type { Member } from '../../api.ts';
 
@@ -60,7 +60,7 @@ export class TokenRenewals {
     try {
       await this.#member.call(AuthRequest.of({ action: 'renewToken', hash: digest, ttlMs: this.validMs }));
     } catch (error) {
-      if (!(error instanceof UnavailableError || error instanceof UnknownOutcomeError)) throw error;
+      if (!isUnavailableOrUnknown(error)) throw error;
       this.#dueAtMs.set(digest, this.#member.environment.now() + Math.min(RETRY_DELAY_MS, this.#intervalMs));
     }
   }
