@@ -10,7 +10,7 @@ import { type JobKeys, putBack, type StateKey, waitingPosition } from '../../rec
 import { UnstorableResult } from '../../records/job-outcomes.ts';
 import { type JobProgress, type OutageStreak, withAllAttempts, withoutCharge } from '../../records/job-record.ts';
 import type { JobFailure } from '../job-failure.ts';
-import type { Ending } from './job-endings.ts';
+import type { Ending } from './ending-request.ts';
 
 /** The length to which an error is cut if the store refuses the whole. */
 const SHORT_ERROR_LENGTH = 200;

@@ -29,7 +29,8 @@ import {
   writesOf,
 } from './attempt-outcome.ts';
 import { type AttemptEvent, type AttemptState, nextState, RUNNING } from './attempt-state.ts';
-import type { Ending, Endings } from './job-endings.ts';
+import type { Ending } from './ending-request.ts';
+import type { Endings } from './job-endings.ts';
 import { WriteQueue } from './write-queue.ts';
 
 /** What the jobs that a worker claims under one lease share. */
@@ -47,7 +48,7 @@ export interface ClaimedJob {
 
 interface EndOptions extends Partial<Pick<Ending, 'operations' | 'guards'>> {
   /** Whether the handler has returned, so that the worker may claim another job in the same write. */
-  readonly isBatched?: boolean;
+  readonly withClaim?: boolean;
 }
 
 const PROGRESS_BYTES_MAX = 16 * 1024;
@@ -312,12 +313,12 @@ export class HeldJob<T> implements Job<T> {
   /** Resolves with false if the job was cancelled. */
   async #commit(attempt: EndedAttempt, options: EndOptions): Promise<boolean> {
     const { endings } = this.#context;
-    const { operations = [], guards = [], isBatched = false } = options;
+    const { operations = [], guards = [], withClaim = false } = options;
     const { id, holds } = this;
     const writes = [...writesOf(this.#context, attempt), op.delete(holds.key)];
     const ending: Ending = { id, holds, writes, operations, guards, total: totalOf(attempt.outcome) };
     try {
-      return await (isBatched ? endings.commitInBatch(ending) : endings.commit(ending));
+      return await (withClaim ? endings.commitWithClaim(ending) : endings.commit(ending));
     } catch (error) {
       if (error instanceof LeaseLostError) this.onLeaseLost(error);
       const smaller = isTooLarge(error) ? shrink(attempt, error) : null;

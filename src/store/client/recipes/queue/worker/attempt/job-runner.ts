@@ -6,7 +6,7 @@
  * 3. Otherwise end it with the handler's result, or with the outcome that its error deserves.
  *
  * `HeldJob.end` turns the outcome into writes (`attempt-outcome.ts`), for one transaction that requires the claim and
- * deletes it (`job-endings.ts`). The handler's own calls send that transaction without the worker's loop. With `isBatched`
+ * deletes it (`job-endings.ts`). The handler's own calls send that transaction without the worker's loop. With `withClaim`
  * it waits for the loop, where `Claimer.runOnce` sends it together with the next claim.
  *
  * If no outcome can be stored, the worker gives up its lease, and the job returns to the queue as it does after a crash.
@@ -74,7 +74,7 @@ export class JobRunner<T> {
 
       if (job.state.name !== 'ended') {
         if (job.state.fence !== null) throw job.state.fence;
-        await job.end({ type: 'completed', result }, { isBatched: true });
+        await job.end({ type: 'completed', result }, { withClaim: true });
       }
     } catch (error) {
       await job.settled();
@@ -142,7 +142,7 @@ export class JobRunner<T> {
         return job.end(verdict);
       case 'excused':
         if (job.stalls > 0) await job.reviewStall();
-        return job.end({ ...verdict, failure: describeFailure(error) }, { isBatched: true });
+        return job.end({ ...verdict, failure: describeFailure(error) }, { withClaim: true });
       case 'charged':
         return this.#fail(job, error, verdict, session);
     }
@@ -155,7 +155,7 @@ export class JobRunner<T> {
     const described = describeFailure(error);
     // The stack of a crash would only show this file.
     const failure = job.hasCrashedForGood ? { ...described, stack: undefined } : described;
-    await job.end({ type: 'failed', failure, isFinal, outage: verdict.outage }, { isBatched: true });
+    await job.end({ type: 'failed', failure, isFinal, outage: verdict.outage }, { withClaim: true });
     session.failedIds.delete(job.id);
     this.#worker.events.emit('failed', job, error, { willRetry: !isFinal });
   }
