@@ -7,7 +7,7 @@ import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { type OpenTransaction, retryOnConflict } from '../../kv/transact/transact.ts';
 import { BatchSize } from '../batch-size.ts';
-import { type PaceOptions, Pacer } from './pacer.ts';
+import { BatchThrottle, type ThrottleOptions } from './batch-throttle.ts';
 
 /** The sizes of the entries are unknown until the first batch has read some. */
 const FIRST_ITEMS = 8;
@@ -31,16 +31,23 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
   store: KeyValueStore,
   items: AsyncIterable<Item> | Iterable<Item>,
   body: (transaction: OpenTransaction, batch: readonly Item[]) => Promise<Result>,
-  { signal, entriesPerSecond, firstItems = FIRST_ITEMS }: PaceOptions & { readonly firstItems?: number | undefined },
+  {
+    signal,
+    entriesPerSecond,
+    firstItems = FIRST_ITEMS,
+  }: ThrottleOptions & { readonly firstItems?: number | undefined },
 ): AsyncGenerator<Result> {
   const waiting: Item[] = [];
-  const pacer = new Pacer(store.clock, { signal, entriesPerSecond });
-  const size = new BatchSize(Math.min(ITEMS_MAX, pacer.batchEntriesMax), Math.min(firstItems, pacer.batchEntriesMax));
+  const throttle = new BatchThrottle(store.clock, { signal, entriesPerSecond });
+  const size = new BatchSize(
+    Math.min(ITEMS_MAX, throttle.batchEntriesMax),
+    Math.min(firstItems, throttle.batchEntriesMax),
+  );
   let growth = 2;
   let lastCommitted = 0;
   const batchLength = (): number => Math.min(size.items, waiting.length);
   const commitFirst = async (): Promise<Result> => {
-    await pacer.afterBatch(lastCommitted);
+    await throttle.afterBatch(lastCommitted);
     for (;;) {
       let runs = 0;
       const run = (transaction: OpenTransaction): Promise<Result> => {
@@ -74,5 +81,5 @@ export async function* commitInBatches<Item, Result extends BatchResult>(
     while (waiting.length >= size.items) yield await commitFirst();
   }
   while (waiting.length > 0) yield await commitFirst();
-  await pacer.afterBatch(lastCommitted);
+  await throttle.afterBatch(lastCommitted);
 }

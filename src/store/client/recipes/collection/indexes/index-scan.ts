@@ -16,7 +16,7 @@ import type { Selection } from '../../../kv/selection.ts';
 import { commitIf, isTooLarge } from '../../../kv/transact/commit-if.ts';
 import { BatchSize } from '../../batch-size.ts';
 import { type EntryCodec, jsonOrText } from '../entry-codec.ts';
-import { type PaceOptions, Pacer } from '../pacer.ts';
+import { BatchThrottle, type ThrottleOptions } from '../batch-throttle.ts';
 import { lastKeyRead, type Reader, snapshotsOf } from '../snapshot.ts';
 import type { IndexDefinitions, StoredDefinitions } from './definitions.ts';
 import { compareEntries, compareRows, type Differences, isUnchanged } from './differences.ts';
@@ -54,21 +54,21 @@ export class IndexScan {
   readonly #definitions: IndexDefinitions;
   readonly #index: IndexLayout;
   readonly #options: CallOptions;
-  readonly #pacer: Pacer;
+  readonly #throttle: BatchThrottle;
 
   constructor(
     store: KeyValueStore,
     codec: EntryCodec<unknown, unknown>,
     definitions: IndexDefinitions,
     index: IndexLayout,
-    options: PaceOptions,
+    options: ThrottleOptions,
   ) {
     this.#store = store;
     this.#codec = codec;
     this.#definitions = definitions;
     this.#index = index;
     this.#options = { signal: options.signal };
-    this.#pacer = new Pacer(store.clock, options);
+    this.#throttle = new BatchThrottle(store.clock, options);
   }
 
   /** Finds the stale rows, and those with a wrong lease. */
@@ -120,7 +120,7 @@ export class IndexScan {
     const last = await lastKeyRead(this.#store, { prefix: pass.prefix }, shape);
     if (last === null) return;
     let from = start;
-    const size = new BatchSize(Math.min(BATCH_KEYS_MAX, this.#pacer.batchEntriesMax));
+    const size = new BatchSize(Math.min(BATCH_KEYS_MAX, this.#throttle.batchEntriesMax));
     for (;;) {
       const batch = await snapshotsOf(this.#store).run(this.#options, (reader) =>
         this.#read(reader, pass, { from, to: successor(last) }, size.items),
@@ -132,7 +132,7 @@ export class IndexScan {
         const fitting = Math.ceil((BATCH_BYTES_MAX * length) / Math.max(1, batch.bytes));
         from = batch.next;
         size.resize(Math.min(2 * length, fitting));
-        await this.#pacer.afterBatch(length);
+        await this.#throttle.afterBatch(length);
       } else if (outcome === 'failed') {
         if (size.items === 1) await this.#store.clock.wait(RETRY_MS, this.#options.signal);
         size.halve(size.items);

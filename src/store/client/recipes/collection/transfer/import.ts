@@ -19,7 +19,7 @@ import { type EntryPut, type EntryWriter, plainWriter } from '../entry-writer.ts
 import { ANY_JSON, findCollections, type IndexedCollection, readCollection } from '../indexes/catalog.ts';
 import { AdoptedIndexes, IndexDefinitions } from '../indexes/definitions.ts';
 import { IndexedWriter } from '../indexes/writer.ts';
-import type { PaceOptions } from '../pacer.ts';
+import type { ThrottleOptions } from '../batch-throttle.ts';
 import { EntryLineError, isSameJson, type ParsedEntryLine, toLineText } from './entry-line.ts';
 import { reservedFor } from './reserved-keys.ts';
 import { SeenKeys } from './seen-keys.ts';
@@ -72,7 +72,7 @@ export interface ImportCounts {
   refused: number;
 }
 
-export interface ImportOptions extends PaceOptions {
+export interface ImportOptions extends ThrottleOptions {
   readonly overwrite: boolean;
   /** Goes on without indexes if the user may not read their definitions. Otherwise `start` then rejects. */
   readonly assumeUnindexed: boolean;

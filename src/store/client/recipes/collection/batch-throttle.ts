@@ -10,19 +10,19 @@ import { untilAborted } from '../../kv/until-aborted.ts';
 
 const BATCHES_PER_SECOND = 50;
 
-export interface PaceOptions extends CallOptions {
+export interface ThrottleOptions extends CallOptions {
   /** Default: unlimited. */
   readonly entriesPerSecond?: number | undefined;
 }
 
-export class Pacer {
+export class BatchThrottle {
   readonly batchEntriesMax: number;
   readonly #clock: Clock;
   readonly #signal: AbortSignal | undefined;
   readonly #entryMs: number;
   #batchStartMs: number;
 
-  constructor(clock: Clock, { entriesPerSecond, signal }: PaceOptions) {
+  constructor(clock: Clock, { entriesPerSecond, signal }: ThrottleOptions) {
     const rate =
       entriesPerSecond === undefined ? Number.POSITIVE_INFINITY : positive(entriesPerSecond, 'entriesPerSecond');
     this.batchEntriesMax = Math.ceil(rate / BATCHES_PER_SECOND);
