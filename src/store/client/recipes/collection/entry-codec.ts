@@ -13,8 +13,8 @@ import { checkPrefix } from './entry-key.ts';
 import { EntryUpdate } from './entry-update.ts';
 import { ExactNumbers, stringifyWithDigits } from './exact-numbers.ts';
 import { equalsJson } from './json-parts.ts';
-import type { MergeHooks } from './merge-update.ts';
 import { SchemaDefaults, strippedField } from './stored-form.ts';
+import type { MergeHooks } from './three-way-merge.ts';
 import type { Parse } from './try-parse.ts';
 
 /** A value in a collection. `key` does not include the collection's prefix. */

@@ -5,7 +5,8 @@ import { ElementOrigins } from './element-origins.ts';
 import { ExactNumbers } from './exact-numbers.ts';
 import { findReplacedParts, type ReplacedParts, withReplacedParts } from './fallbacks.ts';
 import { asJson, equalsJson, isFields, ownField } from './json-parts.ts';
-import { type MergeHooks, mergeUpdate } from './merge-update.ts';
+import { mergeUpdate } from './merge-update.ts';
+import type { MergeHooks } from './three-way-merge.ts';
 import { type Parse, tryParse } from './try-parse.ts';
 
 export class EntryUpdate<Output = unknown> {
