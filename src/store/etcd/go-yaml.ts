@@ -10,18 +10,18 @@
  */
 import {
   Composer,
-  CST,
+  type CST,
   isAlias,
   isMap,
   isScalar,
   isSeq,
-  Lexer,
   LineCounter,
   Parser,
   type Scalar,
   type YAMLMap,
 } from 'yaml';
 import { splitLines } from '../../kernel/text/text-file.ts';
+import { LenientLexer, type YamlToken } from './lenient-lexer.ts';
 
 export type YamlValue = string | null | readonly YamlValue[] | ReadonlyMap<string, YamlValue>;
 
@@ -45,50 +45,43 @@ export function readGoYaml(text: string, warn: (problem: string) => void): YamlV
   return new Converter(lines, warn).convert(document?.contents);
 }
 
-/** Feeds the parser line by line, so that the limits apply before memory is spent. */
 function* firstDocument(lines: string[], parser: Parser, warn: (problem: string) => void): Generator<CST.Token> {
-  const lexer = new Lexer();
-  let [cost, brackets, previous] = [0, 0, ''];
-  /** Text that the lexer has not turned into tokens yet. */
-  let pending = '';
-  /** The line on which the outermost open bracket or quote starts. */
-  let opened: { readonly line: number; readonly indentation: string } | null = null;
-  for (const [index, line] of lines.entries()) {
-    const isLast = index === lines.length - 1;
-    const chunk = `${opened?.indentation ?? ''}${line}${isLast ? '' : '\n'}`;
-    pending += chunk;
-    cost += pending.length / CHARACTERS_PER_TOKEN;
-    for (const token of lexer.lex(chunk, !isLast)) {
-      const isText = previous === CST.SCALAR;
-      const type = isText ? 'scalar' : CST.tokenType(token);
-      if (type === 'flow-seq-start' || type === 'flow-map-start') brackets += 1;
-      if (type === 'flow-seq-end' || type === 'flow-map-end') brackets = Math.max(0, brackets - 1);
-      if (isText || ![CST.SCALAR, CST.DOCUMENT, CST.FLOW_END].includes(token)) pending = pending.slice(token.length);
-      if (type === 'comment' && /["'\]}]$/.test(previous)) yield* parser.next(' ');
-      previous = token;
-      const source =
-        type === 'double-quoted-scalar' ? token.replace(/\\(')|\\./g, (all, quote) => quote ?? all) : token;
-      for (const parsed of parser.next(source)) {
-        if (parsed.type === 'error') throw new SyntaxError(`${parsed.message} at line ${index + 1}`);
-        yield parsed;
-        if (parsed.type !== 'document') continue;
-        if (lines.slice(index).some((each) => !/^(---|\.\.\.)?\s*(#|$)/.test(each)))
-          warn(`only the first YAML document is read, as in etcd: ignoring everything from line ${index + 1}`);
-        return;
-      }
-      cost += 1;
-      if (parser.stack.length > DEPTH_MAX)
-        throw new SyntaxError(`values are nested more than ${DEPTH_MAX} levels deep at line ${index + 1}`);
-      if (cost > TOKENS_MAX) break;
+  for (const { source, line, needsSpace } of tokensWithinLimits(lines, parser)) {
+    if (needsSpace) yield* parser.next(' ');
+    for (const parsed of parser.next(source)) {
+      if (parsed.type === 'error') throw new SyntaxError(`${parsed.message} at line ${line}`);
+      yield parsed;
+      if (parsed.type === 'document') return warnOfIgnoredLines(lines, line, warn);
     }
-    if (cost > TOKENS_MAX) throw new SyntaxError(`it is too long for a configuration, at line ${index + 1}`);
-    // At the end of the text, the lexer returns an unclosed quote as a token.
-    const isInQuotes = isLast ? /^(".*[^"]|'.*[^'])$/s.test(previous) : /^["']/.test(pending);
-    if (brackets === 0 && !isInQuotes) opened = null;
-    else opened ??= { line: index + 1, indentation: ' '.repeat(line.search(/[^\s?:-]|$/) + 1) };
   }
-  if (opened !== null) throw new SyntaxError(`a bracket or quote from line ${opened.line} is never closed`);
   yield* parser.end();
+}
+
+/** Lexes line by line, and checks the limits after the parser has taken each token, before more memory is spent. */
+function* tokensWithinLimits(lines: string[], parser: Parser): Generator<YamlToken> {
+  const lexer = new LenientLexer();
+  let cost = 0;
+  for (const [index, text] of lines.entries()) {
+    const { scanLength, tokens } = lexer.readLine(text, index === lines.length - 1);
+    cost += scanLength / CHARACTERS_PER_TOKEN;
+    for (const token of tokens) {
+      yield token;
+      cost += 1;
+      checkLimits(parser.stack.length, cost, index + 1);
+    }
+    checkLimits(parser.stack.length, cost, index + 1); // a line inside a long value has no token
+  }
+  lexer.end();
+}
+
+function checkLimits(depth: number, cost: number, line: number): void {
+  if (depth > DEPTH_MAX) throw new SyntaxError(`values are nested more than ${DEPTH_MAX} levels deep at line ${line}`);
+  if (cost > TOKENS_MAX) throw new SyntaxError(`it is too long for a configuration, at line ${line}`);
+}
+
+function warnOfIgnoredLines(lines: string[], firstLine: number, warn: (problem: string) => void): void {
+  const hasContent = lines.slice(firstLine - 1).some((text) => !/^(---|\.\.\.)?\s*(#|$)/.test(text));
+  if (hasContent) warn(`only the first YAML document is read, as in etcd: ignoring everything from line ${firstLine}`);
 }
 
 /** Converts nodes to values. An alias shares the value of its anchor, but counts towards the limit at its full size. */
