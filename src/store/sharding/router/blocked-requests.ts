@@ -10,8 +10,9 @@ import { fromByteString } from '../../api/byte-string.ts';
 import type { Blocker } from '../../api/shard.ts';
 import { ALL_KEYS, type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import { range } from '../../machine/requests.ts';
-import { CORE } from '../map.ts';
+import { CORE, type StoreMap } from '../map.ts';
 import { transfersIn } from '../placement/transfers.ts';
+import type { PendingCall } from './links.ts';
 import type { Router } from './router.ts';
 
 /** Memory for requests that one group blocks, and for all blocked requests. The total is at most 8,192 requests. */
@@ -87,52 +88,105 @@ function findCommandsInFlight(router: Router): Set<number> {
   return roots;
 }
 
-/** Returns the cause of each blocked request, by top-level task. */
+/**
+ * Returns the cause of each blocked request, by top-level task. If a request has several, the last one found counts,
+ * except that a slow call replaces only a cause that is behind a lock.
+ */
 function findCauses(router: Router, nowMs: number): Map<number, Cause> {
-  const { health, links, timing } = router;
-  const causes = new Map<number, Cause>();
-  const checked = new Map<GroupId, Cause | null>();
-  const check = (group: GroupId): Cause | null => {
-    if (health.check(group, router)) return { group, isBehindLock: false };
-    const participant = health.findDownParticipant(group, router);
-    return participant === null ? null : { group: participant, isBehindLock: true };
-  };
-  for (const [root, { caller, outdated }] of router.roots) {
-    if (caller === null || outdated === null || nowMs - outdated.sinceMs < SLOW_HANDOFF_MS) continue;
-    const transfer = transfersIn(router.map).find(({ sources }) => sources.includes(outdated.group));
-    for (const group of transfer === undefined || transfer.hasHandedOff ? [] : transfer.needs) {
-      if (group !== CORE && !checked.has(group)) checked.set(group, check(group));
-      const cause = checked.get(group);
-      if (cause) causes.set(root, { group: cause.group, isBehindLock: false });
+  const search = new CauseSearch(router, nowMs);
+  search.addSlowHandoffs();
+  search.addUnsentRequests();
+  search.addSlowCalls();
+  return search.causes;
+}
+
+class CauseSearch {
+  readonly causes: Map<number, Cause> = new Map();
+  /** The result of `check` for each group so far. */
+  private readonly checked: Map<GroupId, Cause | null> = new Map();
+  private readonly router: Router;
+  private readonly nowMs: number;
+
+  constructor(router: Router, nowMs: number) {
+    this.router = router;
+    this.nowMs = nowMs;
+  }
+
+  /** Requests that wait for a split or merge to hand off their keys. */
+  addSlowHandoffs(): void {
+    const { router, nowMs } = this;
+    for (const [root, { caller, outdated }] of router.roots) {
+      if (caller === null || outdated === null || nowMs - outdated.sinceMs < SLOW_HANDOFF_MS) continue;
+      for (const group of groupsNeededForHandoff(router.map, outdated.group)) {
+        const cause = this.check(group);
+        if (cause !== null) this.causes.set(root, { group: cause.group, isBehindLock: false });
+      }
     }
   }
-  for (const [group, { waiters }] of health.groups) {
-    if (waiters.length === 0 || !health.isDown(group, router)) continue;
-    for (const id of waiters) {
+
+  /** Requests that wait at the router: for a sign of life from a group, or for their turn in its queue. */
+  addUnsentRequests(): void {
+    const { router } = this;
+    for (const [group, { waiters }] of router.health.groups) {
+      if (waiters.length === 0 || !router.isDown(group)) continue;
+      for (const id of waiters) this.addWaiter(id, group);
+    }
+    for (const [id, group] of router.backlog.listHeldForDownGroups(router)) this.addWaiter(id, group);
+  }
+
+  /** Requests that wait for a group's reply. */
+  addSlowCalls(): void {
+    const { router } = this;
+    for (const [id, call] of router.links.calls) {
+      const { group } = call;
+      if (group === CORE || this.checked.get(group) === null) continue;
       const frame = router.findWaiter(id)?.frame;
-      if (frame !== undefined) causes.set(frame.root, { group, isBehindLock: false });
+      if (frame === undefined || !this.needsCause(frame.root) || !this.isSlowOrDown(group, frame.sinceMs)) continue;
+      const cause = this.check(group);
+      const goesOnWithoutReply = frame.timeoutAtMs !== null && group !== LEASES.group;
+      if (cause !== null && !goesOnWithoutReply && isBlockedBy(call, cause)) this.causes.set(frame.root, cause);
     }
   }
-  for (const [id, group] of router.backlog.listHeldForDownGroups(router)) {
-    const frame = router.findWaiter(id)?.frame;
-    if (frame !== undefined) causes.set(frame.root, { group, isBehindLock: false });
+
+  private addWaiter(effectId: number, group: GroupId): void {
+    const frame = this.router.findWaiter(effectId)?.frame;
+    if (frame !== undefined) this.causes.set(frame.root, { group, isBehindLock: false });
   }
-  for (const [id, { group, isStale, sendCount, replyType }] of links.calls) {
-    if (group === CORE || checked.get(group) === null) continue;
-    const frame = router.findWaiter(id)?.frame;
-    if (frame === undefined || router.roots.get(frame.root)?.caller === null) continue;
-    if (causes.get(frame.root)?.isBehindLock === false) continue;
-    const isSlow = nowMs - frame.sinceMs >= Math.max(SLOW_HEARTBEATS * timing.heartbeatMs, links.queueTimeoutMs(group));
-    if (!isSlow && !health.isDown(group, router)) continue;
-    if (!checked.has(group)) checked.set(group, check(group));
-    const cause = checked.get(group) ?? null;
-    if (cause === null || (frame.timeoutAtMs !== null && group !== LEASES.group)) continue;
-    // Only queries wait for locks. A command that meets a lock is answered with `waiting`.
-    const waitsForLocks = replyType !== 'verdict' && replyType !== 'credit';
-    const applies = cause.isBehindLock ? waitsForLocks : !isStale || sendCount > STALE_SENDS_MAX;
-    if (applies) causes.set(frame.root, cause);
+
+  /** Returns what blocks calls to a group, or null if nothing does. It may send probes, so it runs once per group. */
+  private check(group: GroupId): Cause | null {
+    if (!this.checked.has(group)) this.checked.set(group, checkGroup(this.router, group));
+    return this.checked.get(group) ?? null;
   }
-  return causes;
+
+  /** Whether a top-level task has a caller, and is not yet known to wait directly for a group that is down. */
+  private needsCause(root: number): boolean {
+    return this.router.roots.get(root)?.caller !== null && this.causes.get(root)?.isBehindLock !== false;
+  }
+
+  private isSlowOrDown(group: GroupId, sinceMs: number): boolean {
+    const { router, nowMs } = this;
+    const slowMs = Math.max(SLOW_HEARTBEATS * router.timing.heartbeatMs, router.links.queueTimeoutMs(group));
+    return nowMs - sinceMs >= slowMs || router.isDown(group);
+  }
+}
+
+function checkGroup(router: Router, group: GroupId): Cause | null {
+  if (router.health.check(group, router)) return { group, isBehindLock: false };
+  const participant = router.health.findDownParticipant(group, router);
+  return participant === null ? null : { group: participant, isBehindLock: true };
+}
+
+/** Returns the groups, other than the core, without which `source` cannot hand off its keys. */
+function groupsNeededForHandoff(map: StoreMap, source: GroupId): GroupId[] {
+  const transfer = transfersIn(map).find(({ sources }) => sources.includes(source));
+  return transfer === undefined || transfer.hasHandedOff ? [] : transfer.needs.filter((group) => group !== CORE);
+}
+
+function isBlockedBy({ replyType, isStale, sendCount }: PendingCall, cause: Cause): boolean {
+  // Only queries wait for locks. A command that meets a lock is answered with `waiting`.
+  if (cause.isBehindLock) return replyType !== 'verdict' && replyType !== 'credit';
+  return !isStale || sendCount > STALE_SENDS_MAX;
 }
 
 /** The bounds of a shard are derived from its keys, so they are shown only to a caller who may read the whole shard. */
