@@ -1,20 +1,25 @@
 /** Lists what each program's machine did last, and what it did around the faults. */
 import type { NodeId } from '../../../kernel/address.ts';
-import type { RunEvent, RunRecord } from '../run-record.ts';
+import type { FaultAtPoint, PlannedFault, RunEvent, RunRecord } from '../run-record.ts';
 import { type DescribedFault, describeLoss, machinesOf } from './faults.ts';
 import { shorten, type Transfer } from './transfer.ts';
 
-interface Line {
+/** One thing that a machine did. */
+interface Occurrence {
+  readonly machine: NodeId;
   /** Index of the event. */
   readonly position: number;
   readonly text: string;
   readonly kind: 'life' | 'output' | 'network' | 'store';
   /** Whether the line shows that something went wrong, such as a request without a response. */
   readonly isTrouble: boolean;
-  /** How often the line occurred in a row. `position` is that of the last time. */
-  readonly count: number;
   /** For a program's request, the index of the event in which its response was sent. */
   readonly answeredIn?: number | undefined;
+}
+
+interface Line extends Occurrence {
+  /** How often the line occurred in a row. `position` is that of the last time. */
+  readonly count: number;
   /** Whether a repeated request came before the response to the one before it, as in a race. */
   readonly isOverlapping: boolean;
 }
@@ -89,53 +94,104 @@ function linesAround({ fault, startedIn }: DescribedFault, machine: NodeId, line
   ];
 }
 
+/** Returns the lines of each program's machine that has any, with the machines in the order of their first boot. */
 function linesByMachine({ events, members }: RunRecord, transfers: readonly Transfer[]): Map<NodeId, Line[]> {
-  const all: (Omit<Line, 'count' | 'isOverlapping'> & { readonly machine: NodeId })[] = [];
+  const occurrences = [
+    ...occurrencesInEvents(events),
+    ...transfers.flatMap((transfer) => occurrencesInTransfer(transfer, members)),
+  ].sort((a, b) => a.position - b.position);
+  const machines = new Map<NodeId, Line[]>();
+  for (const event of events) if (event.type === 'boot') machines.set(event.machine, []);
+  for (const [machine, own] of Map.groupBy(occurrences, ({ machine }) => machine))
+    machines.set(machine, foldRepeats(own));
+  return new Map([...machines].filter(([machine, lines]) => !members.includes(machine) && lines.length > 0));
+}
+
+function* occurrencesInEvents(events: readonly RunEvent[]): Generator<Occurrence> {
   const booted = new Set<NodeId>();
   for (const [position, event] of events.entries()) {
-    if (event.type === 'fault' && 'point' in event.fault && event.fault.type !== 'crash') {
-      for (const machine of event.fault.nodes)
-        all.push({ machine, position, kind: 'life', text: describeLoss(event.fault), isTrouble: true });
+    if (isStackFrame(event) && isStackFrame(events[position - 1])) continue;
+    if (event.type === 'fault') {
+      yield* occurrencesInFault(event.fault, position);
+      continue;
     }
-    if (event.type === 'fault' || (isStackFrame(event) && isStackFrame(events[position - 1]))) continue;
     const { machine } = event;
-    const isTrouble =
-      event.type === 'crash' || event.type === 'exit' || (event.type === 'output' && event.stream === 'stderr');
-    const add = (kind: Line['kind'], text: string): void => void all.push({ machine, position, kind, text, isTrouble });
-    if (event.type === 'output') add('output', `${event.stream}: ${event.text}`);
-    else if (event.type === 'exit') add('life', describeExit(event));
-    else if (event.type === 'crash' && !event.isReboot) add('life', 'crashed');
-    else if (event.type === 'boot' && booted.has(machine)) add('life', 'restarted');
-    else if (event.type === 'boot') booted.add(machine);
+    const description = describeEvent(event, booted.has(machine));
+    if (description !== null) yield { machine, position, ...description };
+    if (event.type === 'boot') booted.add(machine);
   }
-  for (const transfer of transfers) {
-    const { from, to, sentIn, receivedIn, role, text, response, isEmbedded = false } = transfer;
-    if (role === 'response') continue;
-    const kind = isEmbedded || members.includes(from) || members.includes(to) ? 'store' : 'network';
-    const name = (machine: NodeId): string => (isEmbedded || members.includes(machine) ? 'store' : machine);
-    const isTrouble = receivedIn === null || (role === 'request' && !isSuccess(response));
-    const sent = `to ${name(to)}: ${text}${outcomeForSender(transfer)}`;
-    const shared = { kind, isTrouble, answeredIn: kind === 'network' ? response?.sentIn : undefined } as const;
-    const isFromEmbedded = isEmbedded && role === 'message';
-    if (!isFromEmbedded) all.push({ machine: from, position: sentIn, text: sent, ...shared });
-    if (receivedIn === null || (from === to && !isFromEmbedded)) continue;
-    const outcome = role === 'request' ? ` → ${response?.text ?? 'no response'}` : '';
-    all.push({ machine: to, position: receivedIn, text: `from ${name(from)}: ${text}${outcome}`, ...shared });
+}
+
+/** Of the faults, only a call or reply that is lost at a fault point is listed. A crash has an event of its own. */
+function occurrencesInFault(fault: PlannedFault | FaultAtPoint, position: number): Occurrence[] {
+  if (!('point' in fault) || fault.type === 'crash') return [];
+  return fault.nodes.map((machine) => ({
+    machine,
+    position,
+    kind: 'life',
+    text: describeLoss(fault),
+    isTrouble: true,
+  }));
+}
+
+/** Returns null for an event that is not listed. */
+function describeEvent(event: RunEvent, hasBooted: boolean): Pick<Occurrence, 'kind' | 'text' | 'isTrouble'> | null {
+  switch (event.type) {
+    case 'output':
+      return { kind: 'output', text: `${event.stream}: ${event.text}`, isTrouble: event.stream === 'stderr' };
+    case 'exit':
+      return { kind: 'life', text: describeExit(event), isTrouble: true };
+    case 'crash':
+      return event.isReboot ? null : { kind: 'life', text: 'crashed', isTrouble: true };
+    case 'boot':
+      return hasBooted ? { kind: 'life', text: 'restarted', isTrouble: false } : null;
+    default:
+      return null; // messages are listed as transfers
   }
-  const machines = new Map<NodeId, Line[]>(Array.from(booted, (machine) => [machine, []]));
-  for (const { machine, ...line } of all.sort((a, b) => a.position - b.position)) {
-    const lines = machines.get(machine) ?? [];
-    const repeated = lines.at(-1)?.text === line.text ? lines.pop() : undefined;
-    const isOverlapping = repeated?.isOverlapping === true || (repeated?.answeredIn ?? 0) > line.position;
-    lines.push({ ...line, count: (repeated?.count ?? 0) + 1, isOverlapping });
-    machines.set(machine, lines);
+}
+
+/** Returns the sending and the arrival of a message. A response is part of its request's lines. */
+function occurrencesInTransfer(transfer: Transfer, members: readonly NodeId[]): Occurrence[] {
+  const { from, to, sentIn, receivedIn, role, text, response, isEmbedded = false } = transfer;
+  if (role === 'response') return [];
+  const isStore = (machine: NodeId): boolean => isEmbedded || members.includes(machine);
+  const name = (machine: NodeId): string => (isStore(machine) ? 'store' : machine);
+  const kind = isStore(from) || isStore(to) ? 'store' : 'network';
+  const answeredIn = kind === 'network' ? response?.sentIn : undefined;
+  const at = (machine: NodeId, position: number, text: string): Occurrence => ({
+    machine,
+    position,
+    text,
+    kind,
+    answeredIn,
+    isTrouble: hasFailed(transfer),
+  });
+  const sent = [at(from, sentIn, `to ${name(to)}: ${text}${outcomeForSender(transfer)}`)];
+  const received =
+    receivedIn === null ? [] : [at(to, receivedIn, `from ${name(from)}: ${text}${outcomeForReceiver(transfer)}`)];
+  // Within one machine, a message is listed once: as received if the embedded store sent it, and otherwise as sent.
+  if (isEmbedded && role === 'message') return received;
+  return from === to ? sent : [...sent, ...received];
+}
+
+/** Makes one line of consecutive occurrences with the same text. */
+function foldRepeats(occurrences: readonly Occurrence[]): Line[] {
+  const lines: Line[] = [];
+  for (const occurrence of occurrences) {
+    const repeated = lines.at(-1)?.text === occurrence.text ? lines.pop() : undefined;
+    const isOverlapping = repeated?.isOverlapping === true || (repeated?.answeredIn ?? 0) > occurrence.position;
+    lines.push({ ...occurrence, count: (repeated?.count ?? 0) + 1, isOverlapping });
   }
-  return new Map([...machines].filter(([machine, lines]) => !members.includes(machine) && lines.length > 0));
+  return lines;
 }
 
 /** Only the first frame of a printed stack trace is listed. */
 function isStackFrame(event: RunEvent | undefined): boolean {
   return event?.type === 'output' && /^\s+at \S/.test(event.text);
+}
+
+function hasFailed({ role, receivedIn, response }: Transfer): boolean {
+  return receivedIn === null || (role === 'request' && !isSuccess(response));
 }
 
 function isSuccess(response: Transfer | undefined): boolean {
@@ -146,4 +202,8 @@ function outcomeForSender({ role, receivedIn, response }: Transfer): string {
   if (role !== 'request') return receivedIn === null ? ' (did not arrive)' : '';
   if (response === undefined) return receivedIn === null ? ' → no response (did not arrive)' : ' → no response';
   return response.receivedIn === null ? ` → no response (${response.label} did not arrive)` : ` → ${response.text}`;
+}
+
+function outcomeForReceiver({ role, response }: Transfer): string {
+  return role === 'request' ? ` → ${response?.text ?? 'no response'}` : '';
 }
