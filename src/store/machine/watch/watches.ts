@@ -161,45 +161,87 @@ export class Watches {
   /** Returns the next events, from the buffer or from history. Other commands may be executed between the steps. */
   *read(watch: Watch, versions: Versions, compaction: Compaction): Slices<WatchPart> {
     if (watch.buffer !== null) return readBuffer(watch, watch.buffer, versions, compaction);
-    const { watchEventsMax, watchBytesMax, readRowsPerStep, readBytesPerStep } = versions.limits;
-    const found: (Event & Change)[] = [];
-    let from = rowKey(watch.nextRevision, watch.nextSub);
-    let bytes = 0;
-    for (let slice = 1; ; slice += 1) {
+    const scan = new HistoryScan(watch, versions, compaction);
+    for (;;) {
       if (watch.nextRevision < compaction.revision) return { type: 'compacted', compactRevision: compaction.revision };
-      let rows = 0;
-      let sliceBytes = 0;
-      let hasMore = false;
-      const bytesBefore = bytes;
-      for (const [at, row] of versions.storage.entries(from, rowKey(versions.revision + 1, 0))) {
-        const { revision, sub } = rowPosition(at);
-        const isFull = bytes > watchBytesMax || found.length > watchEventsMax || slice > STEPS_PER_RESPONSE_MAX;
-        if (watch.nextSub > 0 ? revision > watch.nextRevision : sub === 0 && isFull)
-          return advance(watch, revision - 1, found);
-        if (rows === readRowsPerStep || sliceBytes > readBytesPerStep) {
-          hasMore = true;
-          break;
-        }
-        from = rowAfter(at);
-        rows += 1;
-        sliceBytes += row.length;
-        const kv = KeyValue.decode(row);
-        const change: Change = { type: kv.version === 0 ? 'delete' : 'put', kv };
-        if (!includes(watch.span, toByteString(kv.key)) || !isWanted(watch, change)) continue;
-        if (bytes > watchBytesMax) {
-          if (revision !== watch.nextRevision) return advance(watch, revision - 1, eventsBefore(revision, found));
-          if (!watch.mayHold?.(bytes)) return advance(watch, revision - 1, found, sub);
-        }
-        const event = toEvent(change, watch, versions, compaction);
-        found.push(event);
-        bytes += eventBytes(event);
-        sliceBytes += event.previous?.value.length ?? 0;
-      }
-      if (!hasMore) break;
-      yield bytes - bytesBefore;
+      const bytesBefore = scan.bytes;
+      const result = scan.step();
+      if (result === 'endOfHistory') break;
+      if (result !== 'paused') return result;
+      yield scan.bytes - bytesBefore;
     }
     this.markSynced(watch);
-    return advance(watch, versions.revision, found);
+    return advance(watch, versions.revision, scan.found);
+  }
+}
+
+/**
+ * Collects one part for an unsynced watch from history, in bounded steps. A full part ends between two revisions,
+ * unless its only revision is too large.
+ */
+class HistoryScan {
+  readonly found: (Event & Change)[] = [];
+  /** Size of `found`. */
+  bytes = 0;
+  private steps = 0;
+  /** The row key at which the next step starts. */
+  private from: string;
+  private readonly watch: Watch;
+  private readonly versions: Versions;
+  private readonly compaction: Compaction;
+
+  constructor(watch: Watch, versions: Versions, compaction: Compaction) {
+    this.from = rowKey(watch.nextRevision, watch.nextSub);
+    this.watch = watch;
+    this.versions = versions;
+    this.compaction = compaction;
+  }
+
+  /** Reads the next rows. If the part ends among them, advances the watch and returns the part. */
+  step(): WatchPart | 'paused' | 'endOfHistory' {
+    const { watch, versions, compaction, found } = this;
+    const { readRowsPerStep, readBytesPerStep } = versions.limits;
+    let rowsRead = 0;
+    let bytesRead = 0;
+    this.steps += 1;
+    for (const [at, row] of versions.storage.entries(this.from, rowKey(versions.revision + 1, 0))) {
+      const { revision, sub } = rowPosition(at);
+      if (this.endsBeforeRow(revision, sub)) return advance(watch, revision - 1, found);
+      if (rowsRead === readRowsPerStep || bytesRead > readBytesPerStep) return 'paused';
+      this.from = rowAfter(at);
+      rowsRead += 1;
+      bytesRead += row.length;
+      const kv = KeyValue.decode(row);
+      const change: Change = { type: kv.version === 0 ? 'delete' : 'put', kv };
+      if (!includes(watch.span, toByteString(kv.key)) || !isWanted(watch, change)) continue;
+      const part = this.endIfTooLarge(revision, sub);
+      if (part !== null) return part;
+      const event = toEvent(change, watch, versions, compaction);
+      found.push(event);
+      this.bytes += eventBytes(event);
+      bytesRead += event.previous?.value.length ?? 0;
+    }
+    return 'endOfHistory';
+  }
+
+  /** Whether this row starts a revision that belongs in the next part. */
+  private endsBeforeRow(revision: number, sub: number): boolean {
+    const { watch, bytes, found, steps } = this;
+    // The rest of a partly delivered revision shares its part with no other revision.
+    if (watch.nextSub > 0) return revision > watch.nextRevision;
+    const { watchBytesMax, watchEventsMax } = this.versions.limits;
+    return sub === 0 && (bytes > watchBytesMax || found.length > watchEventsMax || steps > STEPS_PER_RESPONSE_MAX);
+  }
+
+  /**
+   * Ends a part that has become too large within a revision, or returns null if it can take another event. The part's
+   * first revision is split, unless the reader has memory for it. A later revision is left for the next part.
+   */
+  private endIfTooLarge(revision: number, sub: number): WatchPart | null {
+    const { watch, bytes, found } = this;
+    if (bytes <= this.versions.limits.watchBytesMax) return null;
+    if (revision !== watch.nextRevision) return advance(watch, revision - 1, eventsBefore(revision, found));
+    return watch.mayHold?.(bytes) ? null : advance(watch, revision - 1, found, sub);
   }
 }
 
