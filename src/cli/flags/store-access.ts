@@ -1,7 +1,7 @@
 import { schemesOf, splitList } from '../../runtimes/host/net/endpoint.ts';
 import { BackedStore } from '../../store/client/backed-store.ts';
 import type { Backend } from '../../store/client/backends/backend.ts';
-import { type ConnectOptions, connect, connectNatively } from '../../store/client/connect.ts';
+import { type ConnectOptions, connectNatively } from '../../store/client/connect.ts';
 import type { Bytes } from '../../store/client/kv/bytes.ts';
 import type { Selection } from '../../store/client/kv/selection.ts';
 import type { SharedBackend } from '../../store/client/shared/shared-backend.ts';
@@ -111,22 +111,6 @@ export function withNamespace<T>(
 ): Promise<T> {
   const prefix = parseNamespace(given);
   return withStore(given, terminal, (store) => use(prefix === undefined ? store : store.namespace(prefix)), options);
-}
-
-/**
- * Connects, runs `use`, and closes the connection. Availability errors are rethrown with a diagnosis of the cluster.
- */
-export async function useStore<T>(
-  endpoints: readonly string[],
-  options: ConnectOptions,
-  use: (store: Store) => Promise<T>,
-): Promise<T> {
-  await using store = connect(endpoints, options);
-  try {
-    return await use(store);
-  } catch (error) {
-    throw await diagnose(error, endpoints, options);
-  }
 }
 
 /** Parses a key or value argument: text, or hexadecimal with `--hex`. */

@@ -9,7 +9,7 @@ import {
   restoreInto,
 } from '../../../store/admin/restore/restore-into.ts';
 import { LONG_REVISION, revisionClock, unseenRevision } from '../../../store/admin/start-revision.ts';
-import type { ConnectOptions } from '../../../store/client/connect.ts';
+import { type ConnectOptions, connect } from '../../../store/client/connect.ts';
 import { holdsEtcdData } from '../../../store/etcd/etcd-data.ts';
 import { describePasswordLoss } from '../../../store/etcd/snapshot/passwords.ts';
 import type { RestoreSource } from '../../../store/server/maintenance/restore-source.ts';
@@ -17,8 +17,9 @@ import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, type Flag, UsageError } from '../../command.ts';
 import { ETCDUTL_FLAGS, type Plan, parseRestorePlan } from '../../flags/restore-plan.ts';
 import { parseStartRevision, REVISION_BUMP, REVISION_FLAGS, warnOfStartRevision } from '../../flags/start-revision.ts';
-import { ENDPOINT_FLAGS, parseConnectOptions, useStore } from '../../flags/store-access.ts';
+import { ENDPOINT_FLAGS, parseConnectOptions } from '../../flags/store-access.ts';
 import { describeInput, withBackupInput } from '../../input/backup-input.ts';
+import { diagnose } from '../../output/diagnosis.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
 import { programName } from '../../program-name.ts';
@@ -171,10 +172,19 @@ async function restoreIntoCluster(
   options: RestoreIntoOptions,
 ): Promise<Restored> {
   const connectOptions = { ...access, tls: access.tls === true || schemesOf(endpoints).includes('https') };
-  // Fail at once if the cluster is not there, because each step of the restore is retried for a minute.
-  await useStore(endpoints, connectOptions, (store) => store.status());
+  await requireReachable(endpoints, connectOptions);
   await using destination = connectDestination(endpoints, connectOptions);
   return await restoreInto(source, destination, options);
+}
+
+/** Fails at once if the cluster is not there, because each step of the restore is retried for a minute. */
+async function requireReachable(endpoints: readonly string[], options: ConnectOptions): Promise<void> {
+  await using store = connect(endpoints, options);
+  try {
+    await store.status();
+  } catch (error) {
+    throw await diagnose(error, endpoints, options);
+  }
 }
 
 function revisionOf(
