@@ -41,7 +41,7 @@ export class Backlog extends Part<never, 'admit'> {
 
   /** Settles the effect when the task may go on, which is at once unless its groups are congested. */
   add(effectId: number, rootId: number, { groups, access, body }: Turn, router: Router): void {
-    const root = router.rootTask(rootId);
+    const root = router.roots.get(rootId);
     if (root.caller === null) return router.settle(effectId, null);
     const queueName = root.caller.isLight ? `light ${groups}` : groups.join();
     const queue = this.queues.get(queueName) ?? new SendQueue(BURST_PAGES * router.limits.historyPageBytesMax);
@@ -54,8 +54,8 @@ export class Backlog extends Part<never, 'admit'> {
   }
 
   countReply(callId: number, bytes: number, router: Router): void {
-    const frame = bytes === 0 ? undefined : router.findWaiter(callId)?.frame;
-    const place = frame === undefined ? null : router.rootTask(frame.root).place;
+    const frame = bytes === 0 ? undefined : router.scheduler.findWaiter(callId)?.frame;
+    const place = frame === undefined ? null : router.roots.get(frame.root).place;
     if (place !== null) place.replyBytes += bytes;
   }
 
@@ -93,10 +93,10 @@ export class Backlog extends Part<never, 'admit'> {
 }
 
 function resume(queueName: string, request: QueuedRequest, router: Router): void {
-  const root = router.findWaiter(request.id)?.frame.root;
+  const root = router.scheduler.findWaiter(request.id)?.frame.root;
   assert(root !== undefined, 'a task must leave its queue when it ends');
-  if (request.flight === null) return router.failAsOverloaded(root);
-  router.rootTask(root).place = { queueName, request, replyBytes: 0 };
+  if (request.flight === null) return router.roots.failAsOverloaded(root, router);
+  router.roots.get(root).place = { queueName, request, replyBytes: 0 };
   router.settle(request.id, null);
 }
 

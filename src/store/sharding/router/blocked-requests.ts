@@ -61,7 +61,7 @@ export function findBlockedRequests(router: Router, nowMs: number): BlockedReque
   const blocked: BlockedRequest[] = [];
   const groupBytes = new Map<GroupId, number>();
   let totalBytes = 0;
-  for (const [root, { caller }] of router.roots) {
+  for (const [root, { caller }] of router.roots.byId) {
     const cause = causes.get(root);
     if (cause === undefined || caller === null) continue;
     const bytes = groupBytes.get(cause.group) ?? 0;
@@ -82,7 +82,7 @@ export function findBlockedRequests(router: Router, nowMs: number): BlockedReque
 function findCommandsInFlight(router: Router): Set<number> {
   const roots = new Set<number>();
   for (const id of router.links.calls.keys()) {
-    const frame = router.findWaiter(id)?.frame;
+    const frame = router.scheduler.findWaiter(id)?.frame;
     if (frame !== undefined && router.links.isSentCommand(id)) roots.add(frame.root);
   }
   return roots;
@@ -115,7 +115,7 @@ class CauseSearch {
   /** Requests that wait for a split or merge to hand off their keys. */
   addSlowHandoffs(): void {
     const { router, nowMs } = this;
-    for (const [root, { caller, outdated }] of router.roots) {
+    for (const [root, { caller, outdated }] of router.roots.byId) {
       if (caller === null || outdated === null || nowMs - outdated.sinceMs < SLOW_HANDOFF_MS) continue;
       for (const group of groupsNeededForHandoff(router.map, outdated.group)) {
         const cause = this.check(group);
@@ -140,7 +140,7 @@ class CauseSearch {
     for (const [id, call] of router.links.calls) {
       const { group } = call;
       if (group === CORE || this.checked.get(group) === null) continue;
-      const frame = router.findWaiter(id)?.frame;
+      const frame = router.scheduler.findWaiter(id)?.frame;
       if (frame === undefined || !this.needsCause(frame.root) || !this.isSlowOrDown(group, frame.sinceMs)) continue;
       const cause = this.check(group);
       const goesOnWithoutReply = frame.timeoutAtMs !== null && group !== LEASES.group;
@@ -149,7 +149,7 @@ class CauseSearch {
   }
 
   private addWaiter(effectId: number, group: GroupId): void {
-    const frame = this.router.findWaiter(effectId)?.frame;
+    const frame = this.router.scheduler.findWaiter(effectId)?.frame;
     if (frame !== undefined) this.causes.set(frame.root, { group, isBehindLock: false });
   }
 
@@ -161,7 +161,7 @@ class CauseSearch {
 
   /** Whether a top-level task has a caller, and is not yet known to wait directly for a group that is down. */
   private needsCause(root: number): boolean {
-    return this.router.roots.get(root)?.caller !== null && this.causes.get(root)?.isBehindLock !== false;
+    return this.router.roots.byId.get(root)?.caller !== null && this.causes.get(root)?.isBehindLock !== false;
   }
 
   private isSlowOrDown(group: GroupId, sinceMs: number): boolean {

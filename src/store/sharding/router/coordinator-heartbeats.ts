@@ -59,7 +59,7 @@ export class CoordinatorHeartbeats extends Part<Coordinating> {
       if (!blocking.has(group)) blocking.set(group, isBlocking(group, router));
       return blocking.get(group) === true;
     };
-    for (const [frameId, frame] of [...router.frames]) {
+    for (const [frameId, frame] of [...router.scheduler.frames]) {
       const { task } = frame;
       const isPreparing = task instanceof CoordinatorTask && task.votes !== null;
       if (!isPreparing && !(task instanceof FinishTask)) continue;
@@ -71,7 +71,7 @@ export class CoordinatorHeartbeats extends Part<Coordinating> {
       for (const node of participants.flatMap(({ group }) => map.groups.get(group)?.replicas ?? []))
         attemptsByNode.set(node, (attemptsByNode.get(node) ?? new Set<string>()).add(id));
       if (isPreparing && task.isWaitingForLocks && this.now() - frame.sinceMs >= intervalMs)
-        router.interrupt(frameId, frame);
+        router.scheduler.interrupt(frameId, frame, router);
     }
     for (const [node, ids] of attemptsByNode) {
       if (node === router.node || router.clusterFormat >= FIRST_FORMAT.coordinatorHeartbeats)

@@ -122,7 +122,7 @@ export class GroupHealth extends Part<never> {
   onTick(router: Router): void {
     for (const [id, group] of [...this.probes]) {
       const status = this.statusOf(group);
-      status.waiters = status.waiters.filter((waiter) => router.waiters.has(waiter));
+      status.waiters = status.waiters.filter((waiter) => router.scheduler.waiters.has(waiter));
       if (status.waiters.length > 0) status.neededAtMs = this.now();
       const isGone = isRetired(router.map, group);
       if (!isGone && this.now() - status.neededAtMs < UNUSED_MS) continue;

@@ -137,12 +137,12 @@ export class Latches extends Part<never, 'batch'> {
   }
 
   private refuseIfOverdue(root: number, waiter: Waiter, router: Router): void {
-    const { name, deadlineMs, hasCommandResult, caller } = router.rootTask(root);
+    const { name, deadlineMs, hasCommandResult, caller } = router.roots.get(root);
     if (hasCommandResult || typeof name !== 'number') return;
     const marginMs = Math.min(TIMEOUT_MARGIN.ms, TIMEOUT_MARGIN.fraction * (deadlineMs - waiter.sinceMs));
     const isNearTimeout = this.now() >= deadlineMs - marginMs;
     const mayTimeOut = caller?.retriesWhenBlocked === true && this.now() - waiter.sinceMs > NATIVE_WAIT_MS;
-    if (isNearTimeout || (mayTimeOut && this.overloaded.has(waiter.name))) router.failAsOverloaded(root);
+    if (isNearTimeout || (mayTimeOut && this.overloaded.has(waiter.name))) router.roots.failAsOverloaded(root, router);
   }
 
   /** Returns the latch with the longest queue among those that cannot be taken now, or null if all can. */

@@ -71,9 +71,9 @@ export class LeaseNarrowing {
   /** Starts the tasks that are needed and not running. Requests wait here until the cluster can execute them. */
   advance(router: Router): void {
     if (router.clusterFormat < FIRST_FORMAT.leaseNarrowing || router.map.shards.length === 0) return;
-    if (this.leases.size > 0 && !router.named.has(SOME_LEASES))
+    if (this.leases.size > 0 && !router.roots.named.has(SOME_LEASES))
       start(router, SOME_LEASES, new NarrowingTask(takeAll(this.shards), takeAll(this.leases)));
-    if (this.sweptShards.size > 0 && !router.named.has(ALL_LEASES))
+    if (this.sweptShards.size > 0 && !router.roots.named.has(ALL_LEASES))
       start(router, ALL_LEASES, new NarrowingTask(takeAll(this.sweptShards), ''));
   }
 

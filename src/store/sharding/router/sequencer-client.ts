@@ -134,7 +134,7 @@ export class SequencerClient extends Part<RevisionsAssigned | FetchNow, Sequence
   }
 
   onTick(router: Router): void {
-    this.queued = this.queued.filter(({ id, group }) => group !== null || router.waiters.has(id));
+    this.queued = this.queued.filter(({ id, group }) => group !== null || router.scheduler.waiters.has(id));
     // Every request on this node waits behind the one query, so its loss must not cost a whole timeout.
     if (this.inFlight !== null) router.links.repeat(this.inFlight.id, router);
   }
