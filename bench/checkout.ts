@@ -9,11 +9,12 @@ import { join } from 'node:path';
 import { Application, type Database } from './checkout/application.ts';
 import { BOUNDS_ACROSS_SHARDS, boundsBetweenNamespaces } from './checkout/coterie-shop.ts';
 import { preparePostgres, startPostgres } from './checkout/postgres.ts';
-import { Cluster, COTERIE, MAIN, type System } from './etcd/cluster.ts';
-import { median } from './etcd/quantile.ts';
+import { Cluster, COTERIE, type System } from './etcd/cluster.ts';
+import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber, someOf, usageError } from './flags.ts';
 import { growAt } from './grow.ts';
 import { figure, printTable } from './markdown.ts';
+import { MAIN } from '../test/support/paths.ts';
 
 interface Row {
   readonly title: string;

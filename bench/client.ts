@@ -10,7 +10,7 @@ import { connect, open, type Store } from 'coterie';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { drive, type Sample } from './closed-loop.ts';
 import { Cluster, ETCD, etcdVersion } from './etcd/cluster.ts';
-import { median } from './etcd/quantile.ts';
+import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 

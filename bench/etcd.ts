@@ -14,7 +14,7 @@ import { Cluster, ETCD, etcdVersion, type System } from './etcd/cluster.ts';
 import { runWithGoClient } from './etcd/go-client.ts';
 import { kubernetesMix, type MixResult, newObjects } from './etcd/kubernetes-mix.ts';
 import { type MillionResult, millionKeys } from './etcd/million-keys.ts';
-import { median } from './etcd/quantile.ts';
+import { median } from '../test/support/quantile.ts';
 import { LOADS, type Load, runWithMinimalClient } from './etcd/standard-loads.ts';
 import { parseFlags, positiveInteger, positiveNumber, someOf, usageError } from './flags.ts';
 import { figure, printTable } from './markdown.ts';

@@ -11,7 +11,7 @@ import { connect } from 'coterie';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { Cluster, ETCD, etcdVersion, type Member } from './etcd/cluster.ts';
 import { Network } from './etcd/network.ts';
-import { median } from './etcd/quantile.ts';
+import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 

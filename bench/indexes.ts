@@ -13,7 +13,7 @@ import { setTimeout } from 'node:timers/promises';
 import { op } from 'coterie';
 import { BackedStore } from '../src/store/client/backed-store.ts';
 import { EmbeddedBackend } from '../src/store/client/backends/embedded.ts';
-import { median, quantile } from './etcd/quantile.ts';
+import { median, quantile } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, someOf } from './flags.ts';
 import { measureBulkCalls } from './indexes/bulk.ts';
 import { indexes, keyOf, OWNERS, PREFIX, Ticket, ticket } from './indexes/tickets.ts';

@@ -7,7 +7,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { median, quantile } from './etcd/quantile.ts';
+import { median, quantile } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
 import { bullMq, embedded, type QueueSystem, server } from './jobs/systems.ts';
 import { WORKLOADS, type Workload } from './jobs/workloads.ts';

@@ -12,7 +12,7 @@ import { BackedStore } from '../src/store/client/backed-store.ts';
 import { connectBackend } from '../src/store/client/connect.ts';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { Cluster, ETCD, etcdVersion, type Member } from './etcd/cluster.ts';
-import { median, quantile } from './etcd/quantile.ts';
+import { median, quantile } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber, someOf, usageError } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 import { LOADS, type Load, type Outcome, smallPuts } from './regions/loads.ts';

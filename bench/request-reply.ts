@@ -10,7 +10,7 @@ import { Client, credentials } from '@grpc/grpc-js';
 import { RpcClient } from '../src/compat/rpc/client.ts';
 import { createClient, KeyValue, type protocol } from '../src/exports/rpc.ts';
 import { drive, type Sample } from './closed-loop.ts';
-import { median } from './etcd/quantile.ts';
+import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 import { GRPC_PATH, KEY, type Ports } from './request-reply/servers.ts';

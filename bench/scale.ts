@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { scaledCosts } from '../test/service-levels/cpu.ts';
+import { scaledCosts } from '../test/support/simulated-cpu.ts';
 import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
 import { type Calibration, calibrate, type Factors, factorsOf } from './scale/calibration.ts';
 import { chartOf } from './scale/chart.ts';

@@ -9,7 +9,7 @@ import type * as Coterie from '../src/exports/coterie.ts';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { drive } from './closed-loop.ts';
 import { Cluster } from './etcd/cluster.ts';
-import { median } from './etcd/quantile.ts';
+import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 

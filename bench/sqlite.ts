@@ -7,7 +7,7 @@ import { builtPackage } from './built-package.ts';
 import type { Turn } from './embedded/database-process.ts';
 import { type DatabaseProcess, parseEntries, parseRows, startDatabaseProcess } from './embedded/setup.ts';
 import { BATCH_ORDERS, WORKLOADS, type WorkloadName } from './embedded/workloads.ts';
-import { median } from './etcd/quantile.ts';
+import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 

@@ -12,7 +12,7 @@ import { promisify } from 'node:util';
 import { connect } from 'coterie';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { Cluster } from './etcd/cluster.ts';
-import { median, quantile } from './etcd/quantile.ts';
+import { median, quantile } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
 import { chunksOfLines, keyOf, PREFIX } from './indexes/tickets.ts';
 import { figure, printTable } from './markdown.ts';

@@ -7,8 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { apiPage } from './api-page.ts';
-
-const ROOT = join(import.meta.dirname, '..');
+import { ROOT } from './support/paths.ts';
 
 test('docs/reference/api.md says what the types say', async (t) => {
   const made = await mkdtemp(join(tmpdir(), 'coterie-types-'));

@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { imports, withoutComments, withoutText } from '../src/lab/source-text.ts';
 import { LAYERS, type SourceTree, violations } from './architecture.ts';
-
-const ROOT = join(import.meta.dirname, '..');
+import { ROOT } from './support/paths.ts';
 
 function readTree(): SourceTree {
   const tree = new Map<string, string>();

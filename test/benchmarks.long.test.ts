@@ -10,8 +10,8 @@ import { regressionsIn } from '../bench/cost/report.ts';
 import { fillCompileCache } from '../scripts/test/compile-cache.ts';
 import { IS_WIDE, sample } from './seeds.ts';
 import { skipWithout } from './tools.ts';
+import { ROOT } from './support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '..');
 /** The column or row that shows that a peer was measured. */
 const PEER_OUTPUT = {
   etcd: /etcd \||idle etcd server: \d/,

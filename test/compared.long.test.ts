@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { blocksOf } from './page.ts';
+import { ROOT } from './support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '..');
 const COMMAND = /^npm run -s example (examples\/catalogue\/\S+)$/;
 
 /** So little of each comparison takes about a second. */

@@ -6,8 +6,8 @@ import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { ISOLATION_MODELS, OBJECT_MODELS, readHistory } from '../src/lab/histories/index.ts';
 import { CONSISTENCIES } from '../src/lab/histories/verdict.ts';
 import { blocksOf, patternOf } from './page.ts';
+import { ROOT } from './support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '..');
 const PROGRAM = 'coterie ';
 const PAGES = ['docs/reference/histories.md', 'docs/lab/histories.md', 'docs/lab/isolation.md'];
 

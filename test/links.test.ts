@@ -3,8 +3,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { globPaths } from './glob.ts';
+import { ROOT } from './support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '..');
 const read = (path) => readFileSync(join(ROOT, path), 'utf8');
 const withoutCode = (page) => page.replaceAll(/^ *```.*?^ *```/gms, '');
 

@@ -7,8 +7,8 @@ import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { type Printed, runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
+import { ROOT } from './support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '..');
 const EXAMPLES = join(ROOT, 'examples/request-reply');
 const RULE = "Rule = 'incarnations'";
 

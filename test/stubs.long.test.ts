@@ -9,14 +9,14 @@ import { create } from '@bufbuild/protobuf';
 import { anyPack, anyUnpack, timestampFromMs, timestampMs } from '@bufbuild/protobuf/wkt';
 import { createClient, createService } from '../src/exports/rpc.ts';
 import { openPair } from '../src/rpc/sockets.fixture.ts';
-import { freePorts } from './e2e/ports.ts';
+import { freePorts } from './support/ports.ts';
 import { blocksOf } from './page.ts';
 import { Echo, TextSchema } from './stubs/generated/bare_pb.ts';
 import { Currency } from './stubs/generated/shop/common/currency_pb.ts';
 import { Order_State, type OrderSchema } from './stubs/generated/shop/v1/order_pb.ts';
 import { Shop } from './stubs/generated/shop/v1/shop_pb.ts';
+import { ROOT } from './support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '..');
 /** `npm run example` has this. */
 const EXAMPLE = ['--conditions=coterie-source'];
 

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { ADDED, OMITTED } from '../scripts/test/quick.ts';
 import { select } from '../scripts/test/select.ts';
-import { until } from './e2e/until.ts';
+import { until } from './support/until.ts';
 
 const RUNNER = join(import.meta.dirname, '../scripts/test.ts');
 const project = mkdtempSync(join(tmpdir(), 'coterie-runner-'));

@@ -5,8 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-
-const ROOT = join(import.meta.dirname, '..');
+import { ROOT } from './support/paths.ts';
 
 test('the files of the testing guide do what it shows', async (t) => {
   const pages = ['', '-faults', '-stacks', '-embedded'].map((page) =>

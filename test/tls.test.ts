@@ -15,8 +15,8 @@ import type { SecurityOptions } from '../src/store/api/security/options.ts';
 import { loadSecurity } from '../src/store/server/security.ts';
 import { serveMember } from '../src/store/server/served.fixture.ts';
 import { impersonate } from '../src/store/server/unauthenticated.fixture.ts';
-import { freePorts } from './e2e/ports.ts';
-import { until } from './e2e/until.ts';
+import { freePorts } from './support/ports.ts';
+import { until } from './support/until.ts';
 
 const host = '127.0.0.1';
 const directory = await mkdtemp(join(tmpdir(), 'coterie-tls-'));

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { blocksOf, patternOf } from './page.ts';
+import { ROOT } from './support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '..');
 const PROGRAM = 'coterie ';
 const TRACE = 'lock.trace';
 

@@ -1,4 +1,4 @@
-import { median } from '../etcd/quantile.ts';
+import { median } from '../../test/support/quantile.ts';
 import { figure, printTable } from '../markdown.ts';
 
 export type Pair<T> = readonly [commit: T, workingTree: T];

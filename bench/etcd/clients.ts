@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Cluster } from './cluster.ts';
 import { Connection } from './connection.ts';
-import { quantile } from './quantile.ts';
+import { quantile } from '../../test/support/quantile.ts';
 
 export interface Timing {
   readonly perSecond: number;

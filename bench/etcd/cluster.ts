@@ -4,14 +4,13 @@ import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { Client, credentials } from '@grpc/grpc-js';
 import type { Method } from '../../src/store/api/codec.ts';
 import { maintenanceService, type StatusResponse } from '../../src/store/api/maintenance_pb.ts';
-import { freePorts } from '../../test/e2e/ports.ts';
+import { freePorts } from '../../test/support/ports.ts';
 import { usageError } from '../flags.ts';
+import { MAIN } from '../../test/support/paths.ts';
 
-export const MAIN: string = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
 /** The environment variable `ETCD` names another binary than the one on the path. */
 const ETCD_PROGRAM = process.env['ETCD'] || 'etcd';
 const NAMES = ['a', 'b', 'c', 'd', 'e'];

@@ -11,7 +11,7 @@ import { compact, put, range, txn } from '../../src/store/machine/requests.ts';
 import { Clients, scaled, type Timing } from './clients.ts';
 import type { Cluster } from './cluster.ts';
 import type { Connection } from './connection.ts';
-import { median, quantile } from './quantile.ts';
+import { median, quantile } from '../../test/support/quantile.ts';
 
 const UPDATES = 10_000;
 const OBJECTS = 2_000;

@@ -6,7 +6,7 @@ import { EVERYTHING, range } from '../../src/store/machine/requests.ts';
 import { Clients, scaled } from './clients.ts';
 import type { Cluster, Member } from './cluster.ts';
 import { Connection } from './connection.ts';
-import { median } from './quantile.ts';
+import { median } from '../../test/support/quantile.ts';
 import { checkedGet, keyOf, transactionOfPuts } from './standard-loads.ts';
 
 const KEYS = 1_000_000;

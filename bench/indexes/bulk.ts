@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { connect, type Store } from 'coterie';
 import { builtPackage, coterieIn } from '../built-package.ts';
 import { Cluster } from '../etcd/cluster.ts';
-import { median } from '../etcd/quantile.ts';
+import { median } from '../../test/support/quantile.ts';
 import { figure } from '../markdown.ts';
 import type { CallName } from './client-process.ts';
 import { chunksOfLines, indexes, keyOf, OWNERS, PREFIX, Ticket, ticket } from './tickets.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { connect, type OperationResult, open, type Store } from '../../src/exports/coterie.ts';
-import { freePorts } from '../../test/e2e/ports.ts';
+import { freePorts } from '../../test/support/ports.ts';
 import { Cluster, COTERIE, cpuSecondsOf, type System } from '../etcd/cluster.ts';
 import { installBullMq } from './install.ts';
 

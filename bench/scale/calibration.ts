@@ -4,7 +4,7 @@
  * own factor, because the estimates err in favour of shards. The other figures show the model's remaining error.
  */
 import assert from 'node:assert/strict';
-import { ESTIMATED_COSTS, scaledCosts } from '../../test/service-levels/cpu.ts';
+import { ESTIMATED_COSTS, scaledCosts } from '../../test/support/simulated-cpu.ts';
 import type { Load, Point } from './load.ts';
 import { measureReal, type RealPoint } from './real.ts';
 import { simulate } from './simulated.ts';

@@ -1,7 +1,7 @@
 /** The load and its measurement, which are the same in the simulator and against real processes. */
 import { op, type Store } from '../../src/exports/coterie.ts';
 import { Random } from '../../src/exports/kernel.ts';
-import type { CpuUsage } from '../../test/service-levels/cpu.ts';
+import type { CpuUsage } from '../../test/support/simulated-cpu.ts';
 import { boundsBetweenNamespaces, shopInNamespaces } from '../checkout/coterie-shop.ts';
 import { inTurn, newOrder, numbersBelow, requireTotals } from '../checkout/shop.ts';
 

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { Transport } from '../../src/runtimes/host/net/transport.ts';
-import type { CpuUsage } from '../../test/service-levels/cpu.ts';
+import type { CpuUsage } from '../../test/support/simulated-cpu.ts';
 
 const directory = new URL(import.meta.url).searchParams.get('directory');
 assert(directory !== null, "the probe's URL must name a directory");

@@ -15,8 +15,8 @@ import { connectFrom } from '../../src/store/simulated/client.ts';
 import { Incarnation } from '../../src/store/simulated/incarnation.ts';
 import { hostingNode } from '../../src/store/simulated/machine.ts';
 import { clientAddress, simulatedMember } from '../../src/store/simulated/member.ts';
-import { Cpus } from '../../test/service-levels/cpu.ts';
-import { VirtualTime } from '../../test/simulation/virtual-time.ts';
+import { Cpus } from '../../test/support/simulated-cpu.ts';
+import { VirtualTime } from '../../test/support/virtual-time.ts';
 import { inTurn, numbersBelow } from '../checkout/shop.ts';
 
 interface SimulatedStoreOptions {

@@ -1,4 +1,4 @@
-import type { CpuCosts } from '../../test/service-levels/cpu.ts';
+import type { CpuCosts } from '../../test/support/simulated-cpu.ts';
 import { boundsBetweenNamespaces } from '../checkout/coterie-shop.ts';
 import { type Load, nameOf, type Point, pointBetween, runLoad } from './load.ts';
 import { SimulatedStore } from './simulated-store.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { PATIENCE_MS } from '../../test/e2e/until.ts';
+import { PATIENCE_MS } from '../../test/support/until.ts';
 import { DEFAULT_LIMITS } from '../exports/protocols.ts';
 import { DEFAULT_AGREEMENT } from '../protocols/request-reply/protocol.ts';
 import type { ServiceDefinition } from './call.ts';

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { breaksOf } from './compatibility.ts';
 import { REFERENCE_ENTRIES, referencePages } from './reference.ts';
 import { reportOf } from './report.ts';
+import { ROOT } from '../support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 
 test('the public surface', async (t) => {

@@ -3,14 +3,13 @@ import { execFile } from 'node:child_process';
 import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { blocksOf, patternOf } from '../page.ts';
 import { wideTest } from '../seeds.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { coterie, skeleton, skipFor, solution, temporaryDirectory } from './grading.ts';
+import { ROOT } from '../support/paths.ts';
 
-const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const FILES = { go: 'solution.go', java: 'src/main/java/Solution.java' };
 const TEST = ['lab', 'test', '--only', 'one-client', '--exec-timeout=120s'];
 

@@ -14,8 +14,8 @@ import { runSeeds } from '../../src/lab/course/grade.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
 import { IS_WIDE, sample } from '../seeds.ts';
 import { skipWithout } from '../tools.ts';
+import { MAIN } from '../support/paths.ts';
 
-const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
 const SOLUTIONS = fileURLToPath(new URL('solutions/', import.meta.url));
 /** A busy machine must not turn a step into a hang. */
 const STEP_TIMEOUT_MS = 120_000;

@@ -14,9 +14,9 @@ import { connect, open } from '../../src/exports/coterie.ts';
 import { localClock } from '../../src/store/client/kv/clock.ts';
 import { verifyStream } from '../../src/store/server/maintenance/backup-stream.ts';
 import { enableSharding, serveMember } from '../../src/store/server/served.fixture.ts';
-import { freePorts } from './ports.ts';
+import { freePorts } from '../support/ports.ts';
+import { MAIN } from '../support/paths.ts';
 
-const MAIN = join(import.meta.dirname, '../../src/cli/main.ts');
 const root = await mkdtemp(join(tmpdir(), 'coterie-backup-'));
 const path = (name: string) => join(root, name);
 after(() => rm(root, { recursive: true }));

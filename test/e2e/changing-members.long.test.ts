@@ -14,9 +14,9 @@ import { encodeMessageFrame } from '../../src/runtimes/host/net/message-frame.ts
 import { TestNode } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Load } from './load.ts';
-import { freePorts } from './ports.ts';
+import { freePorts } from '../support/ports.ts';
 import { Program } from './program.ts';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
 import { untilVoters } from './voters.ts';
 
 /** Starts a, b and c as operators do: without links between, so that addresses are what they are. */

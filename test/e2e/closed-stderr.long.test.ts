@@ -5,8 +5,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { MAIN } from './cluster.ts';
-import { freePorts } from './ports.ts';
+import { freePorts } from '../support/ports.ts';
+import { MAIN } from '../support/paths.ts';
 
 test('a server survives log lines that nobody reads, and shuts down cleanly', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-stderr-'));

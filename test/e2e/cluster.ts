@@ -4,15 +4,13 @@ import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { connect, type StoreStatus } from '../../src/exports/coterie.ts';
 import type { Endpoint } from '../../src/runtimes/host/net/endpoint.ts';
 import { Link } from './link.ts';
 import { starting } from './pace.ts';
-import { close, freePorts, listen } from './ports.ts';
-import { until } from './until.ts';
-
-export const MAIN: string = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
+import { close, freePorts, listen } from '../support/ports.ts';
+import { until } from '../support/until.ts';
+import { MAIN } from '../support/paths.ts';
 
 const alive = new Set<ChildProcess>();
 

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { invocationOf } from '../../src/runtimes/host/shell/batch-files.ts';
-import { MAIN } from './cluster.ts';
-import { PATIENCE_MS } from './until.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { MAIN } from '../support/paths.ts';
 
 export interface CommandResult {
   readonly code: number | null;

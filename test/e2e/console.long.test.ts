@@ -16,10 +16,10 @@ import { rowsOf, usersOf } from '../../src/store/client/console/collections.suit
 import { failJob, send } from '../../src/store/client/console/console.fixture.ts';
 import { FAILED_LIMITS } from '../../src/store/client/console/failed-jobs.ts';
 import { CronKeys } from '../../src/store/client/recipes/cron/cron-keys.ts';
-import { MAIN } from './cluster.ts';
-import { freePorts } from './ports.ts';
+import { freePorts } from '../support/ports.ts';
 import { CHROMIUM, skip } from './studio-process.ts';
-import { PATIENCE_MS, until } from './until.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { MAIN } from '../support/paths.ts';
 
 const MARKUP = `</pre></bdi>"'><img src=x onerror="document.title='ran'"><script>document.title='ran'</script>`;
 const INDEX = new URL('../../src/exports/coterie.ts', import.meta.url);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect, type Store } from '../../src/exports/coterie.ts';
 import { TestCluster, type TestNode } from './cluster.ts';
-import { PATIENCE_MS, until } from './until.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 
 const KEY = 'needle';
 const NEEDLE = 'a value that is nowhere else';

@@ -8,9 +8,9 @@ import { after, type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { skipWithout } from '../tools.ts';
 import { execute } from './command.ts';
-import { freePorts } from './ports.ts';
-import { ROOT } from './program.ts';
-import { until } from './until.ts';
+import { freePorts } from '../support/ports.ts';
+import { until } from '../support/until.ts';
+import { ROOT } from '../support/paths.ts';
 
 type Environment = Record<string, string>;
 

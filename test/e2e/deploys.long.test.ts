@@ -10,7 +10,7 @@ import { join as joinCluster } from '../../src/store/client/embedded/join.ts';
 import { startMember } from '../../src/store/server/index.ts';
 import { IS_WIDE } from '../seeds.ts';
 import { hosts, newAddresses } from './hosts.ts';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
 
 const NAMES = ['a', 'b', 'c'] as const;
 

@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
 import { TestNode } from './cluster.ts';
-import { freePorts } from './ports.ts';
-import { until } from './until.ts';
+import { freePorts } from '../support/ports.ts';
+import { until } from '../support/until.ts';
 
 const ROOT = { user: 'root', password: 'secret', timeoutMs: 30_000 };
 

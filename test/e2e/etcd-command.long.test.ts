@@ -14,11 +14,11 @@ import { fromPem } from '../../src/runtimes/host/tls/der.ts';
 import { fixture } from '../etcd-snapshots/snapshots.ts';
 import { unpack } from '../releases/archives.ts';
 import { skipWithout, tool } from '../tools.ts';
-import { MAIN } from './cluster.ts';
 import { at, call, clusterOf, launch, start, wordsOf } from './etcd-command.ts';
-import { freePorts } from './ports.ts';
+import { freePorts } from '../support/ports.ts';
 import { Program } from './program.ts';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
+import { MAIN } from '../support/paths.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'coterie-etcd-command-'));
 after(() => rmSync(root, { recursive: true }));

@@ -7,7 +7,7 @@ import { type EtcdServer, serveEtcd } from '../../src/store/server/etcd.ts';
 import { startMember } from '../../src/store/server/member/start-member.ts';
 import { execute } from './command.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
 
 /** `etcdctl lease …` prints the same of both. */
 describe('leases, beside a real etcd', { skip: isEtcdMissing }, () => {

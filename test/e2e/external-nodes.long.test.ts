@@ -9,7 +9,7 @@ import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
 import { blocksOf, patternOf } from '../page.ts';
 import { skipWithout } from '../tools.ts';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
 
 const LOCK = 'examples/external/lock.ts';
 const SERVER = 'python3 examples/external/server.py';

@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { connect, UnavailableError, UnknownOutcomeError } from '../../src/exports/coterie.ts';
 import { TestCluster } from './cluster.ts';
 import { Load } from './load.ts';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
 
 /** Leases last about a second: after this, whatever a paused leader held has run out. */
 const LONGER_THAN_LEASE_MS = 2_500;

@@ -5,8 +5,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from './ports.ts';
-import { until } from './until.ts';
+import { freePorts } from '../support/ports.ts';
+import { until } from '../support/until.ts';
 
 const SERVE = join(import.meta.dirname, '../../examples/feature-flags/serve.ts');
 

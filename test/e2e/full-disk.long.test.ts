@@ -7,9 +7,9 @@ import { test } from 'node:test';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
 import { skipUnless } from '../tools.ts';
 import { TestCluster, TestNode } from './cluster.ts';
-import { freePorts } from './ports.ts';
+import { freePorts } from '../support/ports.ts';
 import { trackTimers } from './timers.ts';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
 
 const VALUE = new Uint8Array(100_000).fill(7);
 

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
 import { skipWithoutPosix } from '../tools.ts';
-import { MAIN } from './cluster.ts';
-import { freePorts } from './ports.ts';
-import { until } from './until.ts';
+import { freePorts } from '../support/ports.ts';
+import { until } from '../support/until.ts';
+import { MAIN } from '../support/paths.ts';
 
 function openFullPipe(path: string): number {
   execFileSync('mkfifo', [path]);

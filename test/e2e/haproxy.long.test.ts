@@ -11,8 +11,8 @@ import { connect } from '../../src/exports/coterie.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { TestNode } from './cluster.ts';
 import { execute } from './command.ts';
-import { freePorts } from './ports.ts';
-import { PATIENCE_MS, until } from './until.ts';
+import { freePorts } from '../support/ports.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 
 describe('a member with TLS', { skip: skipWithout('haproxy', 'etcdctl', 'curl') }, () => {
   let directory: string;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { open } from '../../src/exports/coterie.ts';
 import { trackTimers } from './timers.ts';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
 
 test('an idle embedded store does not poll, and still compacts after later writes', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-idle-'));

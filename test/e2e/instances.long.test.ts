@@ -10,8 +10,8 @@ import { connect, open, type Store } from '../../src/exports/coterie.ts';
 import { Members } from '../../src/store/client/members.ts';
 import { TestNode } from './cluster.ts';
 import { Instances } from './instances.ts';
-import { freePorts } from './ports.ts';
-import { PATIENCE_MS, until } from './until.ts';
+import { freePorts } from '../support/ports.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 
 const WRITE_EVERY_MS = 10;
 const PROGRAM = fileURLToPath(new URL('./instance.ts', import.meta.url));

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
 import { TestCluster } from './cluster.ts';
-import { PATIENCE_MS } from './until.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 
 const KEYS = [...'abcdefghijklmnop'];
 

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { connect } from '../../src/exports/coterie.ts';
 import { TestCluster } from './cluster.ts';
-import { PATIENCE_MS } from './until.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 
 /** Members keep less of their log in memory for one that is a little behind. */
 const MEGABYTES = 100;

@@ -5,8 +5,8 @@ import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../src/exports/coterie.ts';
 import { temporaryDirectory } from '../../src/runtimes/host/test-host.fixture.ts';
 import { TestCluster } from './cluster.ts';
-import { freePorts } from './ports.ts';
-import { PATIENCE_MS } from './until.ts';
+import { freePorts } from '../support/ports.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 
 const REMOVED = /removed .*while it was unreachable.* member salvage /;
 

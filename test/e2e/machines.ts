@@ -9,8 +9,8 @@ import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { connect, type StoreStatus } from '../../src/exports/coterie.ts';
 import { starting } from './pace.ts';
-import { freePorts } from './ports.ts';
-import { until } from './until.ts';
+import { freePorts } from '../support/ports.ts';
+import { until } from '../support/until.ts';
 
 export const THIS_CHECKOUT: string = join(import.meta.dirname, '../..');
 export const KINDS = ['servers', 'instances'] as const;

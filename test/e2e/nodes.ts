@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { skipUnless } from '../tools.ts';
+import { ROOT } from '../support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 const { engines } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const OLDEST_VERSION = `${engines.node.replace('>=', '')}.0`;
 const OLDEST_NODE = join(ROOT, '.tmp/oldest-node/node_modules/node/bin/node');

@@ -1,9 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
-import { until } from './until.ts';
-
-export const ROOT: string = fileURLToPath(new URL('../..', import.meta.url));
+import { until } from '../support/until.ts';
+import { ROOT } from '../support/paths.ts';
 
 /** Runs a program until it is ended, and keeps what it has printed so far. */
 export class Program {

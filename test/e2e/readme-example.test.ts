@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { execute } from './command.ts';
 import { readmeExample } from './readme-example.ts';
-
-const ROOT = join(import.meta.dirname, '../..');
+import { ROOT } from '../support/paths.ts';
 
 test('the program of the README runs as it stands', async () => {
   const { program, shown } = await readmeExample();

@@ -9,7 +9,7 @@ import { openTrace } from '../../src/studio/open.ts';
 import { TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Load } from './load.ts';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
 
 const BYTES_MAX = 4 * 2 ** 20;
 const SECRET = 'nobody else may read this';

@@ -6,7 +6,7 @@ import { connect, op, UnavailableError } from '../../src/exports/coterie.ts';
 import { asOutageOf } from '../../src/store/client/kv/outage-errors.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { TestCluster } from './cluster.ts';
-import { PATIENCE_MS, until } from './until.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 
 const EMPTY = { waiting: 0, delayed: 0, active: 0, failed: 0 };
 const HOUR_MS = 3_600_000;

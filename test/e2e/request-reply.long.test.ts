@@ -18,10 +18,10 @@ import {
   UnknownOutcomeError,
 } from '../../src/exports/rpc.ts';
 import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
-import { MAIN } from './cluster.ts';
 import { coterie } from './command.ts';
-import { freePorts } from './ports.ts';
-import { until } from './until.ts';
+import { freePorts } from '../support/ports.ts';
+import { until } from '../support/until.ts';
+import { MAIN } from '../support/paths.ts';
 
 const INCREMENTS = 40;
 const KILLS = 2;

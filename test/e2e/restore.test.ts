@@ -10,7 +10,7 @@ import { maintenanceService } from '../../src/store/api/maintenance_pb.ts';
 import { connectBackend } from '../../src/store/client/connect.ts';
 import { TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
-import { PATIENCE_MS, until } from './until.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 
 test('after a backup, the loss of everything and a restore, clients go on, and keep nothing that was taken back', async (t) => {
   const cluster = await TestCluster.start();

@@ -8,7 +8,7 @@ import { grade, skipFor, solution } from '../course/grading.ts';
 import { sample } from '../seeds.ts';
 import { skipWithout } from '../tools.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
-import { PATIENCE_MS } from './until.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 
 const CORRECT = 'if body["seq"] > client["seq"]:';
 const EXECUTES_RETRIES = 'if body["seq"] >= client["seq"]:';

@@ -21,10 +21,10 @@ import { startRun } from '../../src/studio/open.ts';
 import { formatLink, NO_LINK } from '../../src/studio/run-link.ts';
 import type { ProtocolModule } from '../../src/studio/runs/system.ts';
 import { sample } from '../seeds.ts';
-import { MAIN } from './cluster.ts';
 import { crawlSite, sharedPhrases } from './site-crawler.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
-import { PATIENCE_MS } from './until.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { MAIN } from '../support/paths.ts';
 
 async function openPage(t: TestContext, address: string): Promise<Page> {
   const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });

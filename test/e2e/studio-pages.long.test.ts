@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
-import { PATIENCE_MS } from './until.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 
 /** The page, its style sheet and its code, the same for its worker, and the source. */
 const REQUESTS_MAX = 12;

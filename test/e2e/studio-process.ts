@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { TestContext } from 'node:test';
 import { findTool, skipWithout } from '../tools.ts';
-import { MAIN } from './cluster.ts';
+import { MAIN } from '../support/paths.ts';
 
 export const CHROMIUM: string = findTool('chromium') ?? findTool('chromium-browser') ?? '';
 export const skip: string | false = CHROMIUM === '' && skipWithout('chromium');

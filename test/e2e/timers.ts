@@ -1,6 +1,6 @@
 import { createHook } from 'node:async_hooks';
 import type { TestContext } from 'node:test';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
 
 /** An idle store's last timer waits this long for its final flush. */
 const LONG_TIMER_MS = 5_000;

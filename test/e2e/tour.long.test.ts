@@ -6,11 +6,12 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { MAIN, TestCluster } from './cluster.ts';
+import { TestCluster } from './cluster.ts';
 import { coterie, execute } from './command.ts';
-import { close, freePorts, isFree, listen } from './ports.ts';
-import { Program, ROOT } from './program.ts';
-import { until } from './until.ts';
+import { close, freePorts, isFree, listen } from '../support/ports.ts';
+import { Program } from './program.ts';
+import { until } from '../support/until.ts';
+import { MAIN, ROOT } from '../support/paths.ts';
 
 describe('the tour', () => {
   let directory: string;

@@ -8,7 +8,7 @@ import { embedModule, formatLink, NO_LINK } from '../../src/studio/run-link.ts';
 import { coterie } from './command.ts';
 import { httpGet } from './http-get.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
-import { PATIENCE_MS } from './until.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 
 /** A protocol that says when it is loaded. */
 const PROTOCOL = `import { Process } from 'coterie/kernel';

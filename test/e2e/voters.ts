@@ -1,5 +1,5 @@
 import { connect } from '../../src/exports/coterie.ts';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
 
 /** Returns the members that vote, as one member knows them. */
 async function voters(at: string): Promise<string> {

@@ -8,12 +8,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { parse, stringify } from 'yaml';
-import { MAIN } from '../e2e/cluster.ts';
 import { coterie, execute } from '../e2e/command.ts';
-import { freePorts } from '../e2e/ports.ts';
+import { freePorts } from '../support/ports.ts';
 import { Program } from '../e2e/program.ts';
-import { until } from '../e2e/until.ts';
+import { until } from '../support/until.ts';
 import { skipWithout, tool } from '../tools.ts';
+import { MAIN } from '../support/paths.ts';
 
 /** kubeadm refuses to advertise a loopback address. This one is reserved for documentation, and is never dialed. */
 const PLACEHOLDER = '192.0.2.1';

@@ -3,14 +3,14 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { MAIN } from '../e2e/cluster.ts';
 import { coterie, execute } from '../e2e/command.ts';
 import { Etcd } from '../e2e/etcd.ts';
-import { freePorts } from '../e2e/ports.ts';
+import { freePorts } from '../support/ports.ts';
 import { Program } from '../e2e/program.ts';
-import { until } from '../e2e/until.ts';
+import { until } from '../support/until.ts';
 import { skipWithout } from '../tools.ts';
 import { ApiServer, CONFIG_MAPS, namesOf } from './api-server.ts';
+import { MAIN } from '../support/paths.ts';
 
 /**
  * Follows the ConfigMaps from an earlier list, as an informer does: it resumes its watch from the last revision that it

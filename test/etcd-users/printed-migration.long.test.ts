@@ -5,12 +5,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { MAIN } from '../e2e/cluster.ts';
 import { coterie, execute } from '../e2e/command.ts';
-import { freePorts } from '../e2e/ports.ts';
+import { freePorts } from '../support/ports.ts';
 import { Program } from '../e2e/program.ts';
-import { until } from '../e2e/until.ts';
+import { until } from '../support/until.ts';
 import { skipWithout, tool } from '../tools.ts';
+import { MAIN } from '../support/paths.ts';
 
 function hashFiles(directory) {
   return readdirSync(directory, { recursive: true, withFileTypes: true }).map((entry) => {

@@ -9,11 +9,11 @@ import { test } from 'node:test';
 import { parse } from 'yaml';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { VERSION } from '../../src/kernel/version.ts';
-import { MAIN } from '../e2e/cluster.ts';
-import { freePorts } from '../e2e/ports.ts';
-import { until } from '../e2e/until.ts';
+import { freePorts } from '../support/ports.ts';
+import { until } from '../support/until.ts';
 import { patternOf } from '../page.ts';
 import { codeOf, read, stepsOf } from './pages.ts';
+import { MAIN } from '../support/paths.ts';
 
 const PAGE = 'docs/operations/compose.md';
 const CONTAINER_PORTS = ['2379', '2380', '2381'];

@@ -7,8 +7,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { open } from '../../src/exports/coterie.ts';
-import { MAIN, TestCluster } from '../e2e/cluster.ts';
+import { TestCluster } from '../e2e/cluster.ts';
 import { blocksOf, patternOf } from '../page.ts';
+import { MAIN } from '../support/paths.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 

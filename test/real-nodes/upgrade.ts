@@ -1,11 +1,11 @@
 /** A rolling upgrade of the real nodes, from the previous release to this checkout. */
 import assert from 'node:assert/strict';
 import { FORMAT } from '../../src/kernel/version.ts';
-import { MAIN } from '../e2e/cluster.ts';
 import { RELEASE_0_6 } from '../e2e/released-data.ts';
-import { until } from '../e2e/until.ts';
+import { until } from '../support/until.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import type { RealCluster } from './cluster.ts';
+import { MAIN } from '../support/paths.ts';
 
 const PREVIOUS = RELEASE_0_6;
 

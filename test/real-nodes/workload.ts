@@ -5,7 +5,7 @@ import type { Random } from '../../src/exports/kernel.ts';
 import type { MicroOperation, Transaction } from '../../src/lab/histories/index.ts';
 import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { connectBackend } from '../../src/store/client/connect.ts';
-import { until } from '../e2e/until.ts';
+import { until } from '../support/until.ts';
 import { FENCE, type Observations } from './verdict.ts';
 
 /** Every transaction's keys start with these prefixes, of which each shard has two at first. */

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { mock } from 'node:test';
 import type { Store } from '../../src/exports/coterie.ts';
 import type { Backend } from '../../src/store/client/backends/backend.ts';
-import { until } from '../e2e/until.ts';
+import { until } from '../support/until.ts';
 
 export const ROOT = { user: 'root', password: 'root-password' } as const;
 /** This user may read and write the keys under `shop/`, and no others. */

@@ -4,7 +4,7 @@
  *
  *     node test/releases/crash-at-work.ts CHECKOUT ENDPOINTS
  */
-import { until } from '../e2e/until.ts';
+import { until } from '../support/until.ts';
 import { releaseIn } from './archives.ts';
 import { AUDIT, MONTH_MS } from './later-contents.ts';
 

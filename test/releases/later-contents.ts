@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Store } from '../../src/exports/coterie.ts';
 import type { Backend } from '../../src/store/client/backends/backend.ts';
 import { execute } from '../e2e/command.ts';
-import { until } from '../e2e/until.ts';
+import { until } from '../support/until.ts';
 import type { Release } from './archives.ts';
 
 export const MONTH_MS: number = 30 * 86_400_000;

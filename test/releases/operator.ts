@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
-import { until } from '../e2e/until.ts';
+import { until } from '../support/until.ts';
 import { ROOT } from './contents.ts';
 
 /** Returns a function that runs a command of this version as root, and retries it while the cluster is unavailable. */

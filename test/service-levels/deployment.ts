@@ -20,8 +20,8 @@ import { SimulatedEndpoint } from '../../src/store/simulated/grpc-transport.ts';
 import { Incarnation } from '../../src/store/simulated/incarnation.ts';
 import { hostingNode, IO } from '../../src/store/simulated/machine.ts';
 import { clientAddress, simulatedMember } from '../../src/store/simulated/member.ts';
-import { VirtualTime } from '../simulation/virtual-time.ts';
-import { Cpus } from './cpu.ts';
+import { VirtualTime } from '../support/virtual-time.ts';
+import { Cpus } from '../support/simulated-cpu.ts';
 import { Meter } from './meter.ts';
 
 export const TOPOLOGIES = ['single group', 'sharded'] as const;

@@ -10,9 +10,9 @@ import { request } from 'node:http';
 import { createRequire } from 'node:module';
 import { join, resolve, sep } from 'node:path';
 import { after, afterEach, test } from 'node:test';
-import { freePorts, isFree } from '../e2e/ports.ts';
+import { freePorts, isFree } from '../support/ports.ts';
 import { readmeExample } from '../e2e/readme-example.ts';
-import { until } from '../e2e/until.ts';
+import { until } from '../support/until.ts';
 
 const INSTALLED = resolve('node_modules/coterie');
 /** The distance between the ports of the members that `coterie up` starts. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { orderCollection } from '../../examples/shop/orders.js';
 import { isCoterieError, type Store } from '../../src/exports/coterie.ts';
-import { until } from '../e2e/until.ts';
+import { until } from '../support/until.ts';
 import { orderOf } from './customers.ts';
 
 export const STOCK = 1_000_000_000;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
-import { PATIENCE_MS } from '../e2e/until.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 import { type Deployment, NAMES } from './deployment.ts';
 
 const CUSTOMERS = 7;

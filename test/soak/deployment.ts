@@ -5,10 +5,10 @@ import { closeSync, cpSync, openSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { copyBuild } from '../built.ts';
-import { freePorts } from '../e2e/ports.ts';
-import { PATIENCE_MS, until } from '../e2e/until.ts';
+import { freePorts } from '../support/ports.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { ROOT } from '../support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 export const NAMES = ['a', 'b', 'c'];
 
 export interface Host {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { until } from '../../../test/e2e/until.ts';
+import { until } from '../../../test/support/until.ts';
 import { droppedLogLines } from '../../runtimes/host/log.ts';
 import { backgroundLines, lossyLines } from './lossy-lines.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
 import { setTimeout as passed } from 'node:timers/promises';
-import { PATIENCE_MS } from '../../../test/e2e/until.ts';
+import { PATIENCE_MS } from '../../../test/support/until.ts';
 import { nodeSuite, type Scenario } from '../../kernel/node.suite.ts';
 import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
 import type { StorageEngine } from './durable-storage.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { until } from '../../../test/e2e/until.ts';
+import { until } from '../../../test/support/until.ts';
 import { connect, op } from '../../exports/coterie.ts';
 import { put, range } from '../machine/requests.ts';
 import { LONG_TIMEOUT, type Served, serveMembers } from '../server/served.fixture.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { until } from '../../../test/e2e/until.ts';
+import { until } from '../../../test/support/until.ts';
 import { DurableCluster } from '../../../test/fuzz/admin/cluster.ts';
 import { connect } from '../../exports/coterie.ts';
 import { Replica } from '../../replication/replica.ts';

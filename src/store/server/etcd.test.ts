@@ -4,7 +4,7 @@ import { connect } from 'node:http2';
 import { connect as connectSocket, createServer, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { Client, credentials, status } from '@grpc/grpc-js';
-import { until } from '../../../test/e2e/until.ts';
+import { until } from '../../../test/support/until.ts';
 import { VERSION } from '../../kernel/version.ts';
 import { authService, Credentials } from '../api/auth_pb.ts';
 import { UnavailableError, UnknownOutcomeError } from '../api/calls/errors.ts';

@@ -1,5 +1,5 @@
-import { freePorts } from '../../../test/e2e/ports.ts';
-import { until } from '../../../test/e2e/until.ts';
+import { freePorts } from '../../../test/support/ports.ts';
+import { until } from '../../../test/support/until.ts';
 import { memberConsole } from '../client/console/member.ts';
 import { range } from '../machine/requests.ts';
 import { CORE } from '../sharding/map.ts';

@@ -5,8 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { sample, seedCount } from '../../seeds.ts';
-
-const ROOT = join(import.meta.dirname, '../../..');
+import { ROOT } from '../../support/paths.ts';
 
 /** Runs the simulation of a copy of the shop, with one replacement in each of the given files. */
 function simulateCopy(edits: Record<string, readonly [from: string | RegExp, to: string]>, args: string[] = []) {

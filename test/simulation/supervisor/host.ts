@@ -17,7 +17,7 @@ import { CLIENT_PORT } from '../../../src/store/simulated/connection.ts';
 import { SimulatedEndpoint, serveGrpc } from '../../../src/store/simulated/grpc-transport.ts';
 import { Incarnation } from '../../../src/store/simulated/incarnation.ts';
 import { type HostedCode, type HostingMachine, hostingNode } from '../../../src/store/simulated/machine.ts';
-import type { VirtualTime } from '../virtual-time.ts';
+import type { VirtualTime } from '../../support/virtual-time.ts';
 import type { PeerNetwork } from './peer-network.ts';
 import { type Data, SimulatedServer } from './server.ts';
 

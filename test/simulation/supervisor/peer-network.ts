@@ -13,7 +13,7 @@ import { helloTo } from '../../../src/runtimes/host/net/handshake.ts';
 import type { Reachability } from '../../../src/store/api/member-status.ts';
 import type { MemberOptions } from '../../../src/store/server/member/options.ts';
 import { admit, unlistedCallerAt } from '../../../src/store/server/membership/admission/admit.ts';
-import type { VirtualTime } from '../virtual-time.ts';
+import type { VirtualTime } from '../../support/virtual-time.ts';
 
 const CONNECT_MS = 5;
 /** The third unanswered ping is sent two to three seconds into a stall. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { Random } from '../../../src/kernel/random.ts';
 import { Simulation } from '../../../src/runtimes/sim/simulation.ts';
 import { HostingMachine, RELIABLE } from '../../../src/store/simulated/machine.ts';
-import { VirtualTime } from '../virtual-time.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 import { excuseLostQuorum, excuseRefusal, excuseStuckDeploy } from './exceptions.ts';
 import type { World } from './host.ts';
 import { PeerNetwork } from './peer-network.ts';

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import { CertificateAuthority } from '../../../store/admin/certificate-authority.ts';
 import { put } from '../../../store/machine/requests.ts';

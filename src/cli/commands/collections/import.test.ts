@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { entries, servedCollections, stdin, usersOf } from './served-collections.fixture.ts';
 
 const { store, cli } = await servedCollections();

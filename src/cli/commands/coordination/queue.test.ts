@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { shows } from '../../../store/client/console/console.fixture.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';

@@ -4,8 +4,8 @@ import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../../../test/e2e/ports.ts';
-import { until } from '../../../../test/e2e/until.ts';
+import { freePorts } from '../../../../test/support/ports.ts';
+import { until } from '../../../../test/support/until.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 test('a member gets an inline private key, but not in its arguments, which other users can read', async () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, it, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { execute } from '../../../../test/e2e/command.ts';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { connect, op, UnavailableError } from '../../../exports/coterie.ts';
 import { encode, MAX_KEY } from '../../../exports/kernel.ts';
 import { recordingFiles } from '../../../runtimes/host/recording/recording-ring.ts';

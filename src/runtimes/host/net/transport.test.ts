@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, Socket } from 'node:net';
 import { test } from 'node:test';
-import { PATIENCE_MS } from '../../../../test/e2e/until.ts';
+import { PATIENCE_MS } from '../../../../test/support/until.ts';
 import { address, type NodeId } from '../../../kernel/address.ts';
 import type { Message } from '../../../kernel/process.ts';
 import { nextTurn } from '../time.ts';

@@ -4,7 +4,7 @@ import { createServer as createHttp2Server, constants as http2 } from 'node:http
 import { createServer, connect as dial, type Server } from 'node:net';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { PATIENCE_MS } from '../../../../test/e2e/until.ts';
+import { PATIENCE_MS } from '../../../../test/support/until.ts';
 import { connect, op, type Store } from '../../../exports/coterie.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../api/calls/errors.ts';
 import { WatchCreate } from '../../api/watch_pb.ts';

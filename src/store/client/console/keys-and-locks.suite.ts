@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { it } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import type { Store } from '../../../exports/coterie.ts';
 import { actionOf, linkTo, visitor } from './console.fixture.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Etcd, isEtcdMissing } from '../../../../test/e2e/etcd.ts';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { createConsole } from '../../../exports/console.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { serveMembers } from '../../server/served.fixture.ts';

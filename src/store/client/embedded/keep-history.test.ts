@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { type OpenOptions, op, open, type Store } from '../../../exports/coterie.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 

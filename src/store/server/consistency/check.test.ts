@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { DurableCluster } from '../../../../test/fuzz/admin/cluster.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { nodeOf } from '../../../kernel/address.ts';

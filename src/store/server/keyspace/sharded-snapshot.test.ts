@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { MemoryStorage } from '../../../exports/kernel.ts';
 import { unseenRevision } from '../../admin/start-revision.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { connect as dial } from 'node:net';
 import { after, before, describe, it, test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
 import { Channel } from '../../../runtimes/host/net/channel.ts';

@@ -1,5 +1,5 @@
 import { type TestContext, test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { put } from '../../machine/requests.ts';
 import { replicaName } from '../../sharding/map.ts';
 import { GroupReplica } from '../../sharding/shard/replica.ts';

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { DurableCluster } from '../../../../test/fuzz/admin/cluster.ts';
 import { connect, InvalidArgumentError, open } from '../../../exports/coterie.ts';
 import { type MembershipChange, Reconfiguration } from '../../../exports/protocols.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { DEFAULT_LIMITS } from '../../../exports/protocols.ts';
 import { DEFAULT_STORE_LIMITS } from '../../machine/limits.ts';
 import { put, range } from '../../machine/requests.ts';

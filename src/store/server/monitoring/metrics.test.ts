@@ -3,7 +3,7 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { put } from '../../machine/requests.ts';
 import { LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
 import { renderMetrics } from './metrics.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { connect, op, open } from '../../../exports/coterie.ts';
 import { realEnvironment } from '../real-environment.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../served.fixture.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { authService } from '../../api/auth_pb.ts';
 import type { ToClient } from '../../api/calls/native-messages.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { authService } from '../../api/auth_pb.ts';
 import { clusterService } from '../../api/cluster_pb.ts';
 import { kvService } from '../../api/kv_pb.ts';

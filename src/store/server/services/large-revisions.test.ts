@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { connect as dial } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { connect, op } from '../../../exports/coterie.ts';
 import { fromByteString as bytes, toByteString } from '../../api/byte-string.ts';
 import { OverloadedError, UnavailableError } from '../../api/calls/errors.ts';

@@ -3,7 +3,7 @@ import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../../../test/e2e/until.ts';
+import { until } from '../../../../test/support/until.ts';
 import { serveRequestReply } from '../../../compat/store/request-reply.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { createClient, KeyValue, RpcClient } from '../../../exports/rpc.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { PATIENCE_MS } from '../../../../test/e2e/until.ts';
+import { PATIENCE_MS } from '../../../../test/support/until.ts';
 import { authService } from '../../api/auth_pb.ts';
 import type { Member } from '../api.ts';
 import type { MemberOptions } from '../member/options.ts';

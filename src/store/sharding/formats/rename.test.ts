@@ -4,8 +4,8 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { ROOT } from '../../../../test/support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '../../../..');
 const FIELDS = [
   'purgeAtMs',
   'horizon',

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { until } from '../../../../../test/e2e/until.ts';
+import { until } from '../../../../../test/support/until.ts';
 import { type Job, op, type Queue, RefusedError, type Store } from '../../../../exports/coterie.ts';
 import type { LockFixture } from '../lock/lock.suite.ts';
 import { jobControlCases } from './admin/job-control.suite.ts';

@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { PATIENCE_MS, until } from '../../../../../test/e2e/until.ts';
+import { PATIENCE_MS, until } from '../../../../../test/support/until.ts';
 import { frameOf } from '../../../../runtimes/host/net/frame.ts';
 import { encodeGreeting } from '../../../../runtimes/host/net/handshake.ts';
 import { forceNewCluster } from '../../../admin/force-new-cluster.ts';

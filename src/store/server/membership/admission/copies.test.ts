@@ -4,7 +4,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { basename, join } from 'node:path';
 import { describe, test } from 'node:test';
-import { until } from '../../../../../test/e2e/until.ts';
+import { until } from '../../../../../test/support/until.ts';
 import { IS_WIDE } from '../../../../../test/seeds.ts';
 import { runRecorded } from '../../../../cli/recorded-terminal.fixture.ts';
 import { addIncarnations } from '../../../../runtimes/host/test-host.fixture.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { until } from '../../../../../test/e2e/until.ts';
+import { until } from '../../../../../test/support/until.ts';
 import { MemoryStorage } from '../../../../kernel/storage/memory-storage.ts';
 import { FORMAT, FORMAT_0_2 } from '../../../../runtimes/host/directory/format.ts';
 import { NoLeaderError } from '../../../api/calls/errors.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect as dial } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
-import { until } from '../../../../../test/e2e/until.ts';
+import { until } from '../../../../../test/support/until.ts';
 import { compare, connect, op } from '../../../../exports/coterie.ts';
 import { FIRST_FORMAT } from '../../../../kernel/format-gates.ts';
 import { isBytes } from '../../../../kernel/realms.ts';

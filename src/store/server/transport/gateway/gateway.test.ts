@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { httpGet } from '../../../../../test/e2e/http-get.ts';
-import { until } from '../../../../../test/e2e/until.ts';
+import { until } from '../../../../../test/support/until.ts';
 import { PutRequest } from '../../../api/kv_pb.ts';
 import { status } from '../../../api/status-codes.ts';
 import { WatchResponse, watchService } from '../../../api/watch_pb.ts';
