@@ -15,6 +15,7 @@ import { etcdVersion } from './etcd/cluster.ts';
 import { LOADS } from './etcd/standard-loads.ts';
 import { parseFlags, positiveNumber, usageError } from './flags.ts';
 import { installBullMq } from './jobs/install.ts';
+import { signalGroup } from '../test/support/subprocess.ts';
 
 const LIST = [...BENCHMARKS].map(([name, { question }]) => `  ${name.padEnd(15)}${question}`).join('\n');
 const USAGE = `[NAME] [flags]
@@ -127,18 +128,10 @@ async function run([name, ...words]: Command, timeoutMs: number | null): Promise
   const timeout = timeoutMs === null ? [] : [delay(timeoutMs, null, { ref: false })];
   await Promise.race([exited, once(interrupted.signal, 'abort'), ...timeout]);
   const isCutShort = child.exitCode === null && child.signalCode === null;
-  signalGroup(child.pid, 'SIGINT');
+  signalGroup(child, 'SIGINT');
   await Promise.race([exited, delay(GRACE_MS, null, { ref: false })]);
-  signalGroup(child.pid, 'SIGKILL');
+  signalGroup(child, 'SIGKILL');
   const [code, signal] = await exited;
   if (isCutShort) return interrupted.signal.aborted ? 'interrupted' : 'out of time';
   return code ?? `ended with ${signal}`;
-}
-
-function signalGroup(leader: number | undefined, signal: NodeJS.Signals): void {
-  try {
-    if (leader !== undefined) process.kill(-leader, signal);
-  } catch {
-    // All of its processes have ended.
-  }
 }

@@ -26,7 +26,7 @@ type Fault = (leader: Member, network: Network) => () => unknown;
 
 const kill: Fault = (leader) => {
   const ended = leader.kill();
-  return () => ended.then(() => leader.restart());
+  return () => ended.then(() => leader.start());
 };
 const freeze: Fault = (leader) => {
   leader.signal('SIGSTOP');

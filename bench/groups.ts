@@ -1,5 +1,4 @@
 /** Measures the cost of idle (quiescent) replica groups on three hosts, each in its own process. */
-import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -15,6 +14,7 @@ import { Host } from '../src/runtimes/host/host.ts';
 import { StoreMachine } from '../src/store/machine/machine.ts';
 import { parseFlags, positiveInteger } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
+import { Subprocess } from '../test/support/subprocess.ts';
 
 const NODES = ['a', 'b', 'c'];
 const TIMEOUT_MS = 120_000;
@@ -92,7 +92,7 @@ function reportOf(host: Host, replicas: readonly Replica[]): Report {
 }
 
 class Cluster {
-  readonly #children = new Map<string, ChildProcess>();
+  readonly #children = new Map<string, Subprocess>();
   readonly #directory: string;
   readonly #groups: number;
 
@@ -104,7 +104,8 @@ class Cluster {
   async start(nodes: readonly string[]): Promise<void> {
     for (const node of nodes) {
       const words = [`${this.#groups}`, node, join(this.#directory, node)];
-      this.#children.set(node, fork(import.meta.filename, words, { execArgv: [...process.execArgv, '--expose-gc'] }));
+      const execArgv = [...process.execArgv, '--expose-gc'];
+      this.#children.set(node, new Subprocess(node).fork(import.meta.filename, words, { execArgv, stdio: 'inherit' }));
     }
     await this.ask({ ports: (await this.ask()).map(({ port }) => port) });
   }
@@ -113,12 +114,12 @@ class Cluster {
     for (const node of nodes) {
       const child = this.#children.get(node);
       this.#children.delete(node);
-      if (child?.kill('SIGKILL')) await once(child, 'exit');
+      await child?.kill();
     }
   }
 
   ask(command: Command = {}): Promise<Report[]> {
-    const children = NODES.flatMap((node) => this.#children.get(node) ?? []);
+    const children = NODES.flatMap((node) => this.#children.get(node)?.child ?? []);
     for (const child of children) child.send(command);
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     return Promise.all(children.map(async (child) => (await once(child, 'message', { signal }))[0]));

@@ -1,6 +1,4 @@
 /** Compares a shared directory with plain `open()` and with a local server, and measures how long a takeover takes. */
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +10,7 @@ import { Cluster } from './etcd/cluster.ts';
 import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
+import { Subprocess } from '../test/support/subprocess.ts';
 
 const flags = parseFlags({
   usage: 'shared [--rounds 5] [--seconds 1] [--entries 1000000]',
@@ -61,16 +60,9 @@ try {
 
 /** Starts the directory's owner in another process. Disposing of the result kills it. */
 async function startOwner(directory: string): Promise<AsyncDisposable> {
-  const child = fork(join(import.meta.dirname, 'shared/opener.ts'), [library, directory]);
-  const exited = once(child, 'exit');
-  const [message] = await Promise.race([once(child, 'message'), exited]);
-  if (message !== 'opened') throw new Error(`the owner exited with code ${message}`);
-  return {
-    [Symbol.asyncDispose]: async () => {
-      child.kill('SIGKILL');
-      await exited;
-    },
-  };
+  const owner = new Subprocess('the owner').fork(join(import.meta.dirname, 'shared/opener.ts'), [library, directory]);
+  await owner.ready();
+  return owner;
 }
 
 async function fill(store: Coterie.Store, entries: number): Promise<void> {

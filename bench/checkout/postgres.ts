@@ -1,6 +1,5 @@
 /** Runs PostgreSQL on loopback, with its default settings, under which every commit is synced. */
-import { execFile, type SpawnOptions, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile, type SpawnOptions } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
 import { chown, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -10,6 +9,7 @@ import { freePorts } from '../../test/support/ports.ts';
 import { findTool } from '../../test/tools.ts';
 import { installPackages } from '../install-packages.ts';
 import { POSTGRES_USER } from './postgres-shop.ts';
+import { Subprocess } from '../../test/support/subprocess.ts';
 
 const PROGRAMS = ['postgres', 'initdb', 'pg_basebackup', 'psql'] as const;
 type Program = (typeof PROGRAMS)[number];
@@ -47,13 +47,13 @@ export async function startPostgres(
 
   await run('initdb', '-D', 'primary', '-U', POSTGRES_USER, '-A', 'trust', '-E', 'UTF8', '--no-locale', '--no-sync');
   const replication = standbys === 0 ? [] : ['synchronous_standby_names=ANY 1 (*)', 'wal_keep_size=256MB'];
-  const servers = [started.use(new Server('primary', [`port=${port}`, ...replication], options))];
+  const servers = [started.use(startServer('primary', [`port=${port}`, ...replication], options))];
   const waitForStandbys = async (count: number): Promise<void> => {
     const query = `select count(*) from pg_stat_replication where sync_state = 'quorum' and state = 'streaming'`;
     const deadlineMs = performance.now() + READY_MS_MAX;
     while ((await ask(query).catch(() => null)) !== String(count)) {
-      if (servers.some(({ hasEnded }) => hasEnded) || performance.now() > deadlineMs)
-        throw new Error(`PostgreSQL did not start:\n${servers.map(({ log }) => log).join('\n')}`);
+      if (servers.some(({ isRunning }) => !isRunning) || performance.now() > deadlineMs)
+        throw new Error(`PostgreSQL did not start:\n${servers.map(({ complaints }) => complaints).join('\n')}`);
       await delay(POLL_MS);
     }
   };
@@ -61,40 +61,16 @@ export async function startPostgres(
   for (const standbyPort of standbyPorts) {
     const data = `standby-${servers.length}`;
     await run('pg_basebackup', ...primary, '-D', data, '--write-recovery-conf', '--checkpoint=fast', '--no-sync');
-    servers.push(started.use(new Server(data, [`port=${standbyPort}`], options)));
+    servers.push(started.use(startServer(data, [`port=${standbyPort}`], options)));
   }
   await waitForStandbys(standbys);
   return { port, version: (await ask('show server_version')).replace(/ .*/, '') };
 }
 
-class Server implements AsyncDisposable {
-  /** The end of what it has printed. */
-  log = '';
-  hasEnded = false;
-  readonly #stop: () => Promise<unknown>;
-
-  constructor(data: string, settings: readonly string[], options: SpawnOptions) {
-    const flags = ['listen_addresses=127.0.0.1', 'unix_socket_directories=', ...settings].flatMap((one) => ['-c', one]);
-    const child = spawn(pathOf('postgres'), ['-D', data, ...flags], {
-      ...options,
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
-    child.stderr?.on('data', (chunk) => {
-      this.log = `${this.log}${chunk}`.slice(-2_000);
-    });
-    const closed = once(child, 'close').then(() => {
-      this.hasEnded = true;
-    });
-    // An immediate shutdown, which ends its child processes and frees its shared memory, as SIGKILL would not.
-    this.#stop = () => {
-      child.kill('SIGQUIT');
-      return closed;
-    };
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#stop();
-  }
+function startServer(data: string, settings: readonly string[], options: SpawnOptions): Subprocess {
+  const flags = ['listen_addresses=127.0.0.1', 'unix_socket_directories=', ...settings].flatMap((one) => ['-c', one]);
+  // SIGQUIT is an immediate shutdown, which ends its child processes and frees its shared memory, as SIGKILL would not.
+  return new Subprocess(data).spawn(pathOf('postgres'), ['-D', data, ...flags], { ...options, killSignal: 'SIGQUIT' });
 }
 
 /** Takes all programs from the server's directory, so that their versions match. */

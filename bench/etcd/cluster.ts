@@ -1,6 +1,4 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -10,6 +8,8 @@ import { maintenanceService, type StatusResponse } from '../../src/store/api/mai
 import { freePorts } from '../../test/support/ports.ts';
 import { usageError } from '../flags.ts';
 import { MAIN } from '../../test/support/paths.ts';
+import { Subprocess } from '../../test/support/subprocess.ts';
+import { cpuSecondsOf, mebibytesOf } from '../../test/support/process-usage.ts';
 
 /** The environment variable `ETCD` names another binary than the one on the path. */
 const ETCD_PROGRAM = process.env['ETCD'] || 'etcd';
@@ -18,7 +18,6 @@ const MOVE_ATTEMPTS_MAX = 5;
 const READY_MS_MAX = 180_000; // etcd reads all its keys when it starts
 const STOP_MS_MAX = 10_000;
 const ETCD_BYTES_MAX = 8 * 2 ** 30; // it takes 2 GiB by default, which is too little for ten million keys
-const CLOCK_TICKS_PER_SECOND = 100; // of /proc/<pid>/stat, the same on every Linux that Node runs on
 
 /** A system under test: builds each member's command line. */
 export interface System {
@@ -168,7 +167,7 @@ export class Cluster {
       const index = statuses.findIndex((status) => status !== null && status.memberId === status.leaderId);
       const member = this.members[index];
       if (leaders.size === 1 && member) return member;
-      const ended = this.members.find((each) => each.hasEnded);
+      const ended = this.members.find((each) => !each.isRunning);
       if (ended !== undefined) throw new Error(`a member of ${this.name} ended:\n${ended.complaints}`);
       if (Date.now() > deadline) throw new Error(`${this.name} has no leader after ${READY_MS_MAX} ms`);
       await delay(100);
@@ -176,54 +175,25 @@ export class Cluster {
   }
 }
 
-export class Member {
+export class Member extends Subprocess {
   readonly address: string;
   readonly peer: string;
   readonly #command: readonly string[];
   readonly #client: Client;
-  #child: ChildProcess;
-  #ended: Promise<unknown>;
-  complaints = '';
 
-  constructor({ client, peer }: MemberPlan, command: readonly string[]) {
+  constructor({ name, client, peer }: MemberPlan, command: readonly string[]) {
+    super(name);
     this.address = client;
     this.peer = peer;
     this.#command = command;
-    this.#child = this.#spawn();
-    this.#ended = once(this.#child, 'exit');
+    this.start();
     this.#client = new Client(client, credentials.createInsecure());
   }
 
-  #spawn(): ChildProcess {
+  /** Starts it on its data directory, and does not wait until it serves. */
+  start(): void {
     const [file = '', ...words] = this.#command;
-    const child = spawn(file, words, { stdio: ['ignore', 'ignore', 'pipe'] });
-    child.stderr?.on('data', (chunk) => {
-      this.complaints = `${this.complaints}${chunk}`.slice(-4_000);
-    });
-    return child;
-  }
-
-  get pid(): number {
-    return this.#child.pid ?? 0;
-  }
-
-  signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
-  }
-
-  async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
-    this.#child.kill(signal);
-    await this.#ended;
-  }
-
-  /** Starts it again on the same data. */
-  restart(): void {
-    this.#child = this.#spawn();
-    this.#ended = once(this.#child, 'exit');
-  }
-
-  get hasEnded(): boolean {
-    return this.#child.exitCode !== null || this.#child.signalCode !== null;
+    this.spawn(file, words, { stdio: ['ignore', 'ignore', 'pipe'] });
   }
 
   /** Returns null while the member does not answer. */
@@ -247,28 +217,15 @@ export class Member {
   }
 
   cpuSeconds(): number {
-    return cpuSecondsOf(this.#child.pid);
+    return cpuSecondsOf(this.pid);
   }
 
-  /** Returns NaN for a process that has exited. */
   ownMebibytes(): number {
-    const status = readFileSync(`/proc/${this.#child.pid}/status`, 'utf8');
-    return Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024;
+    return mebibytesOf(this.pid);
   }
 
-  async stop(): Promise<void> {
+  override stop(): Promise<number | null> {
     this.#client.close();
-    if (this.hasEnded) return;
-    this.#child.kill('SIGTERM');
-    const force = setTimeout(() => this.#child.kill('SIGKILL'), STOP_MS_MAX);
-    await this.#ended;
-    clearTimeout(force);
+    return this.end('SIGTERM', STOP_MS_MAX);
   }
-}
-
-/** Fields 14 and 15 of proc(5)'s stat, counted behind the name, which may have spaces. */
-export function cpuSecondsOf(pid: number | undefined): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND;
 }

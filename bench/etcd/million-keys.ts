@@ -37,9 +37,9 @@ export async function millionKeys(cluster: Cluster, scale: number, restarts: num
   await checkKeyCount(follower, keys);
   const runs = [];
   while (runs.length < restarts) {
-    await follower.kill('SIGTERM');
+    await follower.end('SIGTERM');
     const startMs = performance.now();
-    follower.restart();
+    follower.start();
     await awaitGet(follower, keyOf(SPACE, keys - 1));
     runs.push({ ms: performance.now() - startMs, cpuMs: 1_000 * follower.cpuSeconds(), own: follower.ownMebibytes() });
     await checkKeyCount(follower, keys);
@@ -61,7 +61,7 @@ async function awaitGet(member: Member, key: Uint8Array): Promise<void> {
       using connection = await Connection.open(member.address);
       return await checkedGet(connection, key);
     } catch (error) {
-      if (member.hasEnded) throw new Error(`the restarted member ended:\n${member.complaints}`);
+      if (!member.isRunning) throw new Error(`the restarted member ended:\n${member.complaints}`);
       if (error instanceof assert.AssertionError || performance.now() > deadlineMs) throw error;
       await delay(RETRY_MS);
     }

@@ -1,12 +1,12 @@
 /** The job queues that bench/jobs.ts compares. Each acknowledges a write only after an fsync. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { connect, type OperationResult, open, type Store } from '../../src/exports/coterie.ts';
 import { freePorts } from '../../test/support/ports.ts';
-import { Cluster, COTERIE, cpuSecondsOf, type System } from '../etcd/cluster.ts';
+import { Cluster, COTERIE, type System } from '../etcd/cluster.ts';
 import { installBullMq } from './install.ts';
+import { cpuSecondsOf } from '../../test/support/process-usage.ts';
+import { Subprocess } from '../../test/support/subprocess.ts';
 
 export interface BenchQueue {
   add(value: number): Promise<unknown>;
@@ -130,17 +130,13 @@ export async function bullMq(directory: string, keepSeconds: number | null): Pro
   const connection = { host: '127.0.0.1', port };
   const address = ['--bind', connection.host, '--port', String(port)];
   const storage = ['--dir', directory, '--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
-  const redis = spawn('redis-server', [...address, ...storage], { stdio: ['ignore', 'pipe', 'inherit'] });
-  const exited = once(redis, 'exit');
-  let log = '';
-  const ready = new Promise<boolean>((resolve) => {
-    redis.stdout.on('data', (chunk) => {
-      log += chunk;
-      if (log.includes('Ready to accept connections')) resolve(true);
-    });
-    void exited.then(() => resolve(false));
-  });
-  if (!(await ready)) return `redis-server did not start:\n${log}`;
+  const redis = new Subprocess('redis-server').spawn('redis-server', [...address, ...storage]);
+  try {
+    await redis.line(/Ready to accept connections/);
+  } catch {
+    await redis.kill();
+    return `redis-server did not start:\n${redis.stdout}${redis.complaints}`;
+  }
   return {
     name: 'BullMQ',
     hasGroups: false,
@@ -161,9 +157,6 @@ export async function bullMq(directory: string, keepSeconds: number | null): Pro
       };
     },
     serverCpuSeconds: () => cpuSecondsOf(redis.pid),
-    stop() {
-      redis.kill();
-      return exited;
-    },
+    stop: () => redis.stop(),
   };
 }

@@ -27,7 +27,7 @@ export class WideAreaNetwork implements PeerNetwork {
 
   relay(to: string): Promise<string> {
     return this.#proxies.listen((near) => {
-      const source = this.#members.find(({ pid, hasEnded }) => !hasEnded && portsOf(pid).has(near.remotePort ?? 0));
+      const source = this.#members.find(({ pid, isRunning }) => isRunning && portsOf(pid).has(near.remotePort ?? 0));
       const destination = this.#members.find(({ peer }) => peer === to);
       if (source === undefined || destination === undefined) near.destroy();
       else void this.#join(near, to, source, destination);

@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -30,6 +28,7 @@ import { freePorts } from '../support/ports.ts';
 import { excludeStallsFromClock } from './stall-free-clock.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
 
 interface Told {
   readonly node: string;
@@ -41,13 +40,10 @@ interface Told {
 
 /** Runs a protocol on real machines, until the caller has seen enough. */
 async function* told(t: TestContext, name: string): AsyncGenerator<Told> {
-  const child = spawn(process.execPath, [MAIN, 'run', name, '--json'], { stdio: ['ignore', 'pipe', 'inherit'] });
-  const exited = once(child, 'exit');
-  t.after(async () => {
-    child.kill('SIGINT');
-    await exited;
-  });
-  for await (const line of createInterface({ input: child.stdout })) yield JSON.parse(line);
+  const run = new Subprocess(name);
+  run.spawn(process.execPath, [MAIN, 'run', name, '--json'], { stdio: ['ignore', 'pipe', 'inherit'] });
+  t.after(() => run.end('SIGINT'));
+  for await (const line of createInterface({ input: run.child.stdout })) yield JSON.parse(line);
 }
 
 /** Shows the processes themselves, between two of their events: their nodes are in this process. */

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, fork } from 'node:child_process';
 import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -11,19 +10,12 @@ import { starting } from './pace.ts';
 import { close, freePorts, listen } from '../support/ports.ts';
 import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
-
-const alive = new Set<ChildProcess>();
-
-// Whatever becomes of the tests, nothing of theirs stays behind.
-process.on('exit', () => {
-  for (const child of alive) child.kill('SIGKILL');
-});
+import { Subprocess } from '../support/subprocess.ts';
 
 /** Runs a member as a real process, started again as often as a test likes, on the same data. */
-export class TestNode {
+export class TestNode extends Subprocess {
   /** A test file sets this if its members are to serve request-reply, which takes long to load. */
   static servesCalls = false;
-  readonly name: string;
   readonly client: string;
   /** It serves request-reply here, if at all. */
   readonly calls: Endpoint;
@@ -31,12 +23,9 @@ export class TestNode {
   /** It starts as this program, which may be of another version. */
   program: string = MAIN;
   readonly #flags: readonly string[];
-  #child: ChildProcess | null = null;
-  #exited: Promise<number | null> = Promise.resolve(null);
-  #complaints = '';
 
   constructor({ name, client, calls }: Listeners, directory: string, flags: readonly string[]) {
-    this.name = name;
+    super(name);
     this.client = client;
     this.calls = { host: '127.0.0.1', port: calls };
     this.directory = directory;
@@ -44,69 +33,9 @@ export class TestNode {
     this.#flags = ['serve', '--name', name, '--data', directory, ...listeners, ...flags];
   }
 
-  get isRunning(): boolean {
-    return this.#child !== null;
-  }
-
-  get exited(): Promise<number | null> {
-    return this.#exited;
-  }
-
-  get pid(): number {
-    const pid = this.#child?.pid;
-    assert(pid !== undefined, `${this.name} runs`);
-    return pid;
-  }
-
-  /** Holds what the last run wrote to stderr. */
-  get complaints(): string {
-    return this.#complaints;
-  }
-
-  /** Resolves with the first line on stderr that matches; fails as soon as none can come any more. */
-  complaint(pattern: RegExp): Promise<string> {
-    const missing = () => `${this.name} wrote no line like ${pattern}: ${this.#complaints}`;
-    return until(() => {
-      const written = this.#complaints.split('\n').slice(0, -1); // the last one may have come in part
-      const found = written.find((line) => pattern.test(line));
-      if (found === undefined && !this.isRunning) throw new Error(`${missing()}, and has ended`);
-      return found;
-    }, missing);
-  }
-
-  /** Resolves when the member serves clients; rejects with what it complained of, if it ends before. */
-  async start(): Promise<void> {
-    assert(this.#child === null, `${this.name} does not run yet`);
-    const child = fork(this.program, this.#flags, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
-    this.#child = child;
-    this.#complaints = '';
-    alive.add(child);
-    child.stderr?.on('data', (chunk) => {
-      this.#complaints += chunk;
-    });
-    this.#exited = new Promise((resolve) => {
-      child.once('close', (code) => {
-        alive.delete(child);
-        this.#child = null;
-        resolve(code);
-      });
-    });
-    const ended = this.#exited.then((code) => {
-      throw new Error(`${this.name} ended with code ${code} before it served: ${this.#complaints}`);
-    });
-    await starting(Promise.race([new Promise((resolve) => child.once('message', resolve)), ended]));
-  }
-
-  /** Ends it as a crash of the process does: nothing is flushed or said. */
-  async kill(): Promise<void> {
-    this.#child?.kill('SIGKILL');
-    await this.#exited;
-  }
-
-  /** Ends it as an operator does. */
-  async stop(): Promise<number | null> {
-    this.#child?.kill('SIGTERM');
-    return this.#exited;
+  /** Resolves when the member serves clients. Rejects with its stderr if it ends before. */
+  start(): Promise<void> {
+    return starting(this.fork(this.program, this.#flags).ready());
   }
 
   pause(): void {

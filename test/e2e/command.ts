@@ -1,7 +1,8 @@
-import { spawn } from 'node:child_process';
 import { invocationOf } from '../../src/runtimes/host/shell/batch-files.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
+import { once } from 'node:events';
 
 export interface CommandResult {
   readonly code: number | null;
@@ -10,7 +11,7 @@ export interface CommandResult {
 }
 
 /** Runs a program to its end. */
-export function execute(
+export async function execute(
   program: string,
   typed: readonly string[],
   {
@@ -19,28 +20,19 @@ export function execute(
     cwd,
   }: { readonly input?: string; readonly env?: Readonly<Record<string, string>>; readonly cwd?: string } = {},
 ): Promise<CommandResult> {
-  return new Promise((resolve, reject) => {
-    const { file, words, isBatchFile } = invocationOf([program, ...typed], cwd);
-    const child = spawn(file, words, {
-      windowsVerbatimArguments: isBatchFile,
-      env: { ...process.env, ...env },
-      cwd,
-      timeout: PATIENCE_MS,
-      killSignal: 'SIGKILL',
-    });
-    let stdout = '';
-    let stderr = '';
-    child.stdout.on('data', (chunk) => {
-      stdout += chunk;
-    });
-    child.stderr.on('data', (chunk) => {
-      stderr += chunk;
-    });
-    child.once('error', reject);
-    child.once('close', (code) => resolve({ code, stdout, stderr }));
-    child.stdin.on('error', () => {}); // a program need not read what it is given
-    child.stdin.end(input);
+  const { file, words, isBatchFile } = invocationOf([program, ...typed], cwd);
+  const command = new Subprocess(program).spawn(file, words, {
+    stdio: 'pipe',
+    windowsVerbatimArguments: isBatchFile,
+    env: { ...process.env, ...env },
+    cwd,
+    timeout: PATIENCE_MS,
+    killSignal: 'SIGKILL',
   });
+  command.child.stdin?.on('error', () => {}); // a program need not read what it is given
+  command.child.stdin?.end(input);
+  const [code] = await once(command.child, 'close'); // rejects if the program cannot start
+  return { code, stdout: command.stdout, stderr: command.complaints };
 }
 
 /** Runs a `coterie` command line to its end. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
@@ -20,6 +20,7 @@ import { freePorts } from '../support/ports.ts';
 import { CHROMIUM, skip } from './studio-process.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
 
 const MARKUP = `</pre></bdi>"'><img src=x onerror="document.title='ran'"><script>document.title='ran'</script>`;
 const INDEX = new URL('../../src/exports/coterie.ts', import.meta.url);
@@ -337,19 +338,12 @@ test('coterie up passes --console to its members', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'coterie-console-'));
   const port = Math.min(...(await freePorts(2)));
   const flags = ['--nodes', '1', '--data', directory, '--client-port', String(port), '--console', 'write'];
-  const child = spawn(process.execPath, [MAIN, 'up', ...flags], { stdio: ['ignore', 'pipe', 'inherit'] });
-  const exited = once(child, 'exit');
+  const up = new Subprocess('up').spawn(process.execPath, [MAIN, 'up', ...flags]);
   t.after(async () => {
-    child.kill('SIGINT');
-    await exited;
+    await up.end('SIGINT');
     rmSync(directory, { recursive: true, force: true });
   });
-  let output = '';
-  child.stdout.on('data', (chunk) => (output += chunk));
-  await until(
-    () => (child.exitCode === null ? /tolerates/.exec(output)?.[0] : assert.fail(output)),
-    () => output,
-  );
+  await up.line(/tolerates/);
   const origin = `http://127.0.0.1:${port}`;
   assert.equal((await send(`${origin}/action?do=pause&name=mail`, { origin }, 'POST')).status, 303);
 });

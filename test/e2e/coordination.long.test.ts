@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -30,6 +29,7 @@ import { Etcd, isEtcdMissing } from './etcd.ts';
 import { Instances } from './instances.ts';
 import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { Program } from './program.ts';
 
 const SUITES = [lockSuite, queueSuite, recipesSuite];
 /** The short tests run all suites on an embedded store in memory. */
@@ -87,7 +87,7 @@ for (const { name, skip, start } of SERVERS) {
       address = served.addresses.at(-1) ?? '';
     });
     after(() => served.stop());
-    afterEach(() => Running.endAll());
+    afterEach(() => Program.killAll());
 
     const connectTo = (): Store => served.connect?.() ?? connect(served.addresses);
     for (const suite of SUITES) suite(name, async () => ({ connect: connectTo, tearDown: async () => {} }));
@@ -192,7 +192,7 @@ for (const { name, skip, start } of SERVERS) {
     it('coterie lock ends the command when the lock is lost', async () => {
       await using store = connect(served.addresses);
       const command = ['sh', '-c', 'echo up; exec sleep 60'];
-      const running = new Running(process.execPath, [
+      const running = new Program(process.execPath, [
         MAIN,
         'lock',
         'job',
@@ -205,51 +205,51 @@ for (const { name, skip, start } of SERVERS) {
       ]);
       await running.printed(/^up\n$/);
       await store.delete({ prefix: 'job/' });
-      assert.equal(await running.exited, 143);
+      assert.equal(await running.ended, 143);
     });
 
     it('coterie queue work runs a command for each job, and again if it fails', async () => {
       const at = ['--endpoints', address];
       const script = 'echo "$COTERIE_JOB_ID $COTERIE_JOB_ATTEMPT $(cat)"; [ $COTERIE_JOB_ATTEMPT = 2 ]';
       await coterie(['queue', 'add', 'mail', '{"to":"ada"}', '--id', 'a', ...at]);
-      const working = new Running(process.execPath, [MAIN, 'queue', 'work', 'mail', ...at, '--', 'sh', '-c', script]);
+      const working = new Program(process.execPath, [MAIN, 'queue', 'work', 'mail', ...at, '--', 'sh', '-c', script]);
       await working.printed(/^a 1 \{"to":"ada"\}\na 2 \{"to":"ada"\}\n$/);
       const idle = 'waiting\t0\ndelayed\t0\nactive\t0\nfailed\t0\n';
       while ((await coterie(['queue', 'counts', 'mail', ...at])).stdout !== idle);
-      assert.equal(await working.interrupt(), 0);
+      assert.equal(await working.end('SIGINT'), 0);
     });
 
     it('coterie elect and etcdctl elect campaign in the same election', { skip: isEtcdMissing }, async () => {
-      const listening = new Running(process.execPath, [MAIN, 'elect', 'chair', '--listen', '--endpoints', address]);
+      const listening = new Program(process.execPath, [MAIN, 'elect', 'chair', '--listen', '--endpoints', address]);
       await listening.printed(/^\n$/);
-      const ours = new Running(process.execPath, [MAIN, 'elect', 'chair', '--value', 'we', '--endpoints', address]);
+      const ours = new Program(process.execPath, [MAIN, 'elect', 'chair', '--value', 'we', '--endpoints', address]);
       await ours.printed(/^chair\/[0-9a-f]+\twe\n$/);
       await listening.printed(/\twe\n$/);
-      const theirs = new Running('etcdctl', ['elect', 'chair', 'they', '--endpoints', address]);
-      assert.equal(await ours.interrupt(), 0);
+      const theirs = new Program('etcdctl', ['elect', 'chair', 'they', '--endpoints', address]);
+      assert.equal(await ours.end('SIGINT'), 0);
       await theirs.printed(/^chair\/[0-9a-f]+\nthey\n$/);
-      const watching = new Running('etcdctl', ['elect', '-l', 'chair', '--endpoints', address]);
+      const watching = new Program('etcdctl', ['elect', '-l', 'chair', '--endpoints', address]);
       await watching.printed(/^chair\/[0-9a-f]+\nthey\n$/);
       await listening.printed(/\tthey\n$/);
-      await theirs.interrupt();
+      await theirs.end('SIGINT');
       await listening.printed(/^\nchair\/[0-9a-f]+\twe\n(\n)?chair\/[0-9a-f]+\tthey\n\n$/);
-      await watching.interrupt();
-      assert.equal(await listening.interrupt(), 0);
+      await watching.end('SIGINT');
+      assert.equal(await listening.end('SIGINT'), 0);
     });
 
     it('etcdctl lock and ours exclude each other', { skip: isEtcdMissing }, async () => {
       await using store = connect(served.addresses);
-      const theirs = new Running('etcdctl', ['lock', 'shared', '--endpoints', address]);
+      const theirs = new Program('etcdctl', ['lock', 'shared', '--endpoints', address]);
       await theirs.printed(/^shared\/[0-9a-f]+\n\n$/);
       const data = ['shared/1', 'shared/2', 'shared/3'];
       for (const key of data) await store.put(key, 'created between the waiters');
       assert.equal(await store.lock('shared', { ifAvailable: true }), null);
       const ours = store.lock('shared');
-      await theirs.interrupt();
+      await theirs.end('SIGINT');
       await using _held = await ours;
       // etcdctl would wait for the data keys too.
       for (const key of data) await store.delete(key);
-      const next = new Running('etcdctl', ['lock', 'shared', '--endpoints', address, 'echo', 'mine']);
+      const next = new Program('etcdctl', ['lock', 'shared', '--endpoints', address, 'echo', 'mine']);
       while ((await store.count({ prefix: 'shared/' })) < 2) await setTimeout(10);
       await _held.release();
       await next.printed(/^mine\n$/);
@@ -259,50 +259,6 @@ for (const { name, skip, start } of SERVERS) {
       return ['lock', name, '--endpoints', address, '--', ...command];
     }
   });
-}
-
-/** Runs a program until it is interrupted, or its test is over. */
-class Running {
-  static readonly all: Set<Running> = new Set();
-  readonly exited: Promise<number | null>;
-  #hasExited = false;
-  readonly #child: ChildProcess;
-  #stdout = '';
-
-  constructor(program: string, typed: readonly string[]) {
-    const env = { ...process.env, ETCDCTL_API: '3' };
-    this.#child = spawn(program, typed, { stdio: ['ignore', 'pipe', 'inherit'], env });
-    this.exited = new Promise((resolve) => {
-      this.#child.once('close', (code) => {
-        this.#hasExited = true;
-        resolve(code);
-      });
-    });
-    this.#child.stdout?.on('data', (chunk) => {
-      this.#stdout += chunk;
-    });
-    Running.all.add(this);
-  }
-
-  static endAll(): void {
-    for (const running of Running.all) running.#child.kill('SIGKILL');
-    Running.all.clear();
-  }
-
-  /** Resolves when all that it has printed looks so. */
-  printed(pattern: RegExp): Promise<true> {
-    const missing = () => `printed ${JSON.stringify(this.#stdout)}, expected ${pattern}`;
-    return until(() => {
-      if (pattern.test(this.#stdout)) return true;
-      if (this.#hasExited) throw new Error(`the program has ended: it ${missing()}`);
-      return undefined;
-    }, missing);
-  }
-
-  interrupt(): Promise<number | null> {
-    this.#child.kill('SIGINT');
-    return this.exited;
-  }
 }
 
 async function leaseOf(client: TestClient): Promise<bigint> {

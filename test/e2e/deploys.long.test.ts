@@ -1,7 +1,5 @@
 /** Deploys that give the instances of a service new hosts, with empty disks. */
 import assert from 'node:assert/strict';
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
@@ -11,6 +9,7 @@ import { startMember } from '../../src/store/server/index.ts';
 import { IS_WIDE } from '../seeds.ts';
 import { hosts, newAddresses } from './hosts.ts';
 import { until } from '../support/until.ts';
+import { Subprocess } from '../support/subprocess.ts';
 
 const NAMES = ['a', 'b', 'c'] as const;
 
@@ -84,22 +83,25 @@ test('each old host is killed as soon as the new one has opened', async (t) => {
   const service = await hosts(t);
   const [cluster, next] = [await newAddresses(), await newAddresses()];
   const old = NAMES.map((name) =>
-    fork(join(import.meta.dirname, 'instance.ts'), [service.path(name), JSON.stringify({ name, cluster })], {
-      execArgv: [],
-      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
-    }),
+    new Subprocess(name).fork(
+      join(import.meta.dirname, 'instance.ts'),
+      [service.path(name), JSON.stringify({ name, cluster })],
+      {
+        execArgv: [],
+      },
+    ),
   );
   try {
-    await Promise.all(old.map((child) => once(child, 'message', { signal: t.signal })));
+    await Promise.all(old.map((child) => child.ready()));
     for (const [index, name] of NAMES.entries()) {
       cluster[name] = next[name];
       await service.start(cluster, `${name}-new`);
-      old[index].kill('SIGKILL');
+      old[index].signal('SIGKILL');
     }
     await votersBecome(service, 'a-new', ['a.2', 'b.2', 'c.2']);
     await service.write('a-new', 'key');
   } finally {
-    for (const child of old) child.kill('SIGKILL');
+    await Promise.all(old.map((child) => child.kill()));
   }
 });
 

@@ -1,5 +1,3 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,16 +5,17 @@ import { connect } from '../../src/exports/coterie.ts';
 import { skipWithout } from '../tools.ts';
 import { execute } from './command.ts';
 import { freePorts } from '../support/ports.ts';
+import { Subprocess } from '../support/subprocess.ts';
 
 export const isEtcdMissing: string | false = skipWithout('etcd', 'etcdctl');
 
 /** Runs one member of etcd, alone. */
 export class Etcd {
   readonly address: string;
-  readonly #process: ChildProcess;
+  readonly #process: Subprocess;
   readonly #directory: string;
 
-  private constructor(address: string, child: ChildProcess, directory: string) {
+  private constructor(address: string, child: Subprocess, directory: string) {
     this.address = address;
     this.#process = child;
     this.#directory = directory;
@@ -42,17 +41,13 @@ export class Etcd {
 
   static async #run(directory: string, client: string, peer: string, tls, flags: readonly string[]): Promise<Etcd> {
     const url = `${tls ? 'https' : 'http'}://${client}`;
-    const child = spawn(
-      'etcd',
-      [
-        ...['--data-dir', directory, '--log-level', 'error', '--logger', 'zap', '--unsafe-no-fsync'],
-        ...['--listen-client-urls', url, '--advertise-client-urls', url],
-        ...['--listen-peer-urls', `http://${peer}`, '--initial-advertise-peer-urls', `http://${peer}`],
-        ...(tls ? ['--cert-file', tls.cert, '--key-file', tls.key, '--trusted-ca-file', tls.ca] : []),
-        ...['--initial-cluster', `default=http://${peer}`, ...flags],
-      ],
-      { stdio: 'ignore' },
-    );
+    const child = new Subprocess('etcd').spawn('etcd', [
+      ...['--data-dir', directory, '--log-level', 'error', '--logger', 'zap', '--unsafe-no-fsync'],
+      ...['--listen-client-urls', url, '--advertise-client-urls', url],
+      ...['--listen-peer-urls', `http://${peer}`, '--initial-advertise-peer-urls', `http://${peer}`],
+      ...(tls ? ['--cert-file', tls.cert, '--key-file', tls.key, '--trusted-ca-file', tls.ca] : []),
+      ...['--initial-cluster', `default=http://${peer}`, ...flags],
+    ]);
     const etcd = new Etcd(`${client}`, child, directory);
     await using store = connect(etcd.address, { ...tls, timeoutMs: 20_000 });
     for (let tries = 0; tries < 20; tries += 1)
@@ -68,14 +63,12 @@ export class Etcd {
 
   /** Suspends the process until `during` has settled. */
   async pause<R>(during: () => Promise<R>): Promise<R> {
-    this.#process.kill('SIGSTOP');
-    return await during().finally(() => this.#process.kill('SIGCONT'));
+    this.#process.signal('SIGSTOP');
+    return await during().finally(() => this.#process.signal('SIGCONT'));
   }
 
   async stop(): Promise<void> {
-    const ended = once(this.#process, 'exit');
-    this.#process.kill();
-    await ended;
+    await this.#process.stop();
     await rm(this.#directory, { recursive: true });
   }
 }

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../support/ports.ts';
 import { until } from '../support/until.ts';
+import { Subprocess } from '../support/subprocess.ts';
 
 const SERVE = join(import.meta.dirname, '../../examples/feature-flags/serve.ts');
 
@@ -15,20 +14,14 @@ test('a feature-flag service goes on when one of its processes is killed, and ta
   const ports = await freePorts(6);
   const names = ['a', 'b', 'c'];
   const cluster = names.map((name, index) => `${name}=127.0.0.1:${ports[index]}`).join();
-  const running = new Map<string, ChildProcess>();
+  const services = Object.fromEntries(names.map((name) => [name, new Subprocess(name)]));
   const start = async (name: string): Promise<void> => {
     const env = { ...process.env, CLUSTER: cluster, DATA: data, PORT: String(ports[3 + names.indexOf(name)]) };
     const typed = ['--conditions=coterie-source', SERVE, name];
-    const child = spawn(process.execPath, typed, { env, stdio: ['ignore', 'pipe', 'inherit'] });
-    running.set(name, child);
-    const [line] = await once(child.stdout, 'data');
-    assert.match(String(line), /^\w serves flags on http/);
+    const service = services[name].spawn(process.execPath, typed, { env });
+    assert.match(await service.line(/./), /^\w serves flags on http/);
   };
-  const kill = async (name: string): Promise<void> => {
-    const child = running.get(name);
-    running.delete(name);
-    if (child?.kill('SIGKILL')) await once(child, 'exit');
-  };
+  const kill = (name: string): Promise<void> => services[name].kill();
   t.after(async () => {
     await Promise.all(names.map(kill));
     await rm(data, { recursive: true });
@@ -54,7 +47,5 @@ test('a feature-flag service goes on when one of its processes is killed, and ta
   await rm(join(data, 'a'), { recursive: true });
   await start('a');
   await shows('a', 'dark-mode', 'off');
-  const stopped = once(running.get('c') ?? assert.fail(), 'exit');
-  running.get('c')?.kill('SIGTERM');
-  assert.deepEqual(await stopped, [0, null]);
+  assert.equal(await services.c.stop(), 0);
 });

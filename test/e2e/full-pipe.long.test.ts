@@ -1,7 +1,6 @@
 /** A server whose output nobody reads goes on serving, and stops on request. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { closeSync, constants, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,6 +10,7 @@ import { skipWithoutPosix } from '../tools.ts';
 import { freePorts } from '../support/ports.ts';
 import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
 
 function openFullPipe(path: string): number {
   execFileSync('mkfifo', [path]);
@@ -38,13 +38,15 @@ for (const [command, flags] of Object.entries(COMMANDS)) {
     const directory = mkdtempSync(join(tmpdir(), 'coterie-pipe-'));
     const pipe = openFullPipe(join(directory, 'pipe'));
     const [port, peerPort] = await freePorts(2);
-    const server = spawn(process.execPath, [MAIN, command, ...flags(join(directory, 'data'), port, peerPort)], {
-      stdio: ['ignore', pipe, pipe],
-    });
-    const exited = once(server, 'exit');
+    const server = new Subprocess('the server').spawn(
+      process.execPath,
+      [MAIN, command, ...flags(join(directory, 'data'), port, peerPort)],
+      {
+        stdio: ['ignore', pipe, pipe],
+      },
+    );
     t.after(async () => {
-      server.kill('SIGKILL');
-      await exited;
+      await server.kill();
       closeSync(pipe);
       rmSync(directory, { recursive: true, maxRetries: 10 });
     });
@@ -53,7 +55,6 @@ for (const [command, flags] of Object.entries(COMMANDS)) {
       () => store.put('k', 'v').catch(() => undefined),
       () => 'the server to serve',
     );
-    server.kill('SIGTERM');
-    assert.deepEqual(await exited, [0, null]);
+    assert.equal(await server.stop(), 0);
   });
 }

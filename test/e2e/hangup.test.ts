@@ -30,7 +30,7 @@ test('on SIGHUP', async (t) => {
   await t.test('a member without a terminal keeps serving', async () => {
     const member = cluster.node('a');
     process.kill(member.pid, 'SIGHUP');
-    await Promise.race([store.put('after', 'hangup'), member.exited]);
+    await Promise.race([store.put('after', 'hangup'), member.ended]);
     assert.doesNotMatch(member.complaints, /shutting down/);
     assert.equal(await member.stop(), 0);
   });

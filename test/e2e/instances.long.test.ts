@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,21 +11,18 @@ import { TestNode } from './cluster.ts';
 import { Instances } from './instances.ts';
 import { freePorts } from '../support/ports.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
+import { Subprocess } from '../support/subprocess.ts';
 
 const WRITE_EVERY_MS = 10;
 const PROGRAM = fileURLToPath(new URL('./instance.ts', import.meta.url));
 
 /** A process of a service, started again as often as a test likes. */
-class Instance {
-  readonly name: string;
+class Instance extends Subprocess {
   readonly directory: string;
   readonly #cluster: Readonly<Record<string, string>>;
-  #child: ChildProcess | null = null;
-  #exited: Promise<unknown> = Promise.resolve();
-  complaints = '';
 
   constructor(name: string, directory: string, cluster: Readonly<Record<string, string>>) {
-    this.name = name;
+    super(name);
     this.directory = directory;
     this.#cluster = cluster;
   }
@@ -38,48 +34,25 @@ class Instance {
   /** Starts it; resolves when its store is open. */
   async start(): Promise<void> {
     const options = JSON.stringify({ name: this.name, cluster: this.#cluster });
-    const child = fork(PROGRAM, [this.directory, options], { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
-    this.#child = child;
-    this.complaints = '';
-    child.stderr?.on('data', (chunk) => {
-      this.complaints += chunk;
-    });
-    let state = 'waits';
-    void this.told('open').then(() => {
-      state = 'is open';
-    });
-    this.#exited = new Promise((resolve) => child.once('close', resolve));
-    void this.#exited.then(() => {
-      state = 'has ended';
-    });
-    await until(
-      () => (state === 'waits' ? undefined : state),
-      () => `${this.name} does not open: ${this.complaints}`,
-    );
-    assert.equal(state, 'is open', this.complaints);
+    await this.fork(PROGRAM, [this.directory, options]).ready();
   }
 
   told(expected: string): Promise<void> {
     return new Promise((resolve) => {
-      this.#child?.on('message', (message) => {
+      this.child.on('message', (message) => {
         if (message === expected) resolve();
       });
     });
   }
 
   tell(message: object): void {
-    this.#child?.send(message);
+    this.child.send(message);
   }
 
   /** Has it close its store and end by itself. */
-  async stop(): Promise<void> {
+  override stop(): Promise<number | null> {
     this.tell({});
-    await this.#exited;
-  }
-
-  async kill(): Promise<void> {
-    this.#child?.kill('SIGKILL');
-    await this.#exited;
+    return this.ended;
   }
 
   /** Takes its data away, as in a new container. */
@@ -190,7 +163,7 @@ describe('the instances of a service', () => {
     await rename(b.directory, `${b.directory}-kept`);
     await a.empty();
     const isGiven = a.start();
-    const isGivenUp = assert.rejects(b.start(), { actual: 'has ended' });
+    const isGivenUp = assert.rejects(b.start(), /b ended with code \w+ before it served/);
     await until(
       () => ([a, b].every(({ complaints }) => /is waiting to join the cluster/.test(complaints)) ? true : undefined),
       () => `they do not say that they wait: ${a.complaints} ${b.complaints}`,

@@ -1,7 +1,5 @@
 /** Runs servers and instances of any release as real processes, each with its own directory and addresses. */
 import assert from 'node:assert/strict';
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,59 +9,38 @@ import { connect, type StoreStatus } from '../../src/exports/coterie.ts';
 import { starting } from './pace.ts';
 import { freePorts } from '../support/ports.ts';
 import { until } from '../support/until.ts';
+import { Subprocess } from '../support/subprocess.ts';
+import { ROOT } from '../support/paths.ts';
 
-export const THIS_CHECKOUT: string = join(import.meta.dirname, '../..');
 export const KINDS = ['servers', 'instances'] as const;
 export type Kind = (typeof KINDS)[number];
 
-export class Machine {
-  readonly name: string;
+export class Machine extends Subprocess {
   readonly peer: string;
   readonly client: string;
   directory: string;
   /** For a server: the flags that take the place of `--cluster`. */
   joinFlags: readonly string[] | null = null;
-  /** What the latest process has written to stderr. */
-  stderr = '';
-  exited: Promise<unknown> = Promise.resolve();
   readonly #kind: Kind;
-  #child: ChildProcess | null = null;
 
   constructor(kind: Kind, name: string, directory: string, [peerPort, clientPort]: readonly number[]) {
+    super(name);
     this.#kind = kind;
-    this.name = name;
     this.directory = directory;
     this.peer = `127.0.0.1:${peerPort}`;
     this.client = kind === 'servers' ? `127.0.0.1:${clientPort}` : this.peer;
   }
 
   /** Resolves when a server serves, or an instance's `open` has resolved. Rejects if the process exits before. */
-  async start(cluster: readonly Machine[], checkout: string = THIS_CHECKOUT): Promise<void> {
+  async start(cluster: readonly Machine[], checkout: string = ROOT): Promise<void> {
     const [program, ...words] = this.#commandLine(cluster, checkout);
-    const child = fork(program, words, { execArgv: [], stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
-    this.#child = child;
-    this.stderr = '';
-    child.stderr?.on('data', (chunk) => {
-      this.stderr += chunk;
-    });
-    this.exited = once(child, 'close');
-    const failed = this.exited.then(() => assert.fail(`${this.name} has exited: ${this.stderr}`));
-    await starting(Promise.race([once(child, 'message'), failed]));
+    await starting(this.fork(program, words, { execArgv: [] }).ready());
   }
 
-  async stop(): Promise<void> {
-    if (this.#kind === 'servers') this.signal('SIGTERM');
-    else this.#child?.send({});
-    await this.exited;
-  }
-
-  async kill(): Promise<void> {
-    this.signal('SIGKILL');
-    await this.exited;
-  }
-
-  signal(signal: NodeJS.Signals): void {
-    this.#child?.kill(signal);
+  override stop(): Promise<number | null> {
+    if (this.#kind === 'servers') return super.stop();
+    this.child.send({});
+    return this.ended;
   }
 
   /** Returns the first status of this machine's member that `matches` accepts. */
@@ -76,7 +53,7 @@ export class Machine {
         return status !== undefined && (await matches(status)) ? status : undefined;
       },
       () =>
-        `${this.name} has leader ${status?.leader} and members ${status?.members.map(({ name }) => name)}: ${this.stderr}`,
+        `${this.name} has leader ${status?.leader} and members ${status?.members.map(({ name }) => name)}: ${this.complaints}`,
     );
   }
 
@@ -95,7 +72,7 @@ export class Machine {
 }
 
 /** Starts a cluster of a, b and c. All machines are killed when the test ends. */
-export async function threeMachines(t: TestContext, kind: Kind, checkout: string = THIS_CHECKOUT) {
+export async function threeMachines(t: TestContext, kind: Kind, checkout: string = ROOT) {
   const root = await mkdtemp(join(tmpdir(), 'coterie-machines-'));
   const all: Machine[] = [];
   t.after(async () => {

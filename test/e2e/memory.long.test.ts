@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,6 +13,8 @@ import { skipUnless } from '../tools.ts';
 import { freePorts } from '../support/ports.ts';
 import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
+import { mebibytesOf } from '../support/process-usage.ts';
 
 const MIB = 2 ** 20;
 const KEYS = 200;
@@ -24,23 +24,18 @@ async function serve(t: TestContext, ...flags: string[]) {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-memory-'));
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const words = [MAIN, 'serve', '--data', directory, '--client', address, ...flags];
-  const server = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'ignore'] });
-  const exited = once(server, 'exit');
+  const server = new Subprocess('the server').spawn(process.execPath, words);
   t.after(async () => {
-    server.kill('SIGKILL');
-    await exited;
+    await server.kill();
     await rm(directory, { recursive: true, force: true });
   });
-  await Promise.race([once(server.stdout, 'data'), exited.then(() => assert.fail('the server did not start'))]);
-  const statusMib = (field: string): number =>
-    Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(readFileSync(`/proc/${server.pid}/status`, 'latin1'))?.[1]) /
-    1024;
-  return { address, statusMib };
+  await server.line(/./);
+  return { address, pid: server.pid };
 }
 
 test('a server returns its memory after a load, and still has all data', { skip }, async (t) => {
-  const { address, statusMib } = await serve(t);
-  const residentMib = (): number => statusMib('VmRSS');
+  const { address, pid } = await serve(t);
+  const residentMib = (): number => mebibytesOf(pid, 'VmRSS');
   const startMib = residentMib();
 
   await using store = await connect(address, { timeoutMs: 120_000 });
@@ -60,7 +55,7 @@ test('a server returns its memory after a load, and still has all data', { skip 
 
 for (const layout of IS_WIDE ? ['single-group', 'sharded'] : ['sharded'])
   test(`${layout}: watchers of a large prefix delete keep a server within the chart's limit`, { skip }, async (t) => {
-    const { address, statusMib } = await serve(t, '--memory', '256MiB');
+    const { address, pid } = await serve(t, '--memory', '256MiB');
     await using store = await connect(address, { timeoutMs: 120_000 });
     await store.put('first', '');
     if (layout === 'sharded')
@@ -71,7 +66,7 @@ for (const layout of IS_WIDE ? ['single-group', 'sharded'] : ['sharded'])
     const revision = (await store.put('mark', '')).revision;
     let peakMib = 0;
     using _ = setInterval(() => {
-      peakMib = Math.max(peakMib, statusMib('RssAnon'));
+      peakMib = Math.max(peakMib, mebibytesOf(pid));
     }, 10);
 
     const inFragments = async () => {

@@ -12,7 +12,8 @@ import { connectBackend } from '../../src/store/client/connect.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { IS_WIDE, sample } from '../seeds.ts';
 import { Load } from './load.ts';
-import { type Machine, THIS_CHECKOUT, threeMachines, untilOnlyVoters } from './machines.ts';
+import { type Machine, threeMachines, untilOnlyVoters } from './machines.ts';
+import { ROOT } from '../support/paths.ts';
 
 const RELEASES = { '0.5': '67963e5b', '0.6': '5aeba2db' } as const;
 /** The leader's position in the cluster. */
@@ -57,7 +58,7 @@ async function deployAndRollBack(t: TestContext, { version, kind, order, leader,
   async function retire(machine: Machine): Promise<void> {
     const { name } = await machine.status();
     await machine.stop();
-    assert.doesNotMatch(machine.stderr, /handoverUnfinished/);
+    assert.doesNotMatch(machine.complaints, /handoverUnfinished/);
     if (version === '0.5') await removeMember(name, b);
   }
 
@@ -82,9 +83,9 @@ async function deployAndRollBack(t: TestContext, { version, kind, order, leader,
     await abandoned.start([a, b, abandoned]);
     await retire(abandoned);
   }
-  await deploy(2, THIS_CHECKOUT);
+  await deploy(2, ROOT);
   await deploy(2, released);
-  if (IS_WIDE) for (const index of [2, 0]) await deploy(index, THIS_CHECKOUT);
+  if (IS_WIDE) for (const index of [2, 0]) await deploy(index, ROOT);
   await load.stop();
   for (const { client } of cluster) await load.verify([client]);
 }

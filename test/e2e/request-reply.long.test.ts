@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import {
@@ -22,22 +19,22 @@ import { coterie } from './command.ts';
 import { freePorts } from '../support/ports.ts';
 import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
 
 const INCREMENTS = 40;
 const KILLS = 2;
 
 interface Server {
-  readonly process: ChildProcess;
+  readonly process: Subprocess;
   readonly told: Readonly<Record<string, unknown>>;
 }
 
 async function serveWith(...flags: readonly string[]): Promise<Server> {
-  const server = spawn(process.execPath, [MAIN, 'serve', ...flags, '--json'], { stdio: ['ignore', 'pipe', 'inherit'] });
-  const [line] = await once(createInterface(server.stdout), 'line');
-  return { process: server, told: JSON.parse(String(line)) };
+  const server = new Subprocess('the server').spawn(process.execPath, [MAIN, 'serve', ...flags, '--json']);
+  return { process: server, told: JSON.parse(await server.line(/./)) };
 }
 
-async function serve(directory: string, client: number, calls: number): Promise<ChildProcess> {
+async function serve(directory: string, client: number, calls: number): Promise<Subprocess> {
   const flags = ['--data', directory, '--client', `127.0.0.1:${client}`, '--request-reply', `${calls}`];
   const { process, told } = await serveWith(...flags);
   assert.equal(told['requestReply'], `127.0.0.1:${calls}`);
@@ -48,12 +45,8 @@ test('increments are executed exactly once while their server is killed again an
   const directory = await mkdtemp(join(tmpdir(), 'coterie-calls-'));
   const [port = 0, calls = 0] = await freePorts(2);
   let server = await serve(directory, port, calls);
-  const kill = async (): Promise<void> => {
-    server.kill('SIGKILL');
-    await once(server, 'exit');
-  };
   t.after(async () => {
-    if (server.exitCode === null && server.signalCode === null) await kill();
+    await server.kill();
     await rm(directory, { recursive: true });
   });
   const address = { host: '127.0.0.1', port: calls };
@@ -89,7 +82,7 @@ test('increments are executed exactly once while their server is killed again an
   for (let kills = 0; kills < KILLS; kills += 1) {
     while (Number((await readText('exactly')) || 0) < ((kills + 1) * INCREMENTS) / 2)
       await store.ping({}, { semantics: 'atLeastOnce' });
-    await kill();
+    await server.kill();
     server = await serve(directory, port, calls);
   }
   await Promise.all([all, others]);
@@ -123,12 +116,8 @@ test('flags of serve: its secret, its cache, and where clients find it', async (
   const start = (...more: string[]) =>
     serveWith(...flags, '--request-reply-cache', '64KiB', '--request-reply-key', keyFile, ...more);
   let server = await start();
-  const end = async (): Promise<void> => {
-    server.process.kill('SIGKILL');
-    await once(server.process, 'exit');
-  };
   t.after(async () => {
-    if (server.process.exitCode === null && server.process.signalCode === null) await end();
+    await server.process.kill();
     await rm(directory, { recursive: true });
   });
   const at = { host: '127.0.0.1', port: calls };
@@ -143,7 +132,7 @@ test('flags of serve: its secret, its cache, and where clients find it', async (
   const outcomes = (await Promise.allSettled(puts)).map((put) => put.status === 'rejected' && put.reason.code);
   assert.ok(outcomes.includes('overloaded') && outcomes.includes(false), 'the cache is small');
 
-  await end();
+  await server.process.kill();
   server = await start('--advertise', 'db1.example');
   assert.deepEqual(server.told['advertised'], [`db1.example:${calls}`]);
   // The member says where it is as soon as it leads.

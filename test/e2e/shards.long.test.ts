@@ -134,7 +134,7 @@ describe('four nodes under load, whose groups split and move', { skip }, () => {
     await node('e').start();
     await during(starting(coterie('drain b')));
     await node('b').complaint(/is drained: its replicas have moved/);
-    assert.equal(await node('b').exited, 0);
+    assert.equal(await node('b').ended, 0);
     await starting(
       shards(({ groups }) => groups.some(({ replicas, move }) => move === null && replicas.includes('e'))),
     );

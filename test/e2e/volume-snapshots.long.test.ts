@@ -58,8 +58,8 @@ for (const isSharded of sample([false, true], (each) => !each)) {
       await c.status();
       await Promise.allSettled([a.start(cluster), b.start(cluster)]);
       for (const machine of [a, b]) {
-        await machine.exited;
-        assert.match(machine.stderr, isSharded ? /snapshots.* recover'/ : /snapshots.*member force-new-cluster/);
+        await machine.ended;
+        assert.match(machine.complaints, isSharded ? /snapshots.* recover'/ : /snapshots.*member force-new-cluster/);
       }
 
       if (isSharded) await coterie('recover', '--lost', 'a,b', '--confirm', '--endpoints', c.client);

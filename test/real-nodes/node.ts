@@ -1,13 +1,13 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Machine } from './network.ts';
+import { Subprocess } from '../support/subprocess.ts';
 
 const DISK_MEGABYTES = 256;
 
 /** A `coterie serve` process on a machine of its own, with a small disk of its own. */
-export class RealNode {
-  readonly name: string;
+export class RealNode extends Subprocess {
   readonly machine: Machine;
   readonly client: string;
   /** Mount point of the node's disk. */
@@ -21,11 +21,9 @@ export class RealNode {
   /** Describes the first exit that the test did not cause or allow. Null if there was none. */
   unexpectedExit: string | null = null;
   readonly #flags: readonly string[];
-  #child: ChildProcess | null = null;
-  #exited: Promise<void> = Promise.resolve();
 
   constructor(name: string, machine: Machine, logDirectory: string, program: string, flags: readonly string[]) {
-    this.name = name;
+    super(name);
     this.machine = machine;
     this.program = program;
     this.client = `${machine.host}:2379`;
@@ -38,10 +36,6 @@ export class RealNode {
     execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${DISK_MEGABYTES}m`, 'tmpfs', this.disk]);
   }
 
-  get isRunning(): boolean {
-    return this.#child !== null;
-  }
-
   /** The format of the data directory. */
   get format(): number {
     return JSON.parse(readFileSync(join(this.data, 'identity.json'), 'utf8')).format;
@@ -49,30 +43,16 @@ export class RealNode {
 
   /** Starts the process unless it is running. Resolves when it serves clients, or has exited. */
   async start(): Promise<void> {
-    if (this.#child !== null) return;
+    if (this.isRunning) return;
     const log = openSync(this.logFile, 'a');
     const command = ['netns', 'exec', this.machine.namespace, process.execPath, this.program, 'serve', ...this.#flags];
-    const child = spawn('ip', command, { stdio: ['ignore', log, log, 'ipc'] });
+    this.spawn('ip', command, { stdio: ['ignore', log, log, 'ipc'] });
     closeSync(log);
-    this.#child = child;
-    this.#exited = new Promise((resolve) => {
-      child.once('exit', (code, signal) => {
-        const isExpected = this.mayExit || signal === 'SIGKILL';
-        if (!isExpected) this.unexpectedExit ??= `${this.name} exited with ${signal ?? code}: see ${this.logFile}`;
-        this.#child = null;
-        resolve();
-      });
+    this.child.once('exit', (code, signal) => {
+      const isExpected = this.mayExit || signal === 'SIGKILL';
+      if (!isExpected) this.unexpectedExit ??= `${this.name} exited with ${signal ?? code}: see ${this.logFile}`;
     });
-    await Promise.race([new Promise((resolve) => child.once('message', resolve)), this.#exited]);
-  }
-
-  signal(signal: NodeJS.Signals): void {
-    this.#child?.kill(signal);
-  }
-
-  async kill(): Promise<void> {
-    this.signal('SIGKILL');
-    await this.#exited;
+    await this.ready().catch(() => {}); // `unexpectedExit` reports it
   }
 
   /** Kills the process and frees its disk. */

@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { closeSync, cpSync, openSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -8,6 +6,7 @@ import { copyBuild } from '../built.ts';
 import { freePorts } from '../support/ports.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { ROOT } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
 
 export const NAMES = ['a', 'b', 'c'];
 
@@ -16,7 +15,7 @@ export interface Host {
   readonly httpPort: number;
   readonly data: string;
   /** Null while the instance is meant to be down. */
-  child: ChildProcess | null;
+  instance: Subprocess | null;
 }
 
 /** Three instances of the example shop on the built package, each in its own process with an embedded member. */
@@ -40,7 +39,7 @@ export class Deployment {
   async provision(name: string): Promise<void> {
     const [port, httpPort] = await freePorts(2);
     const data = join(this.#directory, `${name}-${port}`);
-    this.hosts[name] = { address: `127.0.0.1:${port}`, httpPort, data, child: null };
+    this.hosts[name] = { address: `127.0.0.1:${port}`, httpPort, data, instance: null };
   }
 
   /** Starts an instance, and waits until it is ready. If it ever exits by itself, the run fails. */
@@ -57,18 +56,15 @@ export class Deployment {
     };
     const logPath = join(this.#directory, `${name}.log`);
     const log = openSync(logPath, 'a');
-    const child = spawn(process.execPath, ['examples/shop/shop.js'], {
+    const instance = new Subprocess(name).spawn(process.execPath, ['examples/shop/shop.js'], {
       cwd: this.#directory,
       env,
       stdio: ['ignore', log, log],
     });
     closeSync(log);
-    host.child = child;
-    const kill = () => child.kill('SIGKILL');
-    process.once('exit', kill);
-    child.once('exit', () => {
-      process.off('exit', kill);
-      assert.ok(host.child !== child, `instance ${name} has exited: see ${logPath}`);
+    host.instance = instance;
+    instance.child.once('exit', () => {
+      assert.ok(host.instance !== instance, `instance ${name} has exited: see ${logPath}`);
     });
     await until(
       async () => (await fetch(`http://127.0.0.1:${host.httpPort}/ready`).catch(() => null))?.ok || undefined,
@@ -77,17 +73,16 @@ export class Deployment {
   }
 
   async stop(name: string, signal: 'SIGTERM' | 'SIGKILL', host: Host = this.hosts[name]): Promise<void> {
-    const { child } = host;
-    assert.ok(child !== null);
-    host.child = null;
-    child.kill(signal);
-    const [code] = await once(child, 'exit', { signal: AbortSignal.timeout(PATIENCE_MS) });
+    const { instance } = host;
+    assert.ok(instance !== null);
+    host.instance = null;
+    const code = await instance.end(signal, PATIENCE_MS);
     assert.ok(signal === 'SIGKILL' || code === 0, `instance ${name} exited with ${code} on SIGTERM`);
   }
 
   async pause(names: readonly string[], durationMs: number): Promise<void> {
-    for (const name of names) this.hosts[name].child?.kill('SIGSTOP');
+    for (const name of names) this.hosts[name].instance?.signal('SIGSTOP');
     await setTimeout(durationMs);
-    for (const name of names) this.hosts[name].child?.kill('SIGCONT');
+    for (const name of names) this.hosts[name].instance?.signal('SIGCONT');
   }
 }

@@ -1,6 +1,7 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from './deployment.ts';
+import { mebibytesOf } from '../support/process-usage.ts';
 
 const MIB = 1024 * 1024;
 /** A shorter run ends before caches and the write-ahead log have reached their size. */
@@ -24,11 +25,10 @@ export interface Sample {
 }
 
 /** Returns null for an instance that is down, or has no directory yet. */
-export function usageOf({ child, data }: Host): Usage | null {
-  if (child === null) return null;
+export function usageOf({ instance, data }: Host): Usage | null {
+  if (instance === null) return null;
   try {
-    const [, kib] = /RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8')) ?? [];
-    const usage = { memory: Number(kib) / 1024, data: 0, log: 0 };
+    const usage = { memory: mebibytesOf(instance.pid), data: 0, log: 0 };
     for (const file of readdirSync(data, { recursive: true, encoding: 'utf8' }))
       usage[file.startsWith('wal') ? 'log' : 'data'] += (512 * statSync(join(data, file)).blocks) / MIB;
     return usage;

@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isAlive } from './process-usage.ts';
+import { Subprocess } from './subprocess.ts';
+import { until } from './until.ts';
+
+const IDLE = 'setInterval(() => {}, 1000)';
+const node = (script, options) => new Subprocess('a').spawn(process.execPath, ['-e', script], options);
+const untilDead = (pid) =>
+  until(
+    () => !isAlive(pid) || undefined,
+    () => `process ${pid} is still alive`,
+  );
+
+test('waiting for a process that exits fails with its output, and the next run starts without that output', async () => {
+  const server = node('console.error("no disk"); process.exitCode = 3');
+  await assert.rejects(server.ready(), /a ended with code 3 before it served: no disk/);
+  await assert.rejects(server.line(/serves/), /has ended.*no disk/s);
+  server.spawn(process.execPath, ['-e', 'process.stdout.write("serves")']);
+  assert.equal(await server.line(/serves/), 'serves');
+  assert.equal(server.complaints, '');
+});
+
+test('a process that ignores a signal is killed after the grace period', async () => {
+  await using server = node(`process.on('SIGTERM', () => {}); console.log('up'); ${IDLE}`);
+  await server.line(/up/);
+  await server.end('SIGTERM', 10);
+  assert.equal(server.child.signalCode, 'SIGKILL');
+});
+
+test('killing a detached process kills its children', async () => {
+  await using shell = new Subprocess('sh').spawn('sh', ['-c', 'sleep 600 & echo $!; wait'], { detached: true });
+  const pid = Number(await shell.line(/\d/));
+  assert(isAlive(pid));
+  await shell.kill();
+  await untilDead(pid);
+});
+
+test('a process is killed when its parent exits', async () => {
+  const parent = node(`
+    import { Subprocess } from '${import.meta.resolve('./subprocess.ts')}';
+    console.log('%s', new Subprocess('b').spawn('sleep', ['600']).pid);
+    process.exit();`);
+  await untilDead(Number(await parent.line(/^\d+$/)));
+});
