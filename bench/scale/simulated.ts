@@ -1,7 +1,7 @@
 import type { CpuCosts } from '../../test/support/simulated-cpu.ts';
 import { boundsBetweenNamespaces } from '../checkout/coterie-shop.ts';
 import { type Load, nameOf, type Point, pointBetween, runLoad } from './load.ts';
-import { SimulatedStore } from './simulated-store.ts';
+import { addClient, createStore } from './cluster-settings.ts';
 
 /** Assumed for a data centre with local SSDs. */
 const DELAYS = { latencyMs: 0.1, syncMs: 0.5 };
@@ -12,17 +12,17 @@ const SETTLE_MS = 2_000;
 export function simulate(load: Load, costs: CpuCosts): Promise<Point> {
   console.error(`simulating ${nameOf(load)}, ${load.callers} callers`);
   const { nodes, shards } = load;
-  const store = new SimulatedStore({ nodes, seed: 1, ...DELAYS });
+  const store = createStore({ nodes, seed: 1, ...DELAYS });
   return store.run(async () => {
     if (shards !== null)
       await store.grow({ bounds: boundsBetweenNamespaces(shards, shards), splitLoad: Number.MAX_SAFE_INTEGER });
     await store.sleep(SETTLE_MS);
     // Pinned clients load the routers evenly. The clients of one group find its leader.
-    const clients = store.names.map((_, index) => store.addClient(index, shards !== null));
+    const clients = store.initialMembers.map((_, index) => addClient(store, index, shards !== null));
     store.cpus.costs = costs;
     const [from, to] = await runLoad(load, clients, async () => ({
-      atMs: store.nowMs,
-      members: store.names.map((name) => ({ ...store.cpus.usageOf(name) })),
+      atMs: store.simulation.nowMs,
+      members: store.initialMembers.map((name) => ({ ...store.cpus.usageOf(name) })),
     }));
     return pointBetween(load, from, to);
   });

@@ -1,11 +1,10 @@
 /**
- * Real members and clients on the simulated machines of `simulate`, with what an operator can do to them. Sizes and
- * bandwidths are scaled down unless `isFullSize`, and times are not.
+ * A simulated store of three members, with what an operator can do to them. Sizes and bandwidths are scaled down
+ * unless `isFullSize`, and times are not.
  */
 import assert from 'node:assert/strict';
 import { type Address, address, type NodeId, nodeOf } from '../../src/kernel/address.ts';
 import type { Message } from '../../src/kernel/process.ts';
-import { Simulation } from '../../src/runtimes/sim/simulation.ts';
 import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { RemoteBackend } from '../../src/store/client/backends/remote.ts';
 import type { Store } from '../../src/store/client/store.ts';
@@ -13,16 +12,13 @@ import { ConsistencyCheck } from '../../src/store/server/consistency/check.ts';
 import type { RunningMember } from '../../src/store/server/member/member.ts';
 import { defineMemberNode } from '../../src/store/server/member/node-definition.ts';
 import type { MemberOptions } from '../../src/store/server/member/options.ts';
-import type { StoreMap } from '../../src/store/sharding/map.ts';
-import type { AdminRequest } from '../../src/store/sharding/placement/messages.ts';
 import { connectFrom } from '../../src/store/simulated/client.ts';
 import { SimulatedEndpoint } from '../../src/store/simulated/grpc-transport.ts';
-import { Incarnation } from '../../src/store/simulated/incarnation.ts';
-import { hostingNode, IO } from '../../src/store/simulated/machine.ts';
-import { clientAddress, simulatedMember } from '../../src/store/simulated/member.ts';
-import { VirtualTime } from '../support/virtual-time.ts';
-import { Cpus } from '../support/simulated-cpu.ts';
+import type { Incarnation } from '../../src/store/simulated/incarnation.ts';
+import { IO } from '../../src/store/simulated/machine.ts';
+import { clientAddress } from '../../src/store/simulated/member.ts';
 import { Meter } from './meter.ts';
+import { SimulatedStore } from '../support/simulated-store.ts';
 
 export const TOPOLOGIES = ['single group', 'sharded'] as const;
 export type Topology = (typeof TOPOLOGIES)[number];
@@ -63,15 +59,9 @@ export interface DeploymentOptions {
   readonly reads?: MemberOptions['reads'];
 }
 
-export class Deployment {
+export class Deployment extends SimulatedStore {
   readonly topology: Topology;
-  readonly simulation: Simulation;
-  readonly meter = new Meter(NAMES, (at) => this.simulation.process(at));
-  /** Work takes no time until a test sets their `costs`. */
-  readonly cpus = new Cpus();
-  readonly #time: VirtualTime;
-  readonly #options: DeploymentOptions;
-  readonly #running = new Map<NodeId, { member: RunningMember; incarnation: Incarnation }>();
+  readonly meter: Meter;
   readonly #unusedNames = NAMES.slice(FOUNDERS.length);
   /** Null until `startHashChecks`. */
   #checks: ConsistencyCheck[] | null = null;
@@ -85,72 +75,36 @@ export class Deployment {
     options: DeploymentOptions = {},
   ): Promise<R> {
     const deployment = new Deployment(topology, seed, options);
-    const result = deployment.#start().then(() => body(deployment));
-    return deployment.#time.run(result, 10 * WAIT_MS_MAX);
-  }
-
-  private constructor(topology: Topology, seed: number, options: DeploymentOptions) {
-    this.topology = topology;
-    this.#options = options;
-    this.simulation = new Simulation({
-      seed,
-      machine: this.cpus.machine,
-      nodes: new Map(FOUNDERS.map((name) => [name, this.#defineMember(name)])),
-      network: gigabit(options.isFullSize ? 2 ** 20 : MIB),
-      observer: this.meter,
-      paranoid: false,
-      checkDeterminism: false, // members and clients run outside the handlers
+    return deployment.run(async () => {
+      if (topology === 'sharded') await deployment.grow({ bounds: ['h', 'p'] });
+      else await deployment.untilLeader();
+      return body(deployment);
     });
-    this.#time = new VirtualTime(this.simulation);
   }
 
-  async #start(): Promise<void> {
-    await this.until('a leader is elected', () => this.members.some(({ core }) => core.isLeader));
-    if (this.topology === 'single group') return;
-    await this.request({ type: 'grow', settings: { bounds: ['h', 'p'] } });
-    await this.until('the store is sharded', () => this.map.shards.length > 0 && this.map.splits.length === 0);
-  }
-
-  get members(): RunningMember[] {
-    return [...this.#running.values()].map(({ member }) => member);
-  }
-
-  /** The core's leader, or any member during an election. */
-  get leader(): RunningMember {
-    return this.members.find(({ core }) => core.isLeader) ?? this.members[0];
-  }
-
-  get map(): StoreMap {
-    return this.leader.core.machine.state.map;
+  private constructor(topology: Topology, seed: number, { isFullSize, reads }: DeploymentOptions) {
+    const meter = new Meter(NAMES, (at) => this.simulation.process(at));
+    const overrides = isFullSize ? {} : { limits: LIMITS, groupLimits: {} };
+    super({
+      simulation: { seed, network: gigabit(isFullSize ? 2 ** 20 : MIB), observer: meter },
+      initialMembers: FOUNDERS,
+      define: (options, joins) => defineMemberNode({ ...options, reads, announces: !joins }, joins, overrides),
+      onStart: (member, incarnation) => this.#checks?.push(this.#attachCheck(member, incarnation)),
+      pollMs: POLL_MS,
+      waitMsMax: WAIT_MS_MAX,
+    });
+    this.topology = topology;
+    this.meter = meter;
   }
 
   get completedHashChecks(): number {
     return (this.#checks ?? []).reduce((sum, { completed }) => sum + completed, 0);
   }
 
-  sleep(ms: number): Promise<void> {
-    return this.#time.sleep(ms);
-  }
-
-  async until(what: string, holds: () => boolean): Promise<void> {
-    for (let waitedMs = 0; !holds(); waitedMs += POLL_MS) {
-      assert(waitedMs < WAIT_MS_MAX, `waited ${waitedMs} ms until ${what}`);
-      await this.sleep(POLL_MS);
-    }
-  }
-
-  async request(wish: AdminRequest): Promise<void> {
-    assert.equal(await this.leader.run({ type: 'wish', wish }, { timeoutMs: WAIT_MS_MAX }), null);
-  }
-
   addInstance(): Instance {
     const index = this.#instanceCount++;
     const name = `instance-${index}`;
-    const incarnation = new Incarnation(name, 1, this.simulation, this.#wake);
-    this.simulation.add(
-      name,
-      hostingNode(() => incarnation),
-    );
+    const incarnation = this.addMachine(name);
     // Each instance lists another member first.
     const members = () => this.members.map((_, at, all) => all[(index + at) % all.length].name);
     const addresses = () => members().map(clientAddress);
@@ -183,7 +137,7 @@ export class Deployment {
     assert(node !== undefined, 'a name must be left for the new member');
     const to = { peer: { host: node, port: 2380 }, client: isAdvertised ? clientAddress(node) : '' };
     assert.equal(await this.leader.changeMembers({ type: 'join', node, to, replaces }), null);
-    this.simulation.add(node, this.#defineMember(node));
+    this.simulation.add(node, this.defineMember(node));
     return node;
   }
 
@@ -200,7 +154,7 @@ export class Deployment {
     this.#closeListeners(member);
     await this.sleep(1);
     this.simulation.crash(member.name);
-    this.#running.delete(member.name);
+    this.running.delete(member.name);
     this.simulation.disconnect(this.members.map((peer) => [member.name, peer.name])); // no message follows the close
     for (const peer of this.members) peer.onDisconnected(member.name);
   }
@@ -209,52 +163,28 @@ export class Deployment {
   async erase(member: RunningMember): Promise<void> {
     await this.kill(member);
     this.simulation.destroy(member.name);
-    const incarnation = new Incarnation(member.name, 0, this.simulation, this.#wake);
-    refuseConnections(incarnation);
-    this.simulation.add(
-      member.name,
-      hostingNode(() => incarnation),
-    );
+    refuseConnections(this.addMachine(member.name, 0));
   }
 
   /** Starts a stopped member, and waits until it has caught up. */
   async restart(name: NodeId): Promise<void> {
     this.simulation.restart(name);
-    assert(await this.#running.get(name)?.member.catchUp(WAIT_MS_MAX), `${name} must catch up`);
+    assert(await this.running.get(name)?.member.catchUp(WAIT_MS_MAX), `${name} must catch up`);
   }
 
   startHashChecks(): void {
-    this.#checks = [...this.#running.values()].map(({ member, incarnation }) => this.#attachCheck(member, incarnation));
+    this.#checks = [...this.running.values()].map(({ member, incarnation }) => this.#attachCheck(member, incarnation));
   }
 
   #closeListeners({ name }: RunningMember): void {
-    refuseConnections(this.#running.get(name).incarnation);
-  }
-
-  readonly #wake = (): void => this.#time.wake();
-
-  #defineMember(name: NodeId) {
-    const joins = !FOUNDERS.includes(name);
-    const { isFullSize, reads } = this.#options;
-    const overrides = isFullSize ? {} : { limits: LIMITS, groupLimits: {} };
-    return simulatedMember({
-      name,
-      members: joins ? [name] : FOUNDERS,
-      wake: this.#wake,
-      createIncarnation: (count) => new Incarnation(name, count, this.simulation, this.#wake),
-      define: (options) => defineMemberNode({ ...options, reads, announces: !joins }, joins, overrides),
-      onStart: (member, incarnation) => {
-        this.#running.set(name, { member, incarnation });
-        this.#checks?.push(this.#attachCheck(member, incarnation));
-      },
-    });
+    refuseConnections(this.running.get(name).incarnation);
   }
 
   /** Gives the hash check the side channel that a `Host` has. */
   #attachCheck(member: RunningMember, incarnation: Incarnation): ConsistencyCheck {
     const { name, core, lifecycle, environment } = member;
     const node = Object.assign(Object.create(member.node), {
-      isConnected: (peer: NodeId) => this.#running.has(peer),
+      isConnected: (peer: NodeId) => this.running.has(peer),
       isRelayed: () => false,
       sendAsGuest: (channel: string, to: Address, message: Message) => {
         const packet = { type: 'external', to: channel, from: address(name, channel), message };
