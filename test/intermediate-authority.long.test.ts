@@ -15,7 +15,7 @@ import { USAGE } from '../src/runtimes/host/tls/certificates.ts';
 import { Credentials } from '../src/runtimes/host/tls/credentials.ts';
 import { loadSecurity } from '../src/store/server/security.ts';
 import { serveMember } from '../src/store/server/served.fixture.ts';
-import { freePorts } from './support/ports.ts';
+import { freePorts } from './e2e/ports.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const directory = await mkdtemp(join(tmpdir(), 'coterie-intermediate-'));

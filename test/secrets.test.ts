@@ -10,7 +10,7 @@ import { quoteKey } from '../src/store/admin/errors.ts';
 import { describeKeys } from '../src/store/api/calls/blocker.ts';
 import { serveMember } from '../src/store/server/served.fixture.ts';
 import { redact } from '../src/store/server/services/audit.ts';
-import { freePorts } from './support/ports.ts';
+import { freePorts } from './e2e/ports.ts';
 
 const ROW = '_coterie/index/u%2F/v1/token/sSECRET/SECRET\n\0';
 const ANYTHING = { '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) } };

@@ -9,7 +9,7 @@ import { create } from '@bufbuild/protobuf';
 import { anyPack, anyUnpack, timestampFromMs, timestampMs } from '@bufbuild/protobuf/wkt';
 import { createClient, createService } from '../src/exports/rpc.ts';
 import { openPair } from '../src/rpc/sockets.fixture.ts';
-import { freePorts } from './support/ports.ts';
+import { freePorts } from './e2e/ports.ts';
 import { blocksOf } from './page.ts';
 import { Echo, TextSchema } from './stubs/generated/bare_pb.ts';
 import { Currency } from './stubs/generated/shop/common/currency_pb.ts';

@@ -15,7 +15,7 @@ import type { SecurityOptions } from '../src/store/api/security/options.ts';
 import { loadSecurity } from '../src/store/server/security.ts';
 import { serveMember } from '../src/store/server/served.fixture.ts';
 import { impersonate } from '../src/store/server/unauthenticated.fixture.ts';
-import { freePorts } from './support/ports.ts';
+import { freePorts } from './e2e/ports.ts';
 import { until } from './support/until.ts';
 
 const host = '127.0.0.1';

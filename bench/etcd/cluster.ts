@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Client, credentials } from '@grpc/grpc-js';
 import type { Method } from '../../src/store/api/codec.ts';
 import { maintenanceService, type StatusResponse } from '../../src/store/api/maintenance_pb.ts';
-import { freePorts } from '../../test/support/ports.ts';
+import { freePorts } from '../../test/e2e/ports.ts';
 import { usageError } from '../flags.ts';
 import { MAIN } from '../../test/support/paths.ts';
 import { Subprocess } from '../../test/support/subprocess.ts';

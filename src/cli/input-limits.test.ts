@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { freePorts } from '../../test/support/ports.ts';
+import { freePorts } from '../../test/e2e/ports.ts';
 import { encode, Random } from '../exports/kernel.ts';
 import { SCRIPT_BYTES_MAX, TEXT_BYTES_MAX } from './input/files.ts';
 import { runRecorded } from './recorded-terminal.fixture.ts';

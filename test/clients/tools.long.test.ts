@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { TestCluster } from '../e2e/cluster.ts';
 import { Etcd, isEtcdMissing } from '../e2e/etcd.ts';
 import { NODES } from '../e2e/nodes.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { sample } from '../seeds.ts';
 import { lacksPackages, Project } from './project.ts';
 

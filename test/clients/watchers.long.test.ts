@@ -1,7 +1,7 @@
 /** The built package under the tools that restart a program when its files change. */
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { Program } from '../e2e/program.ts';
 import { until } from '../support/until.ts';
 import { lacksPackages, Project } from './project.ts';

@@ -33,7 +33,7 @@ import { keyValueService } from '../../src/store/server/services/request-reply/k
 import { MethodTable } from '../../src/store/server/transport/call.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 
 const password = 'correct:horse';

@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../src/exports/coterie.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'coterie-backup-'));
 const path = (name: string) => join(root, name);

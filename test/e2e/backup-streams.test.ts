@@ -14,7 +14,7 @@ import { connect, open } from '../../src/exports/coterie.ts';
 import { localClock } from '../../src/store/client/kv/clock.ts';
 import { verifyStream } from '../../src/store/server/maintenance/backup-stream.ts';
 import { enableSharding, serveMember } from '../../src/store/server/served.fixture.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { MAIN } from '../support/paths.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'coterie-backup-'));

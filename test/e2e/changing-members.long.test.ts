@@ -14,7 +14,7 @@ import { encodeMessageFrame } from '../../src/runtimes/host/net/message-frame.ts
 import { TestNode } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Load } from './load.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { Program } from './program.ts';
 import { until } from '../support/until.ts';
 import { untilVoters } from './voters.ts';

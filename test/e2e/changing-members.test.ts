@@ -7,7 +7,7 @@ import { connect, open } from '../../src/exports/coterie.ts';
 import { TestNode } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Load } from './load.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { untilVoters } from './voters.ts';
 
 test('a store of one process grows to three members, five, and three others, and loses no write', async () => {

@@ -7,7 +7,7 @@ import { connect, type StoreStatus } from '../../src/exports/coterie.ts';
 import type { Endpoint } from '../../src/runtimes/host/net/endpoint.ts';
 import { Link } from './link.ts';
 import { starting } from './pace.ts';
-import { close, freePorts, listen } from '../support/ports.ts';
+import { close, freePorts, listen } from './ports.ts';
 import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';

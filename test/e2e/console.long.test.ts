@@ -16,7 +16,7 @@ import { rowsOf, usersOf } from '../../src/store/client/console/collections.suit
 import { failJob, send } from '../../src/store/client/console/console.fixture.ts';
 import { FAILED_LIMITS } from '../../src/store/client/console/failed-jobs.ts';
 import { CronKeys } from '../../src/store/client/recipes/cron/cron-keys.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { CHROMIUM, skip } from './studio-process.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';

@@ -8,7 +8,7 @@ import { after, type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { skipWithout } from '../tools.ts';
 import { execute } from './command.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { until } from '../support/until.ts';
 import { ROOT } from '../support/paths.ts';
 

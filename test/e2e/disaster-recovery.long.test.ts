@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
 import { TestNode } from './cluster.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { until } from '../support/until.ts';
 
 const ROOT = { user: 'root', password: 'secret', timeoutMs: 30_000 };

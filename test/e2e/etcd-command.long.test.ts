@@ -15,7 +15,7 @@ import { fixture } from '../etcd-snapshots/snapshots.ts';
 import { unpack } from '../releases/archives.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { at, call, clusterOf, launch, start, wordsOf } from './etcd-command.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { Program } from './program.ts';
 import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';

@@ -15,7 +15,7 @@ import { serveMetrics } from '../../src/store/server/etcd.ts';
 import { loadSecurity } from '../../src/store/server/security.ts';
 import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { at, call, clusterOf, launch, start } from './etcd-command.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'coterie-etcd-deployments-'));
 after(() => rmSync(root, { recursive: true }));

@@ -5,7 +5,7 @@ import { type Served, serveMembers } from '../../src/store/server/served.fixture
 import { base64, OpenPost, post } from '../../src/store/server/transport/gateway/client.fixture.ts';
 import { ROUTES } from '../../src/store/server/transport/gateway/etcd_pb.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 
 const [a, b, c, z, one, two] = ['a', 'b', 'c', 'z', '1', '2'].map(base64);
 /** Fields whose values depend on the server. Only their JSON types are compared. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { connect } from '../../src/exports/coterie.ts';
 import { skipWithout } from '../tools.ts';
 import { execute } from './command.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { Subprocess } from '../support/subprocess.ts';
 
 export const isEtcdMissing: string | false = skipWithout('etcd', 'etcdctl');

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { until } from '../support/until.ts';
 import { Subprocess } from '../support/subprocess.ts';
 

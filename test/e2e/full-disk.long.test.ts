@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
 import { skipUnless } from '../tools.ts';
 import { TestCluster, TestNode } from './cluster.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { trackTimers } from './timers.ts';
 import { until } from '../support/until.ts';
 

@@ -11,7 +11,7 @@ import { connect } from '../../src/exports/coterie.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { TestNode } from './cluster.ts';
 import { execute } from './command.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 
 describe('a member with TLS', { skip: skipWithout('haproxy', 'etcdctl', 'curl') }, () => {

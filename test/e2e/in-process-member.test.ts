@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, it } from 'node:test';
 import { connect, open } from '../../src/exports/coterie.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 
 const parent = await mkdtemp(join(tmpdir(), 'coterie-member-'));
 after(() => rm(parent, { recursive: true }));

@@ -14,7 +14,7 @@ import { chromium } from 'playwright-core';
 import { REUSE_BUILD } from '../built.ts';
 import { IS_WIDE } from '../seeds.ts';
 import { NODES } from './nodes.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { readmeExample } from './readme-example.ts';
 import { CHROMIUM, skip as skipBrowser, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from '../support/until.ts';

@@ -9,7 +9,7 @@ import { connect, open, type Store } from '../../src/exports/coterie.ts';
 import { Members } from '../../src/store/client/members.ts';
 import { TestNode } from './cluster.ts';
 import { Instances } from './instances.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { Subprocess } from '../support/subprocess.ts';
 

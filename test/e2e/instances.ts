@@ -5,7 +5,7 @@ import type { Store } from '../../src/exports/coterie.ts';
 import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { ThreadedBackend } from '../../src/store/client/backends/threaded.ts';
 import { outliving } from '../../src/store/client/recipes/embedded.fixture.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 
 /** Runs three instances of a service as their users have them, but all in this process. */
 export class Instances {

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
 import { storedLocalAddress } from '../../src/store/admin/local-address.ts';
 import { TestNode } from './cluster.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 
 test('a joined member restarts when its --join name no longer resolves', async (t) => {

@@ -1,5 +1,5 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { close, listen } from '../support/ports.ts';
+import { close, listen } from './ports.ts';
 
 /** Relays from one member to another's port: it can be cut, and healed. What is on its way then waits. */
 export class Link {

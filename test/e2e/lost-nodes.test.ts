@@ -5,7 +5,7 @@ import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../src/exports/coterie.ts';
 import { temporaryDirectory } from '../../src/runtimes/host/test-host.fixture.ts';
 import { TestCluster } from './cluster.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 
 const REMOVED = /removed .*while it was unreachable.* member salvage /;

@@ -7,7 +7,7 @@ import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { connect, type StoreStatus } from '../../src/exports/coterie.ts';
 import { starting } from './pace.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { until } from '../support/until.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { ROOT } from '../support/paths.ts';

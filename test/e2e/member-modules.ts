@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { connect, UnavailableError } from '../../src/exports/coterie.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { Program } from './program.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 

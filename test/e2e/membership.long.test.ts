@@ -6,7 +6,7 @@ import { after, before, describe, it } from 'node:test';
 import { connect, type Store } from '../../src/exports/coterie.ts';
 import { ownerOf } from '../../src/runtimes/host/directory/directory.ts';
 import { TestNode } from './cluster.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 
 describe('the members of a cluster', () => {

@@ -10,7 +10,7 @@ import { loadGlibc } from '../../src/store/server/memory/glibc.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { IS_WIDE } from '../seeds.ts';
 import { skipUnless } from '../tools.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';

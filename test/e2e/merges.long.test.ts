@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { TestNode } from './cluster.ts';
 import { Load } from './load.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { until } from '../support/until.ts';
 
 test('ranges merge under load while a node is down, and the node serves the merged range when it returns', async (t) => {

@@ -9,7 +9,7 @@ import { after, before, describe, it } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { coterie } from './command.ts';
-import { freePorts, listen } from '../support/ports.ts';
+import { freePorts, listen } from './ports.ts';
 
 /** A refusal is one line on stderr, and a code that is not 0. */
 async function refused(typed: readonly string[], code: number, message: RegExp): Promise<void> {

@@ -9,7 +9,7 @@ import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { CORE, replicaName, successorsOfAll } from '../../src/store/sharding/map.ts';
 import { readLeaseReferences } from '../../src/store/sharding/shard/lease-references.ts';
 import { unpack } from '../releases/archives.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import {
   RELEASE_0_2,
   RELEASE_0_3,

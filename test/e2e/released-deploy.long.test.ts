@@ -6,7 +6,7 @@ import { extract } from '../releases/archives.ts';
 import { describeKeys } from '../releases/contents.ts';
 import { verifyContents06 } from '../releases/contents-0.6.ts';
 import { hosts } from './hosts.ts';
-import { holdFixedPorts } from '../support/ports.ts';
+import { holdFixedPorts } from './ports.ts';
 import { RELEASE_0_6, readJson } from './released-data.ts';
 import { until } from '../support/until.ts';
 

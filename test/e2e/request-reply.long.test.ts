@@ -16,7 +16,7 @@ import {
 } from '../../src/exports/rpc.ts';
 import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
 import { coterie } from './command.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';

@@ -21,7 +21,7 @@ import { TestCluster, TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Load } from './load.ts';
 import { starting } from './pace.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 

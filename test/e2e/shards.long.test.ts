@@ -11,7 +11,7 @@ import { TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Load } from './load.ts';
 import { pace, starting } from './pace.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { until } from '../support/until.ts';
 
 const env = { ETCDCTL_API: '3' };

@@ -9,7 +9,7 @@ import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { connectBackend } from '../../src/store/client/connect.ts';
 import { put } from '../../src/store/machine/requests.ts';
 import { LONG_TIMEOUT, serveMember } from '../../src/store/server/served.fixture.ts';
-import { listen } from '../support/ports.ts';
+import { listen } from './ports.ts';
 
 const VALUE = new Uint8Array(1_000_000);
 

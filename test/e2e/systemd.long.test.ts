@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { skipWithout, tool } from '../tools.ts';
 import { execute } from './command.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { MAIN } from '../support/paths.ts';
 
 /** Starts a service as systemd does. Once its main process is ready, prints its name, and sends SIGUSR1 and SIGTERM. */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { Program } from './program.ts';
 import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';

@@ -14,7 +14,7 @@ import { impersonate } from '../../src/store/server/unauthenticated.fixture.ts';
 import { TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from './ports.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 
 TestNode.servesCalls = true;

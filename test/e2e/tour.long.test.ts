@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { TestCluster } from './cluster.ts';
 import { coterie, execute } from './command.ts';
-import { close, freePorts, isFree, listen } from '../support/ports.ts';
+import { close, freePorts, isFree, listen } from './ports.ts';
 import { Program } from './program.ts';
 import { until } from '../support/until.ts';
 import { MAIN, ROOT } from '../support/paths.ts';

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { Program } from '../e2e/program.ts';
 import { until } from '../support/until.ts';
 import { tool } from '../tools.ts';

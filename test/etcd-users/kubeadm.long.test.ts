@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { parse, stringify } from 'yaml';
 import { coterie, execute } from '../e2e/command.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { Program } from '../e2e/program.ts';
 import { until } from '../support/until.ts';
 import { skipWithout, tool } from '../tools.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { coterie, execute } from '../e2e/command.ts';
 import { Etcd } from '../e2e/etcd.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { Program } from '../e2e/program.ts';
 import { until } from '../support/until.ts';
 import { skipWithout } from '../tools.ts';

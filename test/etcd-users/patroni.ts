@@ -2,7 +2,7 @@ import { mkdir, readFile, realpath, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { stringify } from 'yaml';
 import { execute } from '../e2e/command.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { Program } from '../e2e/program.ts';
 import { until } from '../support/until.ts';
 import { tool } from '../tools.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { coterie, execute } from '../e2e/command.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { Program } from '../e2e/program.ts';
 import { until } from '../support/until.ts';
 import { skipWithout, tool } from '../tools.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { execute } from '../e2e/command.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { etcdctlKeys, fixture } from '../etcd-snapshots/snapshots.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { skipWithout } from '../tools.ts';

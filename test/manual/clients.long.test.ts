@@ -11,7 +11,7 @@ import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
 import { GO_FLAGS } from '../conformance/suites.ts';
 import { TestCluster } from '../e2e/cluster.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 import { skipUnless, skipWithout } from '../tools.ts';
 import { codeOf, promisedOutput, ROOT, read, stepsOf } from './pages.ts';

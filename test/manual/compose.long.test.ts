@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { parse } from 'yaml';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { VERSION } from '../../src/kernel/version.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { until } from '../support/until.ts';
 import { patternOf } from '../page.ts';
 import { codeOf, read, stepsOf } from './pages.ts';

@@ -5,7 +5,7 @@
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { FIXED_PORTS } from '../support/ports.ts';
+import { FIXED_PORTS } from '../e2e/ports.ts';
 import { releaseIn } from './archives.ts';
 import { describeKeys } from './contents.ts';
 import { writeContents06 } from './contents-0.6.ts';

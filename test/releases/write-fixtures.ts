@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { TestCluster, TestNode } from '../e2e/cluster.ts';
 import { execute } from '../e2e/command.ts';
-import { freePorts, holdFixedPorts } from '../support/ports.ts';
+import { freePorts, holdFixedPorts } from '../e2e/ports.ts';
 import { until } from '../support/until.ts';
 import { archiveOf, releaseIn } from './archives.ts';
 import { describeKeys, ROOT, SHORT_LIVED, writeContents, writeUsers } from './contents.ts';

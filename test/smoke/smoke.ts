@@ -10,7 +10,7 @@ import { request } from 'node:http';
 import { createRequire } from 'node:module';
 import { join, resolve, sep } from 'node:path';
 import { after, afterEach, test } from 'node:test';
-import { freePorts, isFree } from '../support/ports.ts';
+import { freePorts, isFree } from '../e2e/ports.ts';
 import { readmeExample } from '../e2e/readme-example.ts';
 import { until } from '../support/until.ts';
 

@@ -3,7 +3,7 @@ import { closeSync, cpSync, openSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { copyBuild } from '../built.ts';
-import { freePorts } from '../support/ports.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { ROOT } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';

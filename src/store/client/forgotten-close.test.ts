@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { promisify } from 'node:util';
-import { freePorts } from '../../../test/support/ports.ts';
+import { freePorts } from '../../../test/e2e/ports.ts';
 import { open } from '../../exports/coterie.ts';
 import { serveEtcd } from '../server/etcd.ts';
 import { FakeMember } from '../server/member/fake-member.fixture.ts';

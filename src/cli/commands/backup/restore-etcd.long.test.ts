@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { freePorts } from '../../../../test/support/ports.ts';
+import { freePorts } from '../../../../test/e2e/ports.ts';
 import { etcdctlKeys, fixture, plainKeys } from '../../../../test/etcd-snapshots/snapshots.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { checkRestoreFile } from '../../../store/admin/restore/restore-file.ts';

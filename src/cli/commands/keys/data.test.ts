@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import { after, test } from 'node:test';
 import { coterie, execute } from '../../../../test/e2e/command.ts';
 import { Etcd, isEtcdMissing } from '../../../../test/e2e/etcd.ts';
-import { freePorts } from '../../../../test/support/ports.ts';
+import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/support/until.ts';
 import { connect, type KeyValue, open, type Store } from '../../../exports/coterie.ts';
 import { saveBackup, streamBackup } from '../../../store/server/maintenance/backup-file.ts';

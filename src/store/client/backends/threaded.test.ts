@@ -3,7 +3,7 @@ import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../../../test/support/ports.ts';
+import { freePorts } from '../../../../test/e2e/ports.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 import { open } from '../open.ts';
 

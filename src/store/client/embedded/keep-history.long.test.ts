@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
-import { freePorts } from '../../../../test/support/ports.ts';
+import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/support/until.ts';
 import { connect, open } from '../../../exports/coterie.ts';
 import { enableSharding, serveMember } from '../../server/served.fixture.ts';

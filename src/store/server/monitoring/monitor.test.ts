@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { execute } from '../../../../test/e2e/command.ts';
 import { isEtcdMissing } from '../../../../test/e2e/etcd.ts';
-import { freePorts } from '../../../../test/support/ports.ts';
+import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/support/until.ts';
 import { BackedStore } from '../../client/backed-store.ts';
 import { connect, connectBackend } from '../../client/connect.ts';

@@ -1,5 +1,5 @@
 import { createServer, type Server } from 'node:net';
-import { until } from './until.ts';
+import { until } from '../support/until.ts';
 
 // The system gives ports from 32,768 up to any socket, also the port of a member that is stopped for a moment.
 const PORTS = { first: 24_000, end: 32_000, perBlock: 100 };
