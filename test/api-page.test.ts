@@ -1,17 +1,15 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { apiPage } from './api-page.ts';
 import { ROOT } from './support/paths.ts';
+import { temporaryDirectory } from './support/temporary-directory.ts';
 
 test('docs/reference/api.md says what the types say', async (t) => {
-  const made = await mkdtemp(join(tmpdir(), 'coterie-types-'));
-  t.after(() => rm(made, { recursive: true }));
+  const made = temporaryDirectory(t);
   const compiler = join(ROOT, 'node_modules/typescript/bin/tsc');
   const flags = ['-p', 'tsconfig.build.json', '--emitDeclarationOnly', '--noCheck', '--outDir', made];
   await promisify(execFile)(process.execPath, [compiler, ...flags], { cwd: ROOT });

@@ -3,11 +3,9 @@ import assert from 'node:assert/strict';
 import { KeyObject, subtle } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { get } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import * as x509 from '@peculiar/x509';
 import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../src/exports/coterie.ts';
@@ -16,10 +14,10 @@ import { Credentials } from '../src/runtimes/host/tls/credentials.ts';
 import { loadSecurity } from '../src/store/server/security.ts';
 import { serveMember } from '../src/store/server/served.fixture.ts';
 import { freePorts } from './e2e/ports.ts';
+import { temporaryDirectory } from './support/temporary-directory.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-const directory = await mkdtemp(join(tmpdir(), 'coterie-intermediate-'));
-after(() => rm(directory, { recursive: true }));
+const directory = temporaryDirectory();
 const inDays = (days: number) => new Date(Date.now() + days * 86_400_000);
 
 async function issue(name: string, issuer, { isAuthority = false, usages = [], days = 1 } = {}) {

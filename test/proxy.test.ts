@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { connect as dial } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { CertificateAuthority } from '../src/store/admin/certificate-authority.ts';
@@ -15,6 +12,7 @@ import { collectWarnings } from '../src/store/client/kv/warnings.fixture.ts';
 import { loadSecurity } from '../src/store/server/security.ts';
 import { serveMember } from '../src/store/server/served.fixture.ts';
 import { PATIENCE_MS, until } from './support/until.ts';
+import { temporaryDirectory } from './support/temporary-directory.ts';
 
 /** Only the mock proxy is given this name, and it never resolves it. */
 const REMOTE = 'store.test:2379';
@@ -95,8 +93,7 @@ for (const variable of ['grpc_proxy', 'https_proxy', 'http_proxy']) {
 }
 
 test('another host is reached through the proxy, and TLS checks the name of that host', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-proxy-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const authority = await CertificateAuthority.open(directory);
   for (const tls of [{}, { ca: authority.ca, ...(await authority.issue('a', ['store.test'], 1)) }]) {
     await using served = await serveMember(loadSecurity(tls));

@@ -1,23 +1,19 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { type Printed, runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { ROOT } from './support/paths.ts';
+import { temporaryDirectory } from './support/temporary-directory.ts';
 
 const EXAMPLES = join(ROOT, 'examples/request-reply');
 const RULE = "Rule = 'incarnations'";
 
 describe('the example of at-most-once', () => {
-  let directory = '';
-  before(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'coterie-at-most-once-'));
-  });
-  after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory();
 
   /** Writes the file with another rule, as who reads it would change it. */
   async function withRule(rule: string): Promise<string> {

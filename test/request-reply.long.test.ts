@@ -1,13 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { lossyCalls } from './request-reply/lossy-calls.ts';
+import { temporaryDirectory } from './support/temporary-directory.ts';
 
 test('20,000 calls over UDP through a proxy that loses, doubles, reorders and corrupts: none is executed twice', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-lossy-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const { outcomes, proxy, ...report } = await lossyCalls({
     seed: 1,
     calls: 20_000,

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { create } from '@bufbuild/protobuf';
@@ -16,6 +15,7 @@ import { Currency } from './stubs/generated/shop/common/currency_pb.ts';
 import { Order_State, type OrderSchema } from './stubs/generated/shop/v1/order_pb.ts';
 import { Shop } from './stubs/generated/shop/v1/shop_pb.ts';
 import { ROOT } from './support/paths.ts';
+import { temporaryDirectory } from './support/temporary-directory.ts';
 
 /** `npm run example` has this. */
 const EXAMPLE = ['--conditions=coterie-source'];
@@ -38,8 +38,7 @@ for (const [directory, input, command] of [
   ['test/stubs/generated', ['test/stubs/proto'], 'buf generate test/stubs/proto -o /tmp/generated'],
 ] as const) {
   test(`${directory} is what buf generates: run '${command}' after a change of a .proto`, (t) => {
-    const made = mkdtempSync(join(tmpdir(), 'coterie-stubs-'));
-    t.after(() => rmSync(made, { recursive: true }));
+    const made = temporaryDirectory(t);
     buf(ROOT, 'generate', ...input, '-o', made);
     assert.deepEqual(generatedIn(join(made, 'src/rpc/stubs')), generatedIn(join(ROOT, directory)));
   });

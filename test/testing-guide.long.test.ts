@@ -1,19 +1,18 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { ROOT } from './support/paths.ts';
+import { temporaryDirectory } from './support/temporary-directory.ts';
 
 test('the files of the testing guide do what it shows', async (t) => {
   const pages = ['', '-faults', '-stacks', '-embedded'].map((page) =>
     readFile(join(ROOT, `docs/guide/testing${page}.md`), 'utf8'),
   );
   const guide = (await Promise.all(pages)).join('');
-  const cwd = await mkdtemp(join(tmpdir(), 'coterie-guide-'));
-  t.after(() => rm(cwd, { recursive: true }));
+  const cwd = temporaryDirectory(t);
   await mkdir(join(cwd, 'node_modules'));
   await symlink(ROOT, join(cwd, 'node_modules/coterie'));
   const files = [...guide.matchAll(/```js\n\/\/ (\S+)\n(.*?)```/gs)].map(([whole, name]) => ({

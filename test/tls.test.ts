@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { createConnection, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { type ConnectOptions, connect, open } from '../src/exports/coterie.ts';
 import { Credentials } from '../src/runtimes/host/tls/credentials.ts';
@@ -17,10 +15,10 @@ import { serveMember } from '../src/store/server/served.fixture.ts';
 import { impersonate } from '../src/store/server/unauthenticated.fixture.ts';
 import { freePorts } from './e2e/ports.ts';
 import { until } from './support/until.ts';
+import { temporaryDirectory } from './support/temporary-directory.ts';
 
 const host = '127.0.0.1';
-const directory = await mkdtemp(join(tmpdir(), 'coterie-tls-'));
-after(() => rm(directory, { recursive: true }));
+const directory = temporaryDirectory();
 const authority = await CertificateAuthority.open(join(directory, 'ours'));
 const foreign = await CertificateAuthority.open(join(directory, 'theirs'));
 const { ca, crl } = authority;

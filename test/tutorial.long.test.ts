@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { blocksOf, patternOf } from './page.ts';
 import { ROOT } from './support/paths.ts';
+import { temporaryDirectory } from './support/temporary-directory.ts';
 
 const PROGRAM = 'coterie ';
 const TRACE = 'lock.trace';
@@ -14,11 +14,7 @@ const page = await readFile(join(ROOT, 'docs/lab/tutorial.md'), 'utf8');
 const blocks = blocksOf(page);
 
 describe('the tutorial', () => {
-  let directory = '';
-  before(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'coterie-tutorial-'));
-  });
-  after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory();
 
   /** Runs a command as it is on the page, but for where it saves its trace. */
   async function run(command: string): Promise<{ readonly code: number; readonly stdout: string }> {

@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { freePorts } from '../../test/e2e/ports.ts';
 import { encode, Random } from '../exports/kernel.ts';
 import { SCRIPT_BYTES_MAX, TEXT_BYTES_MAX } from './input/files.ts';
 import { runRecorded } from './recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'coterie-limits-'));
-after(() => rm(root, { recursive: true }));
+const root = temporaryDirectory();
 let files = 0;
 
 async function fileWith(content: string | Uint8Array): Promise<string> {

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { savedForms } from '../runtimes/host/encodings.fixture.ts';
 import { shellLine } from '../runtimes/host/shell/words.ts';
 import { type Arguments, parse } from './arguments.ts';
@@ -13,10 +12,10 @@ import { up } from './commands/run/up.ts';
 import { runRecorded } from './recorded-terminal.fixture.ts';
 import { runWithSettings } from './settings.ts';
 import { processTerminal, type Terminal } from './terminal.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'coterie-settings-'));
+const directory = temporaryDirectory();
 const file = join(directory, 'coterie.json');
-after(() => rmSync(directory, { recursive: true }));
 
 /** Resolves with the flags that a command is given. */
 async function flagsOf(command: Command, typed: string[], env: Terminal['env']): Promise<object> {

@@ -1,7 +1,4 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { openByName } from '../exports/rpc.ts';
 import { formatEndpoint } from '../runtimes/host/net/endpoint.ts';
@@ -11,6 +8,7 @@ import { lookup, NameTable, namingService, Registration } from './naming.ts';
 import { openPair } from './sockets.fixture.ts';
 import { createClient, createService, methodName } from './stub.ts';
 import { Naming } from './stubs/naming_pb.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 
 const A = 'registrant-of-a-1';
 const B = 'registrant-of-b-1';
@@ -230,8 +228,7 @@ describe('the naming service', () => {
     });
     const naming = server.endpoint('udp');
     table.keep(Naming.typeName, formatEndpoint(naming));
-    const directory = await mkdtemp(join(tmpdir(), 'coterie-naming-'));
-    t.after(() => rm(directory, { recursive: true }));
+    const directory = temporaryDirectory(t);
     const options = { naming, identity: { name: 'one', directory } };
     await assert.rejects(openByName(Naming, options), /requires a token/);
     await using client = await openByName(Naming, { ...options, interceptors: [clientToken('secret')] });

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { describe, type TestContext, test } from 'node:test';
+import { rm } from 'node:fs/promises';
+import { describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { PATIENCE_MS } from '../../test/support/until.ts';
 import { DEFAULT_LIMITS } from '../exports/protocols.ts';
@@ -23,6 +21,7 @@ import {
 import { RpcServer } from './server.ts';
 import { SESSION_IDLE_MS_MAX, sessionService } from './sessions.ts';
 import { LOCAL, openClient, openPair } from './sockets.fixture.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 
 /** Retries within a tenth of a second: between two sockets of one machine that wait for each other nothing is lost. */
 const HASTY = { retry: { ...DEFAULT_AGREEMENT.retry, tries: 3, firstTimeoutMs: 10, timeoutMsMax: 30 } };
@@ -53,12 +52,6 @@ function gate() {
   };
   const service: ServiceDefinition = { wait: { rules: RULES, execute } };
   return { service, started: started.promise, open: opened.resolve, aborted: aborted.promise };
-}
-
-async function temporaryDirectory(t: TestContext): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-rpc-'));
-  t.after(() => rm(directory, { recursive: true, force: true }));
-  return directory;
 }
 
 for (const [name, at, key] of [
@@ -165,7 +158,7 @@ describe('each outcome of a call has its own error:', () => {
 
 test('a server that restarts over a call does not execute it again', async (t) => {
   const { service, started } = gate();
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const agreement = { retry: { ...HASTY.retry, tries: 500 } }; // they outlast any restart
   const first = await RpcServer.open({ listen: { udp: LOCAL }, directory, services: [ECHO, service], agreement });
   const client = await openClient(t, first, { agreement });
@@ -187,7 +180,7 @@ describe('a client with an identity', () => {
   test('that starts again has what it asked for before ended', async (t) => {
     const { service, started, aborted } = gate();
     const { server } = await openPair(t, { services: [service, ECHO] });
-    const directory = await temporaryDirectory(t);
+    const directory = temporaryDirectory(t);
     const script = `
       const [{ RpcClient }, options] = [await import(process.argv[1]), JSON.parse(process.argv[2])];
       await (await RpcClient.open(options)).call('wait', new Uint8Array(0));`;
@@ -204,7 +197,7 @@ describe('a client with an identity', () => {
 
   test('whose directory was lost has another name: its calls are not taken for earlier ones', async (t) => {
     const { server } = await openPair(t, { services: [ECHO] });
-    const directory = await temporaryDirectory(t);
+    const directory = temporaryDirectory(t);
     for (const body of ['before', 'after']) {
       const client = await openClient(t, server, { identity: { name: 'worker', directory } });
       assert.equal(text(await client.call('echo', bytes(body))), body);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type SimulatedCluster, simulate } from '../../src/exports/testing.ts';
 import { lacksPackages, TOOLS } from './project.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const SEEDS = { seeds: 6, members: 0, faultsUntilMs: 8_000 } as const;
 
@@ -75,8 +75,7 @@ describe('an unchanged program under random faults', { skip: lacksPackages }, ()
 
 describe('liferaft 1.0.0', { skip: lacksPackages }, () => {
   const NODES = ['n1', 'n2', 'n3'];
-  const directory = mkdtempSync(join(tmpdir(), 'coterie-liferaft-'));
-  after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory();
 
   /** Raft's state machine safety: no two nodes commit different commands at the same position. */
   async function commitsOneLog({ start, healed, output }: SimulatedCluster): Promise<void> {

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { LABS } from '../../src/lab/course/labs/index.ts';
-import { coterie, skeleton, temporaryDirectory } from './grading.ts';
+import { coterie, skeleton } from './grading.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 async function refusal(...words) {
   const { code, stderr } = await runRecorded(['lab', ...words]);

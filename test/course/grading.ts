@@ -1,8 +1,7 @@
 /** Grades reference solutions and their deliberately wrong variants, with the commands that a student uses. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -15,6 +14,7 @@ import { startProgram } from '../../src/lab/external/child/index.ts';
 import { IS_WIDE, sample } from '../seeds.ts';
 import { skipWithout } from '../tools.ts';
 import { MAIN } from '../support/paths.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const SOLUTIONS = fileURLToPath(new URL('solutions/', import.meta.url));
 /** A busy machine must not turn a step into a hang. */
@@ -34,12 +34,6 @@ export function coterie(words, cwd?, env?): Promise<{ code: number; stdout: stri
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     );
   });
-}
-
-export function temporaryDirectory(t): string {
-  const directory = mkdtempSync(join(tmpdir(), 'coterie-lab-'));
-  t.after(() => rmSync(directory, { recursive: true, force: true }));
-  return directory;
 }
 
 /** Returns a new directory with the lab's skeleton. */

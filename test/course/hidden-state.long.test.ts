@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { skipWithout } from '../tools.ts';
-import { grade, skeleton, temporaryDirectory } from './grading.ts';
+import { grade, skeleton } from './grading.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const COUNTER = fileURLToPath(new URL('../../examples/labs/counter.ts', import.meta.url));
 

@@ -24,6 +24,7 @@ import {
 } from '../../src/exports/rpc.ts';
 import { fewer, limited, minimise } from '../../src/exports/sim.ts';
 import { FakeMember } from '../../src/store/server/member/fake-member.fixture.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const host = '127.0.0.1';
 
@@ -153,8 +154,7 @@ test('a history sees a message that leaves the model as an envelope', () => {
 });
 
 async function askJson(t, question) {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-deprecated-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const file = typeof question === 'string' ? `questions/${question}.json` : join(directory, 'question.json');
   if (typeof question !== 'string') await writeFile(file, JSON.stringify(question));
   return JSON.parse((await runRecorded(['ask', file, '--json'])).stdout);

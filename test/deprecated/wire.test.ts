@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
@@ -27,11 +27,6 @@ function formatWith(key) {
   const limits = { ...UDP_LIMITS, partBytesMax: 200 - PART_OVERHEAD_BYTES };
   const reassembler = new Reassembler(seal, limits);
   return { format: new LegacyFormat(seal, limits, reassembler), counters: reassembler.counters, seal };
-}
-
-async function temporaryDirectory() {
-  const path = await mkdtemp(join(tmpdir(), 'coterie-wire-'));
-  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true }) };
 }
 
 /** Opens a server whose method `test/Count` records its callers and replies with 1,000 bytes. */
@@ -169,7 +164,7 @@ describe('a server with a client of 0.1', () => {
   });
 
   test('does not execute a call again after a restart, whichever rule for crashes the client has', async (t) => {
-    await using directory = await temporaryDirectory();
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-wire-'));
     const callers = [];
     const options = { directory: directory.path, agreement: { propagationMsMax: 600_000 } };
     const rules = ['incarnations', 'persisted', 'silence'];
@@ -194,7 +189,7 @@ describe('a server with a client of 0.1', () => {
   });
 
   test('executes an exactly-once call of the store once, across a restart of the server', async (t) => {
-    await using directory = await temporaryDirectory();
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-wire-'));
     const member = await startMember({ name: 'a', directory: null, cluster: null });
     t.after(() => member.close());
     const { increment } = KeyValue.method;

@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../src/exports/coterie.ts';
 import { freePorts } from './ports.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'coterie-backup-'));
+const root = temporaryDirectory();
 const path = (name: string) => join(root, name);
-after(() => rm(root, { recursive: true }));
 
 for (const [kind, directory] of Object.entries({ disk: path('data'), memory: ':memory:' })) {
   test(`a backup of a store in ${kind} holds one revision, although writes go on`, async () => {

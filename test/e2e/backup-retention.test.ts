@@ -1,18 +1,17 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { mkdtemp, readdir, rm, symlink, utimes, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdtemp, readdir, symlink, utimes, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { open } from '../../src/exports/coterie.ts';
 import { saveBackupAt } from '../../src/store/server/maintenance/backup-directory.ts';
 import { saveBackup, streamBackup } from '../../src/store/server/maintenance/backup-file.ts';
 import { serveMember } from '../../src/store/server/served.fixture.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'coterie-backup-'));
+const root = temporaryDirectory();
 const newDirectory = () => mkdtemp(join(root, 'backups-'));
-after(() => rm(root, { recursive: true }));
 
 /** Backs up a new store at each of the revisions, and returns the names of the files. */
 async function backUpAt(revisions, directory, options = {}) {

@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createWriteStream, existsSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { createGzip, gunzipSync } from 'node:zlib';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../src/exports/coterie.ts';
@@ -16,10 +14,10 @@ import { verifyStream } from '../../src/store/server/maintenance/backup-stream.t
 import { enableSharding, serveMember } from '../../src/store/server/served.fixture.ts';
 import { freePorts } from './ports.ts';
 import { MAIN } from '../support/paths.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'coterie-backup-'));
+const root = temporaryDirectory();
 const path = (name: string) => join(root, name);
-after(() => rm(root, { recursive: true }));
 
 const runWithInput = (bytes, ...typed) => runRecorded(typed, { inputChunks: () => Readable.from([bytes]) });
 

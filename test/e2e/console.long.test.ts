@@ -21,6 +21,7 @@ import { CHROMIUM, skip } from './studio-process.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const MARKUP = `</pre></bdi>"'><img src=x onerror="document.title='ran'"><script>document.title='ran'</script>`;
 const INDEX = new URL('../../src/exports/coterie.ts', import.meta.url);
@@ -295,8 +296,7 @@ test('the console does not keep a process alive', async () => {
 });
 
 test("an instance's options apply to the console's port, and its own port stays read-only", async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'coterie-console-'));
-  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const own = `127.0.0.1:${(await freePorts(1))[0]}`;
   let base = '';
   const console = { port: 0, allowWrites: true, onListening: (url: string) => (base = url) };
@@ -315,8 +315,7 @@ test("an instance's options apply to the console's port, and its own port stays 
 });
 
 test('the handler works in a bundle', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'coterie-console-'));
-  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const contents = `import { createServer } from 'node:http';
     import { open } from './coterie.ts';
     import { createConsole } from './console.ts';

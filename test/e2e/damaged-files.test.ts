@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { readFile, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { open } from '../../src/exports/coterie.ts';
-import { temporaryDirectory } from '../../src/runtimes/host/test-host.fixture.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const WRITE_AND_DIE = `
   const store = await (await import(process.argv[1])).open(process.argv[2]);
@@ -15,7 +15,7 @@ const WRITE_AND_DIE = `
 
 /** Kills a store right after an acknowledgement, and damages the record of that write. */
 async function damageLastWrite(t: TestContext, { losesMark }: { losesMark: boolean }): Promise<[string, string]> {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const client = import.meta.resolve('../../src/exports/coterie.ts');
   await once(spawn(process.execPath, ['--input-type=module', '-e', WRITE_AND_DIE, client, directory]), 'exit');
   const file = join(directory, 'wal', '0000000001.wal');
@@ -33,7 +33,7 @@ test('a store whose last acknowledged record was damaged after a kill does not o
 });
 
 test('a database file that was emptied or deleted is named, with the remedy', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const store = await open(directory);
   await store.put('key', 'value');
   await store.close();

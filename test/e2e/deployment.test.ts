@@ -1,21 +1,20 @@
 /** Runs the command lines, settings and probes of the deployment files. Only paths, hosts and ports are replaced. */
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, type TestContext, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { skipWithout } from '../tools.ts';
 import { execute } from './command.ts';
 import { freePorts } from './ports.ts';
 import { until } from '../support/until.ts';
 import { ROOT } from '../support/paths.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 type Environment = Record<string, string>;
 
-const directory = mkdtempSync(join(tmpdir(), 'coterie-deployment-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 const lineOf = (file: string, start: string): string =>

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
@@ -18,6 +17,7 @@ import { Program } from './program.ts';
 import { RELEASE_0_5, RELEASE_0_6, readJson, WRITERS } from './released-data.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { MAIN, ROOT } from '../support/paths.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const ENTRIES = 20;
 const OTHER_UID = 54_321;
@@ -25,8 +25,7 @@ const EXPORT = ['collection', 'export', 'big/'];
 
 /** Returns a closed store whose entries are more than a pipe holds. */
 async function newStore(t: TestContext): Promise<string> {
-  const root = await mkdtemp(join(tmpdir(), 'coterie-commands-'));
-  t.after(() => rm(root, { recursive: true }));
+  const root = temporaryDirectory(t);
   const data = join(root, 'data');
   await using store = await open(data);
   for (let at = 0; at < ENTRIES; at += 1) await store.put(`big/${at}`, JSON.stringify('x'.repeat(100_000)));

@@ -1,22 +1,14 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { open } from '../../src/exports/coterie.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const WRITER = fileURLToPath(new URL('./embedded-writer.ts', import.meta.url));
 
 describe('a store embedded in a process', () => {
-  let directory: string;
-
-  before(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'coterie-embedded-'));
-  });
-
-  after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory();
 
   it('keeps every acknowledged write when the process is killed, and reports its holder to other processes until then', async () => {
     const acknowledged: string[] = [];

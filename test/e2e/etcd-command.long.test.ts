@@ -2,13 +2,12 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { connect } from 'node:http2';
 import { request } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { fromPem } from '../../src/runtimes/host/tls/der.ts';
 import { fixture } from '../etcd-snapshots/snapshots.ts';
@@ -19,9 +18,9 @@ import { freePorts } from './ports.ts';
 import { Program } from './program.ts';
 import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'coterie-etcd-command-'));
-after(() => rmSync(root, { recursive: true }));
+const root = temporaryDirectory();
 
 const refusal = (flags) => runRecorded(['etcd', ...wordsOf(flags)]);
 

@@ -2,12 +2,12 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { createPrivateKey, subtle, X509Certificate } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { Server } from 'node:net';
-import { networkInterfaces, tmpdir } from 'node:os';
+import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { after, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import * as x509 from '@peculiar/x509';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { CertificateAuthority, createSelfSigned } from '../../src/store/admin/certificate-authority.ts';
@@ -16,9 +16,9 @@ import { loadSecurity } from '../../src/store/server/security.ts';
 import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { at, call, clusterOf, launch, start } from './etcd-command.ts';
 import { freePorts } from './ports.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'coterie-etcd-deployments-'));
-after(() => rmSync(root, { recursive: true }));
+const root = temporaryDirectory();
 
 function flagsOf(name, client = at(0), peer = at(0)) {
   return {

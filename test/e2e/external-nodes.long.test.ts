@@ -1,22 +1,21 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
 import { blocksOf, patternOf } from '../page.ts';
 import { skipWithout } from '../tools.ts';
 import { until } from '../support/until.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const LOCK = 'examples/external/lock.ts';
 const SERVER = 'python3 examples/external/server.py';
 const python = { skip: skipWithout('python3') };
 
-const directory = mkdtempSync(join(tmpdir(), 'coterie-test-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
 test('the Python example holds, and its planted bug is found', python, async () => {
   for (const command of ['check', 'sim']) {

@@ -1,15 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { open } from '../../src/exports/coterie.ts';
 import { trackTimers } from './timers.ts';
 import { until } from '../support/until.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 test('an idle embedded store does not poll, and still compacts after later writes', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-idle-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const untilIdle = trackTimers(t);
   await using store = await open(directory, { keepHistory: { revisions: 10 } });
   await store.put('key', 'first');

@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, it } from 'node:test';
+import { it } from 'node:test';
 import { connect, open } from '../../src/exports/coterie.ts';
 import { freePorts } from './ports.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
-const parent = await mkdtemp(join(tmpdir(), 'coterie-member-'));
-after(() => rm(parent, { recursive: true }));
+const parent = temporaryDirectory();
 const [a = '', b = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
 
 it('a member that still waits for its cluster is not opened twice, and says how to keep it across reloads', async () => {

@@ -1,7 +1,6 @@
 // Needs its own process: it changes the page size of every new LMDB file.
 import assert from 'node:assert/strict';
-import { cp, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
@@ -11,6 +10,7 @@ import { currentEnvironment } from '../../src/runtimes/host/lmdb/compaction.ts';
 import { emulatePageSize, readPageSize } from '../../src/runtimes/host/lmdb/large-pages.fixture.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { sample } from '../seeds.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const ROUNDS_MAX = 30;
 
@@ -37,8 +37,7 @@ async function assertHolds(directory: string, acknowledged: Map<string, string>)
 
 for (const pageSize of sample([16_384, 32_768], (_, index) => index === 0)) {
   test(`a store that 0.6 left stuck on pages of ${pageSize} bytes has every acknowledged write`, async (t) => {
-    const parent = await mkdtemp(join(tmpdir(), 'coterie-pages-'));
-    t.after(() => rm(parent, { recursive: true }));
+    const parent = temporaryDirectory(t);
     const [stuck, twin, backup, restored] = ['stuck', 'twin', 'backup', 'restored'].map((name) => join(parent, name));
     emulatePageSize(t, pageSize);
     const release = await unpackRelease('5aeba2db');

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../src/exports/coterie.ts';
-import { temporaryDirectory } from '../../src/runtimes/host/test-host.fixture.ts';
 import { TestCluster } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { PATIENCE_MS } from '../support/until.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const REMOVED = /removed .*while it was unreachable.* member salvage /;
 
@@ -49,7 +49,7 @@ test('the nodes that a recovery has removed never serve again, and their last wr
 });
 
 test('the instances that a forced cluster has left behind do not open', async (t) => {
-  const root = await temporaryDirectory(t);
+  const root = temporaryDirectory(t);
   const ports = await freePorts(3);
   const cluster = Object.fromEntries([...'abc'].map((name, index) => [name, `127.0.0.1:${ports[index]}`]));
   const start = (name: string) => open(join(root, name), { name, cluster });

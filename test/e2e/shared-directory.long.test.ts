@@ -9,7 +9,6 @@ import { open } from '../../src/exports/coterie.ts';
 import { FORMAT } from '../../src/kernel/version.ts';
 import { DirectoryLock } from '../../src/runtimes/host/directory/lock.ts';
 import { findPrivateSocket } from '../../src/runtimes/host/directory/private-socket.ts';
-import { temporaryDirectory } from '../../src/runtimes/host/test-host.fixture.ts';
 import { CALL_TIMEOUT_MS } from '../../src/store/client/backends/native.ts';
 import { openForCommand } from '../../src/store/client/shared/open-shared.ts';
 import { unpack } from '../releases/archives.ts';
@@ -17,6 +16,7 @@ import { IS_WIDE, sample } from '../seeds.ts';
 import { Program } from './program.ts';
 import { until } from '../support/until.ts';
 import { ROOT } from '../support/paths.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const SHARED = { shared: true };
 const LIBRARY = JSON.stringify(import.meta.resolve('../../src/exports/coterie.ts'));
@@ -52,7 +52,7 @@ const identityOf = (directory) => JSON.parse(readFileSync(join(directory, 'ident
 
 test('four shops lose no order and pay none twice, while their owner is closed or killed', async (t) => {
   const STOCK = 1_000_000;
-  const parent = await temporaryDirectory(t);
+  const parent = temporaryDirectory(t);
   const [directory, acknowledgedFile] = [join(parent, 'data'), join(parent, 'acknowledged')];
   {
     await using store = await open(directory);
@@ -103,7 +103,7 @@ test('four shops lose no order and pay none twice, while their owner is closed o
 });
 
 test('a busy owner serves the others, and a stopped one keeps the lock and is named', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const owner = await opener(directory, 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);');
   await using store = await open(directory, SHARED);
   await store.increment('count');
@@ -120,7 +120,7 @@ test('a busy owner serves the others, and a stopped one keeps the lock and is na
 });
 
 test('after a stopped owner is killed, every kind of call waits for the takeover', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const owner = await opener(directory);
   await using store = await open(directory, SHARED);
   await suspend(owner);
@@ -131,7 +131,7 @@ test('after a stopped owner is killed, every kind of call waits for the takeover
 });
 
 test('calls wait for a takeover that outlasts their usual timeout, unless their signal aborts', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   await using owner = await open(directory, SHARED);
   const client = await opener(
     directory,
@@ -154,7 +154,7 @@ test('calls wait for a takeover that outlasts their usual timeout, unless their 
 });
 
 test('an owner and a client both end by themselves, with a lease and an unread watch', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const source = `await store.lease(600);
     await store.increment('count');
     await store.watch('count', { revision: 1 })[Symbol.asyncIterator]().next();`;
@@ -179,7 +179,7 @@ test('a process that cannot take over says why, and remains a client', async (t)
   else t.diagnostic('the case of root needs root');
   await Promise.all(
     cases.map(async ([name, message, spoil]) => {
-      const directory = await temporaryDirectory(t);
+      const directory = temporaryDirectory(t);
       const owner = await opener(directory);
       await using store = await open(directory, SHARED);
       await store.increment('count');
@@ -205,7 +205,7 @@ test('a process that cannot take over says why, and remains a client', async (t)
 test('an owner whose member keeps failing says why, and backs off further each time', async (t) => {
   if (process.platform !== 'linux') return t.skip('needs prlimit');
   const owner = await opener(
-    await temporaryDirectory(t),
+    temporaryDirectory(t),
     `process.on('warning', ({ code, message }) => console.log(code, message));
      const { execFileSync } = await import('node:child_process');
      execFileSync('prlimit', ['--pid', String(process.pid), '--fsize=1200000']);
@@ -217,7 +217,7 @@ test('an owner whose member keeps failing says why, and backs off further each t
 });
 
 test('another user is refused, and writes nothing', { skip: process.getuid() !== 0 && 'needs root' }, async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   chmodSync(directory, 0o777);
   await using _owner = await open(directory, SHARED);
   const { folder, name } = await findPrivateSocket(directory);
@@ -265,7 +265,7 @@ test('a format without the native protocol is raised by an open, and refused by 
 });
 
 test('openers that start together migrate a directory of release 0.1', async (t) => {
-  const parent = await temporaryDirectory(t);
+  const parent = temporaryDirectory(t);
   execFileSync('tar', ['-xzf', join(ROOT, 'src/store/migrations/format-2/directories.fixture.tgz'), '-C', parent]);
   const directory = join(parent, 'killed');
   const programs = await Promise.all([1, 2, 3].map(() => opener(directory, `await store.increment('openers');`)));

@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -25,6 +24,7 @@ import { crawlSite, sharedPhrases } from './site-crawler.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 async function openPage(t: TestContext, address: string): Promise<Page> {
   const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
@@ -33,12 +33,6 @@ async function openPage(t: TestContext, address: string): Promise<Page> {
   page.setDefaultTimeout(PATIENCE_MS);
   await page.goto(address);
   return page;
-}
-
-async function temporaryDirectory(t: TestContext): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-lessons-'));
-  t.after(() => rm(directory, { recursive: true }));
-  return directory;
 }
 
 function highlighted(page: Page, text: string): Locator {
@@ -156,7 +150,7 @@ test('no lesson shows its answer before the student has chosen, and links of 0.3
 });
 
 test("the source of the user's module is shown as text, and no other file is served", { skip }, async (t) => {
-  const cwd = await temporaryDirectory(t);
+  const cwd = temporaryDirectory(t);
   const files = {
     'mine.ts': `import { Echo } from './100%25%20echo.ts';
       import type { Key } from './types.ts';
@@ -195,7 +189,7 @@ test("the source of the user's module is shown as text, and no other file is ser
 });
 
 test("a run of the store shows the handler in the store's source", { skip }, async (t) => {
-  const cwd = await temporaryDirectory(t);
+  const cwd = temporaryDirectory(t);
   const workload = { clients: 1, keys: 1, thinkMs: 200, timeoutMs: 5000 };
   await writeFile(join(cwd, 'short.jsonc'), JSON.stringify({ system: 'store', nodes: 3, workload, durationMs: 1500 }));
   const page = await openPage(t, await startStudio(t, ['short.jsonc', '--seed', '7'], { cwd }));
@@ -207,7 +201,7 @@ test("a run of the store shows the handler in the store's source", { skip }, asy
 
 /** Exports the site, and serves it at `/below/`. Every other path is missing. */
 async function serveExportedSite(t: TestContext): Promise<string> {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   await promisify(execFile)(process.execPath, [MAIN, 'studio', '--out', directory]);
   const files = createServer(async ({ url = '' }, response) => {
     const path = /^\/below\/(.*)/.exec(url)?.[1];

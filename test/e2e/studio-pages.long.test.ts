@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from '../support/until.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 /** The page, its style sheet and its code, the same for its worker, and the source. */
 const REQUESTS_MAX = 12;
@@ -17,12 +17,6 @@ async function newPage(t: TestContext, options: BrowserContextOptions = {}): Pro
   const page = await browser.newPage({ viewport: { width: 1440, height: 900 }, ...options });
   page.setDefaultTimeout(PATIENCE_MS);
   return page;
-}
-
-async function newDirectory(t: TestContext): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-studio-'));
-  t.after(() => rm(directory, { recursive: true }));
-  return directory;
 }
 
 const press = (page: Page, name: string | RegExp): Promise<void> =>
@@ -82,7 +76,7 @@ export const picture = (world) => {
 test("the page's example runs, draws its own picture, and fails within a fault budget", { skip }, async (t) => {
   const page = await newPage(t);
   await page.goto(`${await startStudio(t, [])}#own`);
-  const cwd = await newDirectory(t);
+  const cwd = temporaryDirectory(t);
   await writeFile(join(cwd, 'hello.mjs'), (await page.locator('pre').first().textContent()) + PICTURE);
   await page.goto(await startStudio(t, ['hello.mjs'], { cwd }));
   await page.locator('.drawing text', { hasText: '<b>0</b>' }).waitFor();
@@ -106,7 +100,7 @@ test("the page's example runs, draws its own picture, and fails within a fault b
 });
 
 test('check, replay and the studio give a step the same number, and name what was chosen', { skip }, async (t) => {
-  const file = join(await newDirectory(t), 'commit.trace');
+  const file = join(temporaryDirectory(t), 'commit.trace');
   const checked = await runRecorded(['check', 'two-phase-commit', '--mistake', '--trace', file]);
   assert.match(checked.stdout, /after 8 steps.* 4\. a receives [^\n]*choosing false/s);
   const replayed = await runRecorded(['replay', file]);

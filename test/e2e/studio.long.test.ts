@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -12,6 +10,7 @@ import { parseLink } from '../../src/studio/run-link.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 test('a failing seed is served as its shrunk run and opens at the violation', async (t) => {
   const address = new URL(await startStudio(t, ['ricart-agrawala', '--mistake', '--seed', '1']));
@@ -24,8 +23,7 @@ test('a failing seed is served as its shrunk run and opens at the violation', as
 });
 
 test('a saved run is served, also if its name has a space', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-studio-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const file = join(directory, 'a run.trace');
   await promisify(execFile)(process.execPath, [MAIN, 'sim', 'ricart-agrawala', '--seed', '1', '--trace', file]);
   const { status } = await fetch(new URL('a run.trace', await startStudio(t, [file])));

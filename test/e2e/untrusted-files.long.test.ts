@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { appendFile, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { appendFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { chromium } from 'playwright-core';
@@ -9,6 +8,7 @@ import { coterie } from './command.ts';
 import { httpGet } from './http-get.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from '../support/until.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 /** A protocol that says when it is loaded. */
 const PROTOCOL = `import { Process } from 'coterie/kernel';
@@ -24,8 +24,7 @@ function traceOf(subject: string, origin = 'sim'): string {
 
 /** Writes files into a temporary directory, and returns its subdirectory `project`. */
 async function projectWith(t: TestContext, files: Readonly<Record<string, string>>): Promise<string> {
-  const root = await mkdtemp(join(tmpdir(), 'coterie-untrusted-'));
-  t.after(() => rm(root, { recursive: true }));
+  const root = temporaryDirectory(t);
   const project = join(root, 'project');
   for (const [name, text] of Object.entries({ 'package.json': '{ "type": "module" }', ...files })) {
     await mkdir(dirname(join(project, name)), { recursive: true });

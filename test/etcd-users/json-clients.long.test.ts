@@ -1,8 +1,6 @@
 /** curl and Python's etcd3gw against the JSON gateway. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
@@ -10,6 +8,7 @@ import { loadSecurity } from '../../src/store/server/security.ts';
 import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { execute } from '../e2e/command.ts';
 import { skipWithout } from '../tools.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const PYTHON = '/usr/bin/python3';
 const hasEtcd3gw = spawnSync(PYTHON, ['-c', 'import importlib.util as u; assert u.find_spec("etcd3gw")']).status === 0;
@@ -65,8 +64,7 @@ test('curl gets responses and early errors, however it sends its request', {
 test('over TLS any host name is served, and a client certificate names no user', {
   skip: skipWithout('curl'),
 }, async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-gateway-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   assert.equal((await runRecorded(['certs', '--out', directory])).stderr, '');
   const [ca, cert, key, clientCert, clientKey] = ['ca.pem', 'a.pem', 'a.key', 'client.pem', 'client.key'].map((name) =>
     join(directory, name),

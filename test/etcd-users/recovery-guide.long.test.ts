@@ -1,18 +1,17 @@
 /** Follows etcd's guide to disaster recovery (op-guide/recovery) with `coterie` in place of `etcdutl` and before `etcd`. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { execute } from '../e2e/command.ts';
 import { freePorts } from '../e2e/ports.ts';
 import { etcdctlKeys, fixture } from '../etcd-snapshots/snapshots.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { skipWithout } from '../tools.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'coterie-recovery-guide-'));
-after(() => rm(root, { recursive: true }));
+const root = temporaryDirectory();
 const SNAPSHOT = join(root, 'snapshot.db');
 await writeFile(SNAPSHOT, fixture('3.4.db'));
 const skip = skipWithout('etcdctl');

@@ -2,12 +2,12 @@ import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { existsSync, globSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rename, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { fillCompileCache } from '../../scripts/test/compile-cache.ts';
 import type { connect, op, open } from '../../src/exports/coterie.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 /** Below the project's root, where imports of dependencies resolve. */
 const UNPACKED = join(import.meta.dirname, '../../.tmp/releases');
@@ -37,8 +37,7 @@ export function extract(commit: Commit, name: string, directory: string): void {
 
 /** Extracts an archive into a directory that is removed when the test ends. */
 export async function unpack(t: TestContext, commit: Commit, name: string): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-release-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   extract(commit, name, directory);
   return directory;
 }

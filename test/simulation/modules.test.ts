@@ -2,19 +2,18 @@
 /** How simulated programs load their modules. Real Node is the reference. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { simulate } from '../../src/exports/testing.ts';
 import { PROGRAMS } from './modules.fixture.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const QUIET = { seed: 1, members: 0, faults: [] };
-const root = realpathSync(mkdtempSync(join(tmpdir(), 'coterie-modules-')));
-after(() => rmSync(root, { recursive: true }));
+const root = realpathSync(temporaryDirectory());
 
 /** Returns the path of the first file. */
 function write(files: Readonly<Record<string, string>>): string {

@@ -1,19 +1,16 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { readFile, writeFile } from 'node:fs/promises';
+import { test } from 'node:test';
 import { open } from '../../exports/coterie.ts';
 import { decode, encode } from '../../exports/kernel.ts';
 import { FORMAT_0_3 } from '../../runtimes/host/directory/format.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
+import { pathsIn, temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'coterie-revision-'));
-after(() => rm(root, { recursive: true }));
-let paths = 0;
-const newPath = () => join(root, `${paths++}`);
+const root = temporaryDirectory();
+const newPath = pathsIn(root);
 
 const [source, backup] = [newPath(), newPath()];
 await (await open(source)).close();

@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { DirectoryError, open } from '../../exports/coterie.ts';
 import { collectWarnings } from '../../store/client/kv/warnings.fixture.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 async function storeWithBackup(t) {
-  const root = await mkdtemp(join(tmpdir(), 'coterie-saved-'));
-  t.after(() => rm(root, { recursive: true }));
+  const root = temporaryDirectory(t);
   const [data, backup] = [join(root, 'données'), join(root, 'backup')];
   await (await open(data)).close();
   await runRecorded(['backup', backup, '--from', data]);

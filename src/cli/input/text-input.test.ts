@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { decode, encode } from '../../exports/kernel.ts';
 import { savedForms } from '../../runtimes/host/encodings.fixture.ts';
 import { authService } from '../../store/api/auth_pb.ts';
@@ -10,10 +9,10 @@ import { runRecorded } from '../recorded-terminal.fixture.ts';
 import { exactText, textOrLatin1 } from './text-input.ts';
 import { readTrace } from './trace-file.ts';
 import { parseTxn } from './txn-script.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'coterie-text-'));
+const directory = temporaryDirectory();
 const file = join(directory, 'input.json');
-after(() => rmSync(directory, { recursive: true }));
 
 test('text for the store is refused instead of changed if it is not UTF-8', () => {
   assert.equal(exactText(Buffer.from('then put a é\ufffd'), 'stdin'), 'then put a é\ufffd');

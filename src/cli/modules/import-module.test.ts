@@ -1,17 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { before, describe, test } from 'node:test';
 import { Process } from '../../exports/kernel.ts';
 import { importModule, locate } from './import-module.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 describe('a module that is named to a command', () => {
-  let directory = '';
-  before(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'coterie-module-'));
-  });
-  after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory();
 
   test("gets this program's own copy of the kernel, and may be TypeScript below node_modules", async () => {
     const installed = join(directory, 'node_modules/protocol');

@@ -8,8 +8,9 @@ import { Process } from '../../kernel/process.ts';
 import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
 import type { Storage } from '../../kernel/storage/storage.ts';
 import { MemoryDisk } from './memory-disk.fixture.ts';
-import { type Count, Counter, openHost, TEST_HOST, temporaryDirectory } from './test-host.fixture.ts';
+import { type Count, Counter, openHost, TEST_HOST } from './test-host.fixture.ts';
 import { WalWriteError } from './wal/errors.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 type Ping = { readonly type: 'ping'; readonly round: number };
 type Pong = { readonly type: 'pong'; readonly round: number };
@@ -67,7 +68,7 @@ class Ponger extends Process<Ping | Pong> {
 }
 
 test('a process on a host survives restarts with its records in order', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const outputs: unknown[] = [];
   for (let life = 0; life < 3; life += 1) {
     const done = Promise.withResolvers<void>();
@@ -90,14 +91,14 @@ test('a process on a host survives restarts with its records in order', async (t
 
 test('two nodes exchange messages over one connection', async (t) => {
   const done = Promise.withResolvers<void>();
-  const ponger = await openHost(await temporaryDirectory(t), {
+  const ponger = await openHost(temporaryDirectory(t), {
     node: 'b',
     listen: { host: '127.0.0.1', port: 0 },
     definition: () => new Map([['p', new Ponger()]]),
   });
   const endpoint = ponger.endpoint;
   assert.ok(endpoint);
-  const pinger = await openHost(await temporaryDirectory(t), {
+  const pinger = await openHost(temporaryDirectory(t), {
     peers: new Map([['b', endpoint]]),
     definition: () => new Map([['p', new Pinger(address('b', 'p'))]]),
     onOutput: (_process, output) => {
@@ -128,7 +129,7 @@ class Babbler extends Process<Ping | Pong | Large> {
 test('an oversized message is dropped and logged, and the node keeps running', async (t) => {
   const arrived = Promise.withResolvers<unknown>();
   const log: string[] = [];
-  const receiver = await openHost(await temporaryDirectory(t), {
+  const receiver = await openHost(temporaryDirectory(t), {
     node: 'b',
     listen: { host: '127.0.0.1', port: 0 },
     definition: () => new Map([['p', new Echo(arrived.resolve)]]),
@@ -136,7 +137,7 @@ test('an oversized message is dropped and logged, and the node keeps running', a
   const endpoint = receiver.endpoint;
   assert.ok(endpoint);
   const connected = Promise.withResolvers<void>();
-  const sender = await openHost(await temporaryDirectory(t), {
+  const sender = await openHost(temporaryDirectory(t), {
     peers: new Map([['b', endpoint]]),
     frameBytesMax: 5_000,
     definition: () => new Map([['p', new Babbler(address('b', 'p'))]]),
@@ -177,7 +178,7 @@ test('what a process sends after a record waits for the disk, in order; what it 
   const outputs: unknown[] = [];
   const early = Promise.withResolvers<void>();
   const done = Promise.withResolvers<void>();
-  const host = await openHost(await temporaryDirectory(t), {
+  const host = await openHost(temporaryDirectory(t), {
     disk,
     definition: () => new Map([['teller', new Teller()]]),
     onOutput: (_process, output) => {
@@ -202,7 +203,7 @@ test('a full disk stops the node, and what it could not write is never acknowled
   const disk = new MemoryDisk();
   const outputs: unknown[] = [];
   const fatal = Promise.withResolvers<Error>();
-  const host = await openHost(await temporaryDirectory(t), {
+  const host = await openHost(temporaryDirectory(t), {
     disk,
     definition: () => new Map([['counter', new Counter()]]),
     onOutput: (_process, output) => outputs.push(output),
@@ -228,7 +229,7 @@ class Thrower extends Process<Count> {
 
 test('a process that throws stops the node', async (t) => {
   const fatal = Promise.withResolvers<Error>();
-  const host = await openHost(await temporaryDirectory(t), {
+  const host = await openHost(temporaryDirectory(t), {
     definition: () => new Map([['thrower', new Thrower()]]),
     onFatal: fatal.resolve,
   });
@@ -260,7 +261,7 @@ class Ticker extends Process<Tick, string | { readonly type: 'batch'; readonly o
 test('a timer of 0 fires once, after all that has arrived; an equal timer is the same; a cancelled one never fires', async (t) => {
   const outputs: unknown[] = [];
   const done = Promise.withResolvers<void>();
-  const host = await openHost(await temporaryDirectory(t), {
+  const host = await openHost(temporaryDirectory(t), {
     definition: () => new Map([['ticker', new Ticker()]]),
     onOutput: (_process, output) => {
       outputs.push(output);
@@ -300,7 +301,7 @@ class Spinner extends Process<Count, 'stop', never, string> {
 
 test('a process that is never done keeps nobody from timers and sockets', async (t) => {
   const done = Promise.withResolvers<unknown>();
-  const host = await openHost(await temporaryDirectory(t), {
+  const host = await openHost(temporaryDirectory(t), {
     definition: () => new Map([['spinner', new Spinner()]]),
     onOutput: (_process, output) => done.resolve(output),
   });
@@ -331,7 +332,7 @@ class Keeper extends Process<Keep, never, never, string> {
 }
 
 test('a flush makes a storage durable and reports it', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const outputs: unknown[] = [];
   for (const key of ['b', 'a']) {
     const done = Promise.withResolvers<void>();
@@ -353,7 +354,7 @@ test('a flush that fails stops the node', async (t) => {
   const fatal = Promise.withResolvers<Error>();
   const outputs: unknown[] = [];
   const storage = Object.assign(new MemoryStorage(), { flush: () => Promise.reject(new Error('MDB_MAP_FULL')) });
-  const host = await openHost(await temporaryDirectory(t), {
+  const host = await openHost(temporaryDirectory(t), {
     openStorage: () => ({
       storage: () => storage,
       storages: () => [],
@@ -372,7 +373,7 @@ test('a flush that fails stops the node', async (t) => {
 });
 
 test('a node that is killed under load recovers every record that it acknowledged', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   let acknowledged = 0;
   for (let life = 0; life < 4; life += 1) {
     const child = spawn(process.execPath, [TEST_HOST, 'count', directory], {

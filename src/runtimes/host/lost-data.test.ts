@@ -5,7 +5,8 @@ import { type TestContext, test } from 'node:test';
 import { type Address, address, nodeOf } from '../../kernel/address.ts';
 import { Process } from '../../kernel/process.ts';
 import type { Host } from './host.ts';
-import { addIncarnations, type Count, Counter, openHost, temporaryDirectory } from './test-host.fixture.ts';
+import { addIncarnations, type Count, Counter, openHost } from './test-host.fixture.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 const definition = () => new Map([['counter', new Counter()]]);
 
@@ -28,7 +29,7 @@ function ofConnections(say: (line: string) => void): (line: string) => void {
 
 /** Lets a and b meet, has an accident happen to b, and starts both again: what each says of the other then. */
 async function meetAgain(t: TestContext, accident: Accident): Promise<Said> {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   const [a, b, copy] = ['a', 'b', 'copy'].map((name) => join(path, name)) as [string, string, string];
   const run = async (): Promise<Said> => {
     const [byA, byB] = [Promise.withResolvers<string>(), Promise.withResolvers<string>()];
@@ -116,7 +117,7 @@ class AnsweringCounter extends Process<Count, never, number> {
 }
 
 test('a peer that was put back from a copy made since its last start is refused', async (t) => {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   const [a, b, copy] = ['a', 'b', 'copy'].map((name) => join(path, name)) as [string, string, string];
   let answer = (): void => undefined;
   const run = async (during: (count: () => Promise<void>) => Promise<void>): Promise<string> => {
@@ -169,7 +170,7 @@ async function counted(directory: string): Promise<void> {
 }
 
 test('a node whose log is gone does not start, however often it is asked to', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   await counted(directory);
   for (const name of await readdir(join(directory, 'wal'))) await rm(join(directory, 'wal', name));
   for (let attempt = 0; attempt < 2; attempt += 1) {
@@ -181,7 +182,7 @@ test('a node whose log is gone does not start, however often it is asked to', as
 });
 
 test('data without an identity file is refused', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   await counted(directory);
   await rm(join(directory, 'identity.json'));
   await assert.rejects(openHost(directory, { definition }), {
@@ -191,7 +192,7 @@ test('data without an identity file is refused', async (t) => {
 });
 
 test('a node that was stopped in the middle of its first start starts', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const text = JSON.stringify({
     format: 8,
     clusterId: '',
@@ -207,7 +208,7 @@ test('a node that was stopped in the middle of its first start starts', async (t
 });
 
 test('a file of known peers that can not be read is not guessed', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   for (const text of ['', '{', 'null', '{"b":{"starts":1}}', '{"b":null}']) {
     await writeFile(join(directory, 'peers.json'), text);
     await assert.rejects(openHost(directory, { definition }), { code: 'directoryFormat' }, text);
@@ -223,7 +224,7 @@ class Confused extends Process<never> {
 }
 
 test('a process that can not start makes the host fail to open, with its reason', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const opened = openHost(directory, { definition: () => new Map([['p', new Confused()]]) });
   await assert.rejects(opened, {
     code: 'nodeCannotStart',

@@ -7,7 +7,8 @@ import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
 import type { StorageEngine } from './durable-storage.ts';
 import type { Host } from './host.ts';
 import { MemoryDisk } from './memory-disk.fixture.ts';
-import { openHost, temporaryDirectory } from './test-host.fixture.ts';
+import { openHost } from './test-host.fixture.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 /** The node crashes after so many milliseconds, in different runs, or as soon as it has output something. */
 const CRASHES = [0, 1, 2, 4, 8, 16, 32, 'output'] as const;
@@ -48,7 +49,7 @@ class Run {
   }
 
   async outcome(): Promise<string> {
-    const directory = await temporaryDirectory(clean);
+    const directory = temporaryDirectory(clean);
     let host = await this.#open(directory);
     await using _ = { [Symbol.asyncDispose]: () => host.close() };
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, this.#scenario.pauseMs ?? 0);

@@ -1,7 +1,4 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Process } from '../../kernel/process.ts';
 import { DataDirectory, ownerOf } from './directory/directory.ts';
 import { Host } from './host.ts';
@@ -43,13 +40,6 @@ export function openHost(
     segmentBytes: 65_536,
     ...options,
   });
-}
-
-/** Creates a directory that is deleted after the test. */
-export async function temporaryDirectory(t: { after: (clean: () => Promise<void>) => void }): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-host-'));
-  t.after(() => rm(directory, { recursive: true, force: true }));
-  return directory;
 }
 
 /** Adds incarnations to a directory, as if its node had crashed at each start before it reached a peer. */

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { connect, open } from '../../exports/coterie.ts';
-import { temporaryDirectory } from '../../runtimes/host/test-host.fixture.ts';
 import { damage, eventually, flush, replicasOf, startWithKeys } from '../server/damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from '../server/served.fixture.ts';
 import { STATE_ROW } from '../sharding/formats/state.ts';
 import { salvage } from './salvage.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 async function salvaged(t, directory) {
-  const target = await temporaryDirectory(t);
+  const target = temporaryDirectory(t);
   const { uncertainKeys, missingShards } = await salvage(directory, target);
   assert.deepEqual(missingShards, []);
   await using store = await open(target);

@@ -3,11 +3,11 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { open } from '../../exports/coterie.ts';
-import { temporaryDirectory } from '../../runtimes/host/test-host.fixture.ts';
 import { salvage } from './salvage.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 test('a salvage copies the latest keys without their leases, and overwrites and changes nothing', async (t) => {
-  const root = await temporaryDirectory(t);
+  const root = temporaryDirectory(t);
   const [source, target] = [join(root, 'source'), join(root, 'target')];
   const store = await open(source);
   await store.put('key', 'old');

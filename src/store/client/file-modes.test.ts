@@ -1,20 +1,19 @@
 import assert from 'node:assert/strict';
 import fs, { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { skipWithoutPosix } from '../../../test/tools.ts';
 import { open } from '../../exports/coterie.ts';
 import { collectWarnings } from './kv/warnings.fixture.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 const modeOf = (...path) => statSync(join(...path)).mode & 0o7777;
 const namesIn = (directory) => readdirSync(directory, { recursive: true }).filter((name) => !name.endsWith('.sock'));
 const openTo = (bits, directory) => namesIn(directory).filter((name) => modeOf(directory, name) & bits);
 
 function directoryWithMode(t, mode) {
-  const directory = mkdtempSync(join(tmpdir(), 'coterie-modes-'));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   chmodSync(directory, mode);
   return directory;
 }

@@ -1,23 +1,17 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { promisify } from 'node:util';
 import { freePorts } from '../../../test/e2e/ports.ts';
 import { open } from '../../exports/coterie.ts';
 import { serveEtcd } from '../server/etcd.ts';
 import { FakeMember } from '../server/member/fake-member.fixture.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 describe('a program that forgets to close its store', () => {
-  let directory: string;
-
-  before(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'coterie-forgotten-'));
-  });
-
-  after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory();
 
   /** Returns what a program prints until it ends by itself, or until the test's time is over. */
   async function run(program: string, signal: AbortSignal, warning = /^$/): Promise<string> {

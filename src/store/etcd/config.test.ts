@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { runRecorded } from '../../cli/recorded-terminal.fixture.ts';
 import { parseConfig } from './config.ts';
 import { FLAG_NAMES } from './flags.ts';
@@ -11,9 +10,9 @@ import { parseInitialCluster } from './initial-cluster.ts';
 import { readFlags } from './read-flags.ts';
 import { loadTls } from './tls.ts';
 import { formatUrl } from './urls.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'coterie-etcd-flags-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
 const read = (line, env = {}) => readFlags(line.split(' ').filter(Boolean), env);
 const configOf = async (line, env) => parseConfig(await read(line, env));

@@ -1,7 +1,4 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { RpcClient } from '../../compat/rpc/client.ts';
 import { serveRequestReply } from '../../compat/store/request-reply.ts';
@@ -22,6 +19,7 @@ import { put } from '../machine/requests.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';
 import type { RequestReplyOptions } from './request-reply.ts';
 import { advertisedHosts } from './transport/udp/advertised-hosts.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 interface Served {
   readonly member: FakeMember;
@@ -31,8 +29,7 @@ interface Served {
 
 async function serve(t: TestContext, options: Partial<RequestReplyOptions> = {}): Promise<Served> {
   const member = new FakeMember();
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-request-reply-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const server = await serveRequestReply({ member, host: '127.0.0.1', port: 0, directory, ...options });
   const client = await RpcClient.open({ server: { ...server.endpoint('udp'), host: '127.0.0.1' } });
   t.after(async () => {

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { after } from 'node:test';
 import { firstDifference } from './report/difference.ts';
 import { runReplaced, simulate } from './simulate.ts';
 import type { SimulatedCluster } from './types.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 export const CALM = { seed: 1, members: 0, faults: [] } as const;
 
@@ -26,8 +25,7 @@ export const simulateTwice: typeof simulate = async (options, test) => {
 
 /** Creates a project that can import `coterie`, until the tests end. `file` writes a file and returns its path. */
 export function temporaryProject() {
-  const directory = realpathSync(mkdtempSync(join(tmpdir(), 'coterie-programs-')));
-  after(() => rmSync(directory, { recursive: true }));
+  const directory = realpathSync(temporaryDirectory());
 
   let count = 0;
   const file = (source: string, name = `${++count}.mjs`): string => {

@@ -1,20 +1,19 @@
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { EventEmitter } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../../exports/coterie.ts';
 import { type SimulatedCluster, simulate } from '../../exports/testing.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 const CALM = { seed: 1, members: 0, faults: [] } as const;
 const CLIENT = JSON.stringify(new URL('../../exports/coterie.ts', import.meta.url).href);
-const directory = mkdtempSync(join(tmpdir(), 'coterie-programs-'));
+const directory = temporaryDirectory();
 const trace = join(directory, 'failure.trace');
 let fileCount = 0;
-after(() => rmSync(directory, { recursive: true }));
 
 function file(source: string, extension = 'mjs'): string {
   fileCount += 1;

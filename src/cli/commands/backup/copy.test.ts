@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { Etcd, isEtcdMissing } from '../../../../test/e2e/etcd.ts';
 import { plainKeys } from '../../../../test/etcd-snapshots/snapshots.ts';
 import { connect, open } from '../../../exports/coterie.ts';
@@ -12,11 +11,10 @@ import { copyToNewDirectory } from '../../../store/admin/copy.ts';
 import { connectNatively } from '../../../store/client/connect.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'coterie-copy-'));
-after(() => rm(root, { recursive: true }));
-let paths = 0;
-const newPath = () => join(root, `${paths++}`);
+const root = temporaryDirectory();
+const newPath = pathsIn(root);
 const withEtcd = { skip: isEtcdMissing };
 
 const everything = async (store) => plainKeys(await Readable.from(store.range({ prefix: '' })).toArray());

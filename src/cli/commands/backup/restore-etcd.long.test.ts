@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { etcdctlKeys, fixture, plainKeys } from '../../../../test/etcd-snapshots/snapshots.ts';
 import { connect } from '../../../exports/coterie.ts';
@@ -13,11 +12,10 @@ import { EVERYTHING, range } from '../../../store/machine/requests.ts';
 import { restore } from '../../../store/server/maintenance/restore.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'coterie-etcd-restore-'));
-after(() => rm(root, { recursive: true }));
-let paths = 0;
-const newPath = () => join(root, `${paths++}`);
+const root = temporaryDirectory();
+const newPath = pathsIn(root);
 
 const SNAPSHOT = fixture('3.4.db');
 const KEYS = etcdctlKeys(fixture('keys.json').toString());

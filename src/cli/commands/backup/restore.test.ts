@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fromByteString as bytes } from '../../../store/api/byte-string.ts';
@@ -9,6 +8,7 @@ import { EVERYTHING, put, range, remove } from '../../../store/machine/requests.
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { hashPassword } from '../../../store/server/services/auth/passwords.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 async function enableAuth({ member }, password) {
   const hash = await hashPassword(password, '');
@@ -26,8 +26,7 @@ async function contents({ member }) {
 }
 
 test('restore --into loads a backup with history into an empty sharded store, and shows its progress', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const [file, damaged] = [join(directory, 'backup'), join(directory, 'damaged')];
   await using source = await serveMember();
   await using target = await serveMember();

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { readFile } from 'node:fs/promises';
+import { test } from 'node:test';
 import { execute } from '../../../../test/e2e/command.ts';
 import { Etcd } from '../../../../test/e2e/etcd.ts';
 import { skipWithout } from '../../../../test/tools.ts';
@@ -17,11 +15,10 @@ import { Authenticator } from '../../../store/server/services/auth/authenticator
 import { hashPassword } from '../../../store/server/services/auth/passwords.ts';
 import { listen } from '../../../store/server/transport/listener.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'coterie-snapshot-'));
-after(() => rm(root, { recursive: true }));
-let paths = 0;
-const newPath = () => join(root, `${paths++}`);
+const root = temporaryDirectory();
+const newPath = pathsIn(root);
 const skip = skipWithout('etcd', 'etcdctl');
 
 async function printed(...typed) {

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { until } from '../../../../test/support/until.ts';
 import { VERSION } from '../../../kernel/version.ts';
@@ -17,6 +15,7 @@ import {
   serveMembers,
 } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 async function statusOf({ address }: Served, ...flags: string[]): Promise<string> {
   return (await runRecorded(['status', '--endpoints', address, ...flags])).stdout;
@@ -44,8 +43,7 @@ for (const isSharded of [false, true]) {
 }
 
 test('status, the page and the metrics show versions and certificate expiry, also after a renewal', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'coterie-expiry-'));
-  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const authority = await CertificateAuthority.open(directory);
   const files = { ca: authority.ca, ...(await authority.issue('member', ['127.0.0.1'], 5)) };
   const endOf = (file: string): number => new X509Certificate(readFileSync(file)).validToDate.getTime();

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { StoreStatus } from '../../../exports/coterie.ts';
@@ -13,6 +12,7 @@ import { Arguments } from '../../arguments.ts';
 import { describeFindings } from '../../output/findings.ts';
 import { SuggestedCommands } from '../../output/suggestions.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 type State = (Partial<StoreStatus> & Partial<Pick<MemberReport, 'lag' | 'learner'>>) | null;
 
@@ -76,8 +76,7 @@ test('status notices endpoints of two clusters, though their members have one na
 });
 
 test('doctor says what is too slow, with the numbers, and leaves nothing behind', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'coterie-doctor-'));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   await using served = await serveMember({ peerAddress: { host: '127.0.0.1', port: 1 } });
   await served.member.call(put(Buffer.of(1), Buffer.of(1)));
   let nowMs = Math.ceil(performance.now());

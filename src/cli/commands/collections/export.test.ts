@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { op } from '../../../exports/coterie.ts';
 import { servedCollections, stdin, usersOf } from './served-collections.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const { store, cli } = await servedCollections();
-const directory = await mkdtemp(join(tmpdir(), 'coterie-export-'));
-after(() => rm(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
 const HOUR_MS = 3_600_000;
 

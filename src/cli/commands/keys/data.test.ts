@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { coterie, execute } from '../../../../test/e2e/command.ts';
 import { Etcd, isEtcdMissing } from '../../../../test/e2e/etcd.ts';
 import { freePorts } from '../../../../test/e2e/ports.ts';
@@ -13,11 +12,10 @@ import { connect, type KeyValue, open, type Store } from '../../../exports/coter
 import { saveBackup, streamBackup } from '../../../store/server/maintenance/backup-file.ts';
 import { serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'coterie-data-'));
-after(() => rm(root, { recursive: true }));
-let paths = 0;
-const newPath = (): string => join(root, `${paths++}`);
+const root = temporaryDirectory();
+const newPath = pathsIn(root);
 const withEtcd = { skip: isEtcdMissing };
 
 async function printed(...typed: string[]): Promise<string> {

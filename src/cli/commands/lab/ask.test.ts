@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, describe, it, type TestContext } from 'node:test';
+import { before, describe, it, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type Printed, runRecorded } from '../../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 function ask(...typed: readonly string[]): Promise<Printed> {
   return runRecorded(['ask', ...typed]);
@@ -15,13 +15,7 @@ function question(name: string): string {
 }
 
 describe('coterie ask', () => {
-  let directory: string;
-
-  before(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'coterie-ask-'));
-  });
-
-  after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory();
 
   async function written(name: string, text: string): Promise<string> {
     const file = join(directory, name);

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { parseTrace } from '../../../exports/kernel.ts';
 import { openLink } from '../../../studio/open.ts';
 import { NO_LINK, parseEdits } from '../../../studio/run-link.ts';
 import { importModule } from '../../modules/import-module.ts';
 import { type Printed, runRecorded } from '../../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const NAIVE = 'examples/lock/naive.ts';
 const LOCK = 'examples/lock/lock.ts';
@@ -41,13 +41,7 @@ export const score = (n) => -Math.abs(n - 13);
 `;
 
 describe('coterie check', () => {
-  let directory: string;
-
-  before(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'coterie-check-'));
-  });
-
-  after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory();
 
   async function module(text: string): Promise<string> {
     const file = join(directory, `${Math.trunc(performance.now() * 1000)}.js`);

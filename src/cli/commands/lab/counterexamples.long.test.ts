@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
-const directory = await mkdtemp(join(tmpdir(), 'coterie-stories-'));
-after(() => rm(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
 /** Writes a protocol as a user does; its text begins in line 2. */
 async function protocol(name: string, text: string): Promise<string> {

@@ -1,19 +1,18 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { explore, processModel } from '../../../exports/check.ts';
 import { NondeterminismError, Process } from '../../../exports/kernel.ts';
 import { Simulation } from '../../../exports/sim.ts';
 import { searchWhole } from '../../../studio/lessons/lesson.ts';
 import { startRun } from '../../../studio/open.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const KERNEL = new URL('../../../exports/kernel.ts', import.meta.url);
-const directory = await mkdtemp(join(tmpdir(), 'coterie-determinism-'));
-after(() => rm(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
 let modules = 0;
 

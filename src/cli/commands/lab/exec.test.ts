@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { skipWithout } from '../../../../test/tools.ts';
 import { parseTrace } from '../../../exports/kernel.ts';
 import { openTrace } from '../../../studio/open.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const skip = skipWithout('sh');
 const LOCK = 'examples/external/lock.ts';
@@ -14,8 +14,7 @@ const LOCK = 'examples/external/lock.ts';
 const GENEROUS = `while read -r line; do case $line in *'"src":"ann"'*) to=ann;; *) to=bob;; esac; printf '{"state":{"last":"%s"},"send":[{"dest":"%s","body":{"type":"granted"}}]}\\n' $to $to; done`;
 const SILENT = `while read -r line; do echo '{"state":0}'; done`;
 
-const directory = mkdtempSync(join(tmpdir(), 'coterie-test-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
 test('a counterexample of an external node is shown without its program, and executed only with --exec', {
   skip,

@@ -1,18 +1,14 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { before, test } from 'node:test';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const FORGETFUL = 'src/cli/forgetful-lock.fixture.ts';
 const EXAMPLE = 'examples/lock-service.ts';
 
-let directory = '';
-before(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'coterie-sim-'));
-});
-after(() => rm(directory, { recursive: true }));
+const directory = temporaryDirectory();
 
 test('a protocol that holds under the faults of every seed exits with 0', async () => {
   const { code, stdout, stderr } = await runRecorded(['sim', EXAMPLE, '--seeds', '30']);

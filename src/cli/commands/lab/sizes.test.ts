@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const run = (line: string) => runRecorded(line.split(' '));
 
@@ -27,8 +26,7 @@ test('the verdict states the restrictions of a default instance, but not for its
 
 for (const command of ['check', 'sim']) {
   test(`the trace and the suggested commands of ${command} keep the size`, async (t) => {
-    const directory = await mkdtemp(join(tmpdir(), 'coterie-size-'));
-    t.after(() => rm(directory, { recursive: true }));
+    const directory = temporaryDirectory(t);
     const trace = join(directory, 'sized.trace');
     const typed = [command, 'ricart-agrawala', '--mistake', '--nodes', '2'];
     assert.match((await runRecorded(typed)).stdout, /to view: .* studio ricart-agrawala --mistake --nodes 2 --/);
@@ -40,8 +38,7 @@ for (const command of ['check', 'sim']) {
 }
 
 test('--from says if the trace has another size', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-size-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const trace = join(directory, 'sized.trace');
   const checkAt = (nodes: string, flag: string) =>
     runRecorded(['check', 'ricart-agrawala', '--mistake', '--nodes', nodes, flag, trace]);

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { type Printed, runRecorded } from '../../recorded-terminal.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const STALE = 'examples/histories/stale-read.edn';
 
@@ -24,13 +24,7 @@ function hopeless(): string {
 }
 
 describe('coterie verify', () => {
-  let directory: string;
-
-  before(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'coterie-verify-'));
-  });
-
-  after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory();
 
   async function file(name: string, text: string): Promise<string> {
     const path = join(directory, name);

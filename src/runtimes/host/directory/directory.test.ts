@@ -4,14 +4,15 @@ import { once } from 'node:events';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { TEST_HOST, temporaryDirectory } from '../test-host.fixture.ts';
+import { TEST_HOST } from '../test-host.fixture.ts';
 import { DataDirectory, DirectoryError, ownerOf } from './directory.ts';
 import { DirectoryHeldError } from './lock.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const IDENTITY = { node: 'a', cluster: 'test' };
 
 test('a directory is created, remembers whose it is, and can be opened again', async (t) => {
-  const path = join(await temporaryDirectory(t), 'not', 'there', 'yet');
+  const path = join(temporaryDirectory(t), 'not', 'there', 'yet');
   for (let life = 0; life < 2; life += 1) {
     const directory = await DataDirectory.open(path, IDENTITY);
     await directory.close();
@@ -26,7 +27,7 @@ test('a directory is created, remembers whose it is, and can be opened again', a
 });
 
 test('the directory of another node or cluster is refused, with both names', async (t) => {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   await (await DataDirectory.open(path, IDENTITY)).close();
   for (const asked of [
     { node: 'b', cluster: 'test' },
@@ -44,7 +45,7 @@ test('the directory of another node or cluster is refused, with both names', asy
 });
 
 test('once its cluster has an id, the directory is taken by that, whatever the cluster is called now', async (t) => {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   const directory = await DataDirectory.open(path, IDENTITY);
   await directory.identify('1d');
   await directory.identify('1d');
@@ -57,13 +58,13 @@ test('once its cluster has an id, the directory is taken by that, whatever the c
 });
 
 test('the directory of an interrupted restore is refused, even before it has storage', async (t) => {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   await writeFile(join(path, 'restore-incomplete'), '');
   await assert.rejects(DataDirectory.open(path, IDENTITY), { message: /restore or copy .* did not finish/ });
 });
 
 test('an identity that can not be read is not guessed', async (t) => {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   for (const text of ['', '{"format":', '{"format":6,"node":"a","cluster":"test"}', 'null']) {
     await writeFile(join(path, 'identity.json'), text);
     const expected = { code: 'directoryFormat', message: /identity\.json is damaged\. Restore that file/ };
@@ -72,7 +73,7 @@ test('an identity that can not be read is not guessed', async (t) => {
 });
 
 test('the data of another version are refused, and it is said how to carry them over', async (t) => {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   const refused = async (identity: object): Promise<string> => {
     await writeFile(join(path, 'identity.json'), JSON.stringify(identity));
     const error: unknown = await DataDirectory.open(path, IDENTITY).catch((reason: unknown) => reason);
@@ -84,7 +85,7 @@ test('the data of another version are refused, and it is said how to carry them 
 });
 
 test('a directory that another version is using is reported as in use', async (t) => {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   const directory = await DataDirectory.open(path, IDENTITY);
   await writeFile(join(path, 'identity.json'), JSON.stringify({ format: 99 }));
   await assert.rejects(ownerOf(path), { code: 'directoryHeld' });
@@ -93,7 +94,7 @@ test('a directory that another version is using is reported as in use', async (t
 });
 
 test('a path that can not be a directory is refused with the reason', async (t) => {
-  const path = join(await temporaryDirectory(t), 'file');
+  const path = join(temporaryDirectory(t), 'file');
   await writeFile(path, '');
   await assert.rejects(DataDirectory.open(path, IDENTITY), (error) => {
     assert.ok(error instanceof DirectoryError);
@@ -104,7 +105,7 @@ test('a path that can not be a directory is refused with the reason', async (t) 
 });
 
 test('a second holder in the same process is refused', async (t) => {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   const directory = await DataDirectory.open(path, IDENTITY);
   await assert.rejects(DataDirectory.open(path, IDENTITY), (error) => {
     assert.ok(error instanceof DirectoryHeldError);
@@ -117,7 +118,7 @@ test('a second holder in the same process is refused', async (t) => {
 });
 
 test('the lock of a living process is respected, that of a dead one is not', async (t) => {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   const holder = spawn(process.execPath, [TEST_HOST, 'hold', path, '--user', 'root:secret'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -139,7 +140,7 @@ test('the lock of a living process is respected, that of a dead one is not', asy
 });
 
 test('a pid that another process has by now holds nothing', async (t) => {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   const earlier = `lock-${process.pid}-00000000.1-0a0a0a0a-0000-4000-8000-000000000000`;
   await writeFile(join(path, earlier), '');
   const directory = await DataDirectory.open(path, IDENTITY);
@@ -148,7 +149,7 @@ test('a pid that another process has by now holds nothing', async (t) => {
 });
 
 test('of many who start at once at most one holds the directory', async (t) => {
-  const path = await temporaryDirectory(t);
+  const path = temporaryDirectory(t);
   let won = 0;
   for (let round = 0; round < 10; round += 1) {
     const attempts = await Promise.allSettled(Array.from({ length: 8 }, () => DataDirectory.open(path, IDENTITY)));

@@ -8,12 +8,12 @@ import { type TestContext, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { skipUnless } from '../../../../test/tools.ts';
 import { LmdbEngine } from '../lmdb/engine.ts';
-import { temporaryDirectory } from '../test-host.fixture.ts';
 import { DirectoryLock } from './lock.ts';
 import { type Claim, claimName, livenessOf } from './lock-claim.ts';
 import { LOCK_HOLDER } from './lock-holder.fixture.ts';
 import { probeSocket } from './lock-socket.ts';
 import { type Location, locate, processStartId, UNKNOWN } from './lock-system.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const HELD = { code: 'directoryHeld', message: /is in use by/ };
 const CONTAINER = ['unshare', '--user', '--map-root-user', '--pid', '--net', '--fork', '--mount-proc', '--kill-child'];
@@ -55,7 +55,7 @@ async function assertFree(directory: string): Promise<void> {
 }
 
 test('a holder in another pid namespace excludes a process with the same pid', { skip: NO_CONTAINERS }, async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const container = (): Promise<Holder> => start(t, directory, { prefix: CONTAINER });
   const [first, second] = await Promise.all([container(), container()]);
   assert.equal(await first.take(), 'held');
@@ -78,7 +78,7 @@ async function removeFiles(directory: string, pattern: RegExp): Promise<void> {
 test('a holder in another pid namespace keeps its directory although its lock files are deleted', {
   skip: NO_CONTAINERS,
 }, async (t) => {
-  const [directory, copy] = [await temporaryDirectory(t), await temporaryDirectory(t)];
+  const [directory, copy] = [temporaryDirectory(t), temporaryDirectory(t)];
   const container = (): Promise<Holder> => start(t, directory, { prefix: CONTAINER, version: 'storage' });
   const [first, second, third] = await Promise.all([container(), container(), container()]);
   assert.equal(await first.take(), 'held');
@@ -98,7 +98,7 @@ test('a holder in another pid namespace keeps its directory although its lock fi
 test('a directory opens after its holder in another pid namespace has ended, and after a restore from tar', {
   skip: NO_CONTAINERS,
 }, async (t) => {
-  const [directory, backups] = [await temporaryDirectory(t), await temporaryDirectory(t)];
+  const [directory, backups] = [temporaryDirectory(t), temporaryDirectory(t)];
   const holder = await start(t, directory, { prefix: CONTAINER, version: 'storage' });
   assert.equal(await holder.take(), 'held');
   const archive = join(backups, 'data.tar');
@@ -113,7 +113,7 @@ test('a directory opens after its holder in another pid namespace has ended, and
 test('a missing socket is no proof that a holder which has not opened its storage is dead', {
   skip: NO_CONTAINERS,
 }, async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   await LmdbEngine.open(join(directory, 'storage')).close();
   const holder = await start(t, directory, { prefix: CONTAINER });
   assert.equal(await holder.take(), 'held');
@@ -122,7 +122,7 @@ test('a missing socket is no proof that a holder which has not opened its storag
 });
 
 test('a storage counts as open until it is closed, also after it has moved to a compacted copy', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(join(directory, 'storage'));
   await engine.reclaim();
   await assert.rejects(DirectoryLock.take(directory), HELD);
@@ -131,7 +131,7 @@ test('a storage counts as open until it is closed, also after it has moved to a 
 });
 
 test('after a crash exactly one of many simultaneous starts wins, also under a long path', async (t) => {
-  const parent = await temporaryDirectory(t);
+  const parent = temporaryDirectory(t);
   const directory = join(parent, 'é'.repeat(100), 'long'.repeat(50));
   await mkdir(directory, { recursive: true });
   let holders = await Promise.all(Array.from({ length: 5 }, () => start(t, directory)));
@@ -149,7 +149,7 @@ test('after a crash exactly one of many simultaneous starts wins, also under a l
 });
 
 test('a stopped holder keeps the lock, however often it is probed, and a copy of its directory is free', async (t) => {
-  const [directory, copy] = [await temporaryDirectory(t), await temporaryDirectory(t)];
+  const [directory, copy] = [temporaryDirectory(t), temporaryDirectory(t)];
   const holder = await start(t, directory);
   assert.equal(await holder.take(), 'held');
   holder.stop();
@@ -163,7 +163,7 @@ test('a stopped holder keeps the lock, however often it is probed, and a copy of
 });
 
 test('lock files that a backup brings back hold nothing, although their process still runs', async (t) => {
-  const [directory, backup] = [await temporaryDirectory(t), await temporaryDirectory(t)];
+  const [directory, backup] = [temporaryDirectory(t), temporaryDirectory(t)];
   const lock = await DirectoryLock.take(directory);
   execFileSync('cp', ['-a', `${directory}/.`, backup]);
   await lock.release();
@@ -172,7 +172,7 @@ test('lock files that a backup brings back hold nothing, although their process 
 });
 
 test('a worker thread holds the lock until it ends', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const worker = new Worker(
     `const { parentPort, workerData } = require('node:worker_threads');
      parentPort.on('message', () => {});
@@ -187,7 +187,7 @@ test('a worker thread holds the lock until it ends', async (t) => {
 });
 
 test('an old release and this one exclude each other in either order', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const old = await start(t, directory, { version: 'old' });
   const lock = await DirectoryLock.take(directory);
   assert.match(await old.take(), /in use by process/);
@@ -211,7 +211,7 @@ function claimAt(here: Location, changes: Partial<Claim>): Claim {
 }
 
 test('a lock that cannot be checked is refused, and deleting the file that the error names clears it', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const remote = claimAt(await locate(directory), { boot: 'other', machine: 'other', isShared: true });
   const file = join(directory, claimName(remote));
   await writeFile(file, 'a member elsewhere');

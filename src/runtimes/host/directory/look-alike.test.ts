@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { skipWithoutPosix } from '../../../../test/tools.ts';
 import { checkLookAlike } from './look-alike.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'coterie-look-alike-'));
-after(() => rm(root, { recursive: true }));
+const root = temporaryDirectory();
 
 async function storeAt(path) {
   await mkdir(path, { recursive: true });

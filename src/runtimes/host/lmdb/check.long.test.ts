@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Random } from '../../../kernel/random.ts';
 import { DamagedRowError, MAX_KEY } from '../../../kernel/storage/storage.ts';
-import { temporaryDirectory } from '../test-host.fixture.ts';
 import { LmdbEngine, StorageOpenError } from './engine.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const ROWS = 300;
 const PAGE_FLAGS_AT = 18;
@@ -17,7 +17,7 @@ const PAGE_BYTES_AT = 48;
 async function database(
   t: TestContext,
 ): Promise<{ directory: string; file: string; whole: Buffer; pageBytes: number }> {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   for (const step of [1, 40]) {
     for (let row = 0; row < ROWS; row += step) {

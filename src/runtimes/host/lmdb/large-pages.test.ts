@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { sample, seedCount } from '../../../../test/seeds.ts';
 import { Random } from '../../../kernel/random.ts';
 import { MAX_KEY } from '../../../kernel/storage/storage.ts';
@@ -10,19 +9,14 @@ import { loadLmdb } from '../installation.ts';
 import { LmdbEngine } from './engine.ts';
 import { emulatePageSize, readPageSize } from './large-pages.fixture.ts';
 import { STORAGE_KEY_BYTES_MAX } from './storage.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const SEEDS = seedCount(1, 25);
 const FLUSHES = 6;
 const RUNS_PER_FLUSH = 40;
 
-async function temporaryDirectory(t: TestContext): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-pages-'));
-  t.after(() => rm(directory, { recursive: true }));
-  return directory;
-}
-
 test('a new file has pages of 4 kB, also on a system with larger ones', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   emulatePageSize(t, 16_384);
   await LmdbEngine.open(directory).close();
   assert.equal(await readPageSize(directory), 4_096);
@@ -73,7 +67,7 @@ async function fuzz(directory: string, random: Random, drawShape: () => number[]
 for (const pageSize of sample([4_096, 8_192, 16_384, 32_768], (size) => size >= 16_384)) {
   for (const [name, shape] of Object.entries(SHAPES)) {
     test(`an existing file with pages of ${pageSize} bytes takes ${name}`, async (t) => {
-      const parent = await temporaryDirectory(t);
+      const parent = temporaryDirectory(t);
       for (let seed = 1; seed <= SEEDS; seed += 1) {
         const path = join(parent, String(seed));
         await loadLmdb().open({ path, pageSize, overlappingSync: false }).close();

@@ -12,6 +12,7 @@ import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { currentEnvironment } from './compaction.ts';
 import { LmdbEngine } from './engine.ts';
 import { type LmdbStorage, STORAGE_KEY_BYTES_MAX } from './storage.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 /** Each run starts a writer thread, and another after each crash. */
 const MODEL_RUNS = seedCount(5, 60);
@@ -46,7 +47,7 @@ const content = (storage: LmdbStorage): [string, number[]][] =>
   [...storage.entries('', MAX_KEY)].map(([key, value]) => [key, [...value]]);
 
 test('thousands of numbered storages keep apart, also when pinned, erased and copied', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const first = LmdbEngine.open(directory);
   const names = Array.from({ length: 2_000 }, (_, index) => `#${index + 1}`);
   const keysOf = (name: string): string[] => ['\x00', name, '\xff'];
@@ -70,7 +71,7 @@ test('thousands of numbered storages keep apart, also when pinned, erased and co
 });
 
 test('a value outlasts later reads, and keeps little other memory alive', async (t) => {
-  const engine = LmdbEngine.open(await temporaryDirectory(t));
+  const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');
   const lengths = [0, 1, 2_048, 2_049, 100_000, 2 ** 24 + 1, 300];
   const written = lengths.map((length, at) => new Uint8Array(length).fill(at));
@@ -83,7 +84,7 @@ test('a value outlasts later reads, and keeps little other memory alive', async 
 });
 
 test('rows that grow before others fill their pages', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   const storage = engine.storage('kv');
   const rows = (prefix: string, count: number, length: number): [string, number[]][] =>
@@ -101,7 +102,7 @@ test('rows that grow before others fill their pages', async (t) => {
 });
 
 test('what was flushed outlives the engine, what was not is lost', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const first = LmdbEngine.open(directory);
   const storage = first.storage('kv');
   storage.set('a', bytes(1));
@@ -128,7 +129,7 @@ test('what was flushed outlives the engine, what was not is lost', async (t) => 
 });
 
 test('reads see a flush in progress, and then its result in LMDB', async (t) => {
-  const engine = LmdbEngine.open(await temporaryDirectory(t));
+  const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');
   for (let round = 0; round < 50; round += 1) {
     storage.set('k', bytes(round));
@@ -144,7 +145,7 @@ test('reads see a flush in progress, and then its result in LMDB', async (t) => 
 });
 
 test('ranges are in byte order, from the lowest byte to the highest', async (t) => {
-  const engine = LmdbEngine.open(await temporaryDirectory(t));
+  const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');
   const keys = ['\x00', '\x00\x00', '\x01', '\x04a', '\x05', '\x7f', '\x80', '\xfe\xff', '\xff', '\xff\xff'];
   for (const key of keys.toReversed()) storage.set(key, bytes(1));
@@ -159,7 +160,7 @@ test('ranges are in byte order, from the lowest byte to the highest', async (t) 
 });
 
 test('a pinned state stays as it was', async (t) => {
-  const engine = LmdbEngine.open(await temporaryDirectory(t));
+  const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');
   storage.set('a', bytes(1));
   await storage.flush();
@@ -176,7 +177,7 @@ test('a pinned state stays as it was', async (t) => {
 });
 
 test('a file that LMDB would stumble over is refused', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   for (let index = 0; index < 1000; index += 1) engine.storage('kv').set(`${index}`, new Uint8Array(1000));
   await engine.storage('kv').flush();
@@ -213,7 +214,7 @@ test('a file that LMDB would stumble over is refused', async (t) => {
 });
 
 test('bounds may be longer than keys', async (t) => {
-  const engine = LmdbEngine.open(await temporaryDirectory(t));
+  const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');
   const longest = 'k'.repeat(STORAGE_KEY_BYTES_MAX);
   storage.set(longest, bytes(1));
@@ -234,7 +235,7 @@ test('bounds may be longer than keys', async (t) => {
 });
 
 test('the map grows under readers and pins while it is written', async (t) => {
-  const engine = LmdbEngine.open(await temporaryDirectory(t));
+  const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');
   const value = new Uint8Array(4000).fill(7);
   for (let round = 0; round < 10; round += 1) {
@@ -253,7 +254,7 @@ test('the map grows under readers and pins while it is written', async (t) => {
 });
 
 test('a value that changed on the disk is named, and never returned', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   engine.storage('kv').set('good', Buffer.from('a value as it was'));
   engine.storage('kv').set('rotten', Buffer.from('another value as it was'));
@@ -270,7 +271,7 @@ test('a value that changed on the disk is named, and never returned', async (t) 
 });
 
 test('a damaged key never hides its row, and is repaired by a write or, if out of order, by a restart', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const file = join(directory, 'data.mdb');
   let engine = LmdbEngine.open(directory);
   t.after(() => engine.close());
@@ -302,7 +303,7 @@ test('a damaged key never hides its row, and is repaired by a write or, if out o
 });
 
 test('a file that was cut short is an error, not the end of the process', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   engine.storage('kv').set('key', Buffer.alloc(10_000, 1));
   await engine.storage('kv').flush();
@@ -311,14 +312,8 @@ test('a file that was cut short is an error, not the end of the process', async 
   assert.throws(() => LmdbEngine.open(directory).storage('kv').get('key'), /is damaged.*the file is truncated/);
 });
 
-async function temporaryDirectory(t: { after: (clean: () => Promise<void>) => void }): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-lmdb-'));
-  t.after(() => rm(directory, { recursive: true }));
-  return directory;
-}
-
 test('the file shrinks when most of it is free, while others read, and what was written is there after a crash', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   const storage = engine.storage('kv');
   const value = new Uint8Array(100_000).fill(1);
@@ -352,7 +347,7 @@ test('the file shrinks when most of it is free, while others read, and what was 
 });
 
 test('who asks gets back what is free, however little, and flushes that come meanwhile are kept', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   const storage = engine.storage('kv');
   for (let index = 0; index < 40; index += 1) storage.set(`${index}`, new Uint8Array(100_000));
@@ -374,7 +369,7 @@ test('who asks gets back what is free, however little, and flushes that come mea
 });
 
 test('a state that is pinned as soon as the compacted copy has its name stays readable', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);
   const storage = engine.storage('kv');
   storage.set('key', bytes(1));
@@ -391,7 +386,7 @@ test('a state that is pinned as soon as the compacted copy has its name stays re
 });
 
 test('the first flush after a compaction may free many pages', async (t) => {
-  const engine = LmdbEngine.open(await temporaryDirectory(t));
+  const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');
   for (let index = 0; index < 3_000; index += 1) storage.set(`${index}`, new Uint8Array(3_000));
   await storage.flush();

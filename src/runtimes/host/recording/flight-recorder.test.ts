@@ -8,8 +8,9 @@ import type { Storage } from '../../../kernel/storage/storage.ts';
 import { RecordingReplay } from '../../../kernel/traces/recording.ts';
 import { replayTrace } from '../../../kernel/traces/replay.ts';
 import { formatTrace, parseTrace, type TraceStep } from '../../../kernel/traces/trace.ts';
-import { openHost, temporaryDirectory } from '../test-host.fixture.ts';
+import { openHost } from '../test-host.fixture.ts';
 import { readRecording } from './recording-ring.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 type Add = { readonly type: 'add'; readonly amount: number };
 type Sum = { readonly type: 'sum'; readonly of: string; readonly sum: number };
@@ -123,7 +124,7 @@ async function run(directory: string, bytesMax: number, count: number): Promise<
 }
 
 test('a recording replays every step of two incarnations, on a storage that was filled before it', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const before = await openHost(directory, { definition });
   for (let index = 0; index < 9; index += 1) before.deliver('bank', { type: 'add', amount: 100 });
   await before.close();
@@ -137,7 +138,7 @@ test('a recording replays every step of two incarnations, on a storage that was 
 });
 
 test('a recording replays spawned and retired processes, over two incarnations', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const recording = { directory: join(directory, 'recording'), bytesMax: 1 << 20, subject: 'bank' };
   for (const receivers of [
     ['founder', 'founder', 'branch'],
@@ -160,7 +161,7 @@ test('a recording replays spawned and retired processes, over two incarnations',
 });
 
 test('a recording stays within its bound, and a trace can be cut out of what is left', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const bytesMax = 32_768;
   await run(directory, bytesMax, 1_000);
   const recording = join(directory, 'recording');

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { simulated } from '../platform.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const PROGRAM = `
   class Named extends BroadcastChannel {}
@@ -25,8 +25,7 @@ const PROGRAM = `
 `;
 
 test('a BroadcastChannel works as in Node, and reaches no other machine', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'coterie-channel-'));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const path = join(directory, 'program.cjs');
   writeFileSync(path, PROGRAM);
   const env = { ...process.env, FORCE_COLOR: '0' };

@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 import { open } from '../open.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const skip = process.platform === 'win32' && 'Windows cannot rename a directory that is in use';
 
 test("a close that fails in the member's thread rejects with the cause", { skip }, async (t) => {
-  const parent = await mkdtemp(join(tmpdir(), 'coterie-threaded-'));
-  t.after(() => rm(parent, { recursive: true }));
+  const parent = temporaryDirectory(t);
   collectWarnings(t);
   const directory = join(parent, 'data');
   const [port] = await freePorts(1);

@@ -1,19 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 import { open } from '../open.ts';
 import { warnOfDevelopmentTools } from './development-tools.ts';
 import { findNodemonProblem } from './nodemon.ts';
-
-async function temporaryProject(t: TestContext): Promise<string> {
-  const project = await mkdtemp(join(tmpdir(), 'coterie-project-'));
-  t.after(() => rm(project, { recursive: true }));
-  return project;
-}
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const problemOf = (script: string, directory = 'data', project = resolve('/missing/app')) =>
   findNodemonProblem(resolve(project, directory), project, { npm_lifecycle_script: script });
@@ -70,7 +64,7 @@ test('nothing is reported if nodemon does not run, or does not watch the directo
 });
 
 test("nodemon's config files count like its flags", async (t) => {
-  const project = await temporaryProject(t);
+  const project = temporaryDirectory(t);
   const save = (file, value) => writeFile(join(project, file), JSON.stringify(value));
   await save('package.json', { nodemonConfig: { ignore: ['data/*'] } });
   assert.equal(await problemOf('nodemon', 'data', project), null);
@@ -82,7 +76,7 @@ test("nodemon's config files count like its flags", async (t) => {
 });
 
 test('a store inside .next opens, and warns once', async (t) => {
-  const project = await temporaryProject(t);
+  const project = temporaryDirectory(t);
   await mkdir(join(project, 'release'));
   await symlink(join(project, 'release'), join(project, 'current'), 'junction');
   const directory = join(project, 'current/.next/standalone/data');
@@ -93,7 +87,7 @@ test('a store inside .next opens, and warns once', async (t) => {
 });
 
 test('a build folder with another name is found, and a link that leads out of it is safe', async (t) => {
-  const project = await temporaryProject(t);
+  const project = temporaryDirectory(t);
   const warnings = collectWarnings(t);
   for (const folder of ['build', 'outside']) await mkdir(join(project, folder));
   await writeFile(join(project, 'build/required-server-files.json'), '{}');
@@ -106,7 +100,7 @@ test('a build folder with another name is found, and a link that leads out of it
 });
 
 test('an absolute path needs no working directory, which a deploy may have deleted', async (t) => {
-  const directory = await temporaryProject(t);
+  const directory = temporaryDirectory(t);
   const cwd = t.mock.method(process, 'cwd', () => assert.fail('the working directory is deleted'));
   await assert.doesNotReject(warnOfDevelopmentTools(directory).finally(() => cwd.mock.restore()));
 });

@@ -1,23 +1,17 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/support/until.ts';
 import { connect, open } from '../../../exports/coterie.ts';
 import { enableSharding, serveMember } from '../../server/served.fixture.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const LARGE = new Uint8Array(1_000_000);
-
-function temporaryDirectory(t: TestContext): string {
-  const directory = mkdtempSync(join(tmpdir(), 'coterie-history-'));
-  t.after(() => rmSync(directory, { recursive: true, force: true }));
-  return directory;
-}
 
 /** Makes it look as if the store had been stopped for over an hour. */
 function ageSamples(directory: string): void {

@@ -5,7 +5,6 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../../runtimes/host/test-host.fixture.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { BackedStore } from '../backed-store.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
@@ -13,12 +12,13 @@ import { localClock } from '../kv/clock.ts';
 import { open } from '../open.ts';
 import { openForCommand } from './open-shared.ts';
 import { OwnerLink } from './owner-link.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const SHARED = { shared: true };
 const POSIX = { skip: process.platform === 'win32' && 'needs file modes and links' };
 
 test('the option is refused with a cluster, in memory, and unless it is a boolean', async (t) => {
-  const directory = join(await temporaryDirectory(t), 'data');
+  const directory = join(temporaryDirectory(t), 'data');
   const cluster = { a: '127.0.0.1:0' };
   await assert.rejects(open(':memory:', SHARED), { code: 'invalidArgument', message: /needs a directory/ });
   await assert.rejects(open(directory, { ...SHARED, cluster }), { code: 'invalidArgument', message: /"cluster"/ });
@@ -27,7 +27,7 @@ test('the option is refused with a cluster, in memory, and unless it is a boolea
 });
 
 test('shared and plain openers exclude each other, and both errors name the option', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   for (const shared of [false, true]) {
     await using _holder = await open(directory, { shared });
     await assert.rejects(open(directory, { shared: !shared }), { code: 'inUse', message: /\{ shared: true \}/ });
@@ -35,7 +35,7 @@ test('shared and plain openers exclude each other, and both errors name the opti
 });
 
 test('calls, watches and locks outlast the owner, in a path that is too long for a socket', async (t) => {
-  const parent = await temporaryDirectory(t);
+  const parent = temporaryDirectory(t);
   const directory = join(parent, 'é %#'.repeat(30));
   await using owner = await open(directory, { ...SHARED, name: 'first' });
   await using client = await open(directory, SHARED);
@@ -64,7 +64,7 @@ test('calls, watches and locks outlast the owner, in a path that is too long for
 });
 
 test('when the owner changes, a backup to a stream fails, and a download starts again', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   await using owner = await open(directory, SHARED);
   await using client = await open(directory, SHARED);
   for (let key = 0; key < 40; key += 1) await owner.put(String(key), Buffer.alloc(1_000_000, key));
@@ -95,7 +95,7 @@ test('when the owner changes, a backup to a stream fails, and a download starts 
 });
 
 test('openers that start together find one owner, and need no password', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const backend = await EmbeddedBackend.start(directory, 'a');
   for (const action of ['addUser', 'addRole', 'grantRole', 'enable']) {
     const response = await backend.call(AuthRequest.of({ action, user: 'root', role: 'root' }));
@@ -117,7 +117,7 @@ test('openers that start together find one owner, and need no password', async (
 });
 
 test('a busy port for the console fails the first opener, but no takeover', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   await using busy = createServer().listen(0, '127.0.0.1');
   await once(busy, 'listening');
   const options = { ...SHARED, console: busy.address().port };
@@ -140,7 +140,7 @@ test('a busy port for the console fails the first opener, but no takeover', asyn
 });
 
 test('the socket is in a folder that only its user can enter', POSIX, async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const folder = join(directory, 'sockets');
   mkdirSync(folder);
   chmodSync(folder, 0o777);
@@ -152,14 +152,14 @@ test('the socket is in a folder that only its user can enter', POSIX, async (t) 
 });
 
 test('without a private folder the option is refused, and the lock is released', POSIX, async (t) => {
-  const directory = await temporaryDirectory(t);
-  symlinkSync(await temporaryDirectory(t), join(directory, 'sockets'));
+  const directory = temporaryDirectory(t);
+  symlinkSync(temporaryDirectory(t), join(directory, 'sockets'));
   await assert.rejects(open(directory, SHARED), { code: 'directoryUnusable', message: /private socket/ });
   await (await open(directory)).close();
 });
 
 test('an owner that has responded is not reported as stopped when its connection ends', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   await using _owner = await open(directory, SHARED);
   const link = new OwnerLink({ directory, onStalled: () => {} });
   t.after(() => link.close());
@@ -170,7 +170,7 @@ test('an owner that has responded is not reported as stopped when its connection
 });
 
 test('a store opens and changes its owner under fake timers', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   t.mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'Date'] });
   await using owner = await open(directory, SHARED);
   await using client = await open(directory, SHARED);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, open, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Bbolt } from './bbolt.ts';
 import { writeBbolt } from './bbolt-writer.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const entriesOf = (count: number, keyBytes: number, valueBytes: number) =>
   Array.from({ length: count }, (_, index) => [
@@ -15,8 +15,7 @@ const entriesOf = (count: number, keyBytes: number, valueBytes: number) =>
 const write = async (read) => Buffer.concat(await Array.fromAsync(writeBbolt(read)));
 
 test('trees of every shape are read back, use every page, and have no branch with one child', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-bbolt-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const buckets = new Map([
     ...Array.from({ length: 40 }, (_, count) => [`deep${count}`, entriesOf(count, 1_500, 0)]),
     ['overflow', entriesOf(5, 4, 70_000)],

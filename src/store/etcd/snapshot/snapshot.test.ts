@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fixture } from '../../../../test/etcd-snapshots/snapshots.ts';
 import { checkEtcdSnapshot } from './snapshot.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 async function check(t, bytes) {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-etcd-snapshot-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const file = join(directory, 'snapshot.db');
   await writeFile(file, bytes);
   return checkEtcdSnapshot(file, { skipHashCheck: true, onProgress: () => {} });

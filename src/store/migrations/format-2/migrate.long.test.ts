@@ -13,18 +13,18 @@ import { RpcServer } from '../../../exports/rpc.ts';
 import { DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
 import { Host } from '../../../runtimes/host/host.ts';
 import { LmdbStorage } from '../../../runtimes/host/lmdb/storage.ts';
-import { temporaryDirectory } from '../../../runtimes/host/test-host.fixture.ts';
 import { EVERYTHING, put, range } from '../../machine/requests.ts';
 import { startMember } from '../../server/index.ts';
 import { LONG_TIMEOUT } from '../../server/served.fixture.ts';
 import { migrateCluster, ownerAfterMigration } from '../index.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 /** Release 0.1 wrote these directories, and read `expected.json` from them: see scripts/make-format-2-fixtures.js. */
 const ARCHIVE = join(import.meta.dirname, 'directories.fixture.tgz');
 const EXPECTED = JSON.parse(execFileSync('tar', ['-xzOf', ARCHIVE, './expected.json'], { encoding: 'utf8' }));
 
 async function unpack(t, name: string): Promise<string> {
-  const folder = await temporaryDirectory(t);
+  const folder = temporaryDirectory(t);
   execFileSync('tar', ['-xzf', ARCHIVE, '-C', folder, `./${name}`]);
   return join(folder, name);
 }

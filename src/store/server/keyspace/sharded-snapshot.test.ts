@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
@@ -24,6 +22,7 @@ import { saveBackup, streamBackup } from '../maintenance/backup-file.ts';
 import { backupState } from '../maintenance/initial-state.ts';
 import { restore } from '../maintenance/restore.ts';
 import { enableSharding, serveMember } from '../served.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 const served = await serveMember();
@@ -77,8 +76,7 @@ test('a backup has the keys and the leases of one revision, before, during and a
 });
 
 test('a backup outlasts a split and a compaction, and is restored as a single group that can be sharded again', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   await call(AuthRequest.of({ action: 'addUser', user: 'ann' }));
   await call({ type: 'leaseGrant', id: -7n, ttlSeconds: 600 });
   for (const key of 'albkcxy') await call(put(bytes(key), new Uint8Array(400_000), { lease: key < 'y' ? -7n : 0n }));

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { until } from '../../../../test/support/until.ts';
@@ -16,6 +14,7 @@ import { put } from '../../machine/requests.ts';
 import { CoreMembers } from '../../sharding/core/members.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from '../served.fixture.ts';
 import { TestClient } from '../transport/grpc/test-client.fixture.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 function startCluster(names: readonly string[] = ['a', 'b', 'c']): Promise<DurableCluster> {
   return DurableCluster.start(new Map(names.map((name) => [name, name])));
@@ -61,8 +60,7 @@ test('a name or an address that no member can have is refused before the log', a
 });
 
 test('open refuses such a name before it makes a directory or asks another instance', async (t) => {
-  const parent = await mkdtemp(join(tmpdir(), 'coterie-names-'));
-  t.after(() => rm(parent, { recursive: true }));
+  const parent = temporaryDirectory(t);
   await using cluster = await startCluster(['a']);
   const directory = join(parent, 'data');
   const instances = { a: cluster.first.address, 'prod/web-2': formatEndpoint(await cluster.reserve()) };
@@ -116,8 +114,7 @@ test("a member does not stop because the others' addresses were updated to those
 });
 
 test('a member that cannot listen at its stored address says how to start it', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-moved-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   await using occupant = await serveMember();
   const taken = { peer: { host: '127.0.0.1', port: occupant.port }, client: '' };
   {

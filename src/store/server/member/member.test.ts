@@ -9,6 +9,7 @@ import { freePorts } from '../../../../test/e2e/ports.ts';
 import { StoreMachine } from '../../machine/machine.ts';
 import { put, range } from '../../machine/requests.ts';
 import { startMember } from './start-member.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 test('status touches the disk only when the storage size is read', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-member-'));
@@ -26,8 +27,7 @@ test('status touches the disk only when the storage size is read', async (t) => 
 });
 
 test('a member that was closed after many writes does not execute them again when it starts', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-member-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const first = await startMember({ name: 'a', directory, cluster: null });
   const key = new Uint8Array([1]);
   for (let written = 0; written < 10; written += 1) await first.call(put(key, new Uint8Array(100_000)));

@@ -1,8 +1,5 @@
 // Needs its own process: refusals are counted for the whole process.
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { execute } from '../../../../test/e2e/command.ts';
 import { isEtcdMissing } from '../../../../test/e2e/etcd.ts';
@@ -14,6 +11,7 @@ import { open } from '../../client/open.ts';
 import { put } from '../../machine/requests.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from '../served.fixture.ts';
 import { pingTargets } from './monitor.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 /** Waits until the text of a page matches all patterns. */
 async function shows(url: string, ...wanted: readonly RegExp[]): Promise<void> {
@@ -76,8 +74,7 @@ test("a sharded store has the metrics of etcd's dashboard, and counts the propos
 });
 
 test("an instance of a service shows its own calls and its disk's times on its one port", async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-monitor-'));
-  t.after(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const a = `127.0.0.1:${await freePorts(1)}`;
   await using store = await open(directory, { name: 'a', cluster: { a } });
   await store.put('key', 'value');

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ROOT } from '../../../../test/support/paths.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const FIELDS = [
   'purgeAtMs',
@@ -23,8 +23,7 @@ function samplesFrom(root) {
 }
 
 test('renaming fields of runtime classes changes no stored or sent byte', (t) => {
-  const copy = mkdtempSync(join(tmpdir(), 'coterie-rename-'));
-  t.after(() => rmSync(copy, { recursive: true }));
+  const copy = temporaryDirectory(t);
   cpSync(join(ROOT, 'package.json'), join(copy, 'package.json'));
   for (const folder of ['kernel', 'replication', 'protocols', 'compat', 'exports', 'runtimes', 'store'])
     cpSync(join(ROOT, 'src', folder), join(copy, 'src', folder), { recursive: true });

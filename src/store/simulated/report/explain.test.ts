@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { formatTrace, parseTrace } from '../../../kernel/traces/trace.ts';
 import { shellWord } from '../../../runtimes/host/shell/words.ts';
 import { RecordedStatesRun } from '../../../studio/runs/recorded-states-run.ts';
@@ -12,9 +11,9 @@ import type { PlannedFault, RunRecord } from '../run-record.ts';
 import { type ExplainOptions, explainFailure } from './explain.ts';
 import { RunBuilder } from './run.fixture.ts';
 import { traceOf } from './trace.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
-const directory = await mkdtemp(join(tmpdir(), 'coterie-report-'));
-after(() => rm(directory, { recursive: true }));
+const directory = temporaryDirectory();
 const tracePath = join(directory, 'new', 'run.trace');
 
 const CHARGE = 'POST /charges HTTP/1.1\r\nContent-Length: 11\r\n\r\n{"order":7}';

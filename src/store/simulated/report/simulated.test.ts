@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import type { Fault } from '../../../runtimes/sim/faults.ts';
 import { simulate } from '../simulate.ts';
 import type { SimulatedCluster } from '../types.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
-const directory = await mkdtemp(join(tmpdir(), 'coterie-report-'));
-after(() => rm(directory, { recursive: true }));
+const directory = temporaryDirectory();
 const trace = join(directory, 'run.trace');
 
 async function chargeOnce({ run }: SimulatedCluster): Promise<void> {

@@ -6,8 +6,8 @@ import { address, type Boot, Process, replayTrace } from '../../../exports/kerne
 import { protocolOf } from '../../../lab/scenarios/index.ts';
 import { FlightRecorder } from '../../../runtimes/host/recording/flight-recorder.ts';
 import { recordingFiles } from '../../../runtimes/host/recording/recording-ring.ts';
-import { temporaryDirectory } from '../../../runtimes/host/test-host.fixture.ts';
 import { replayRecording } from './recorded-run.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const BYTES_MAX = 32_768;
 
@@ -43,7 +43,7 @@ function start(t, directory: string) {
 }
 
 async function setUp(t) {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
   const replay = async () => {
     const run = await replayRecording(directory, { from: 1 }, async () => protocol);

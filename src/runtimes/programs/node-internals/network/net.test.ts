@@ -4,8 +4,8 @@ import { createSocket } from 'node:dgram';
 import dns from 'node:dns';
 import { lookup, resolve4, reverse } from 'node:dns/promises';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import http2 from 'node:http2';
+import { temporaryDirectory } from '../../../../../test/support/temporary-directory.ts';
 
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
@@ -270,8 +270,7 @@ test('real sockets are refused by name, also under TLS', async (t) => {
 });
 
 test('a connection that the test opened before the simulation carries nothing for a program', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'coterie-net-'));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const unixServer = createServer().listen(join(directory, 'socket'));
   const unix = connect(join(directory, 'socket'));
   const [unixPeer] = await once(unixServer, 'connection');
