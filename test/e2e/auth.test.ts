@@ -34,7 +34,7 @@ import { MethodTable } from '../../src/store/server/transport/call.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 import { freePorts } from './ports.ts';
-import { PATIENCE_MS } from '../support/until.ts';
+import { PATIENCE_MS, eventually } from '../support/until.ts';
 
 const password = 'correct:horse';
 const ANN = { user: 'ann', password, timeoutMs: PATIENCE_MS };
@@ -267,7 +267,7 @@ describe('three members with authentication on', () => {
       if (message[0] !== 'reply') send.call(this, message);
     });
     const unknown = assert.rejects(store.put('shop/bob', '2'), { code: 'unknownOutcome' });
-    while (a.member.status().revision <= revision) await setTimeout(10);
+    await eventually(() => a.member.status().revision > revision);
     await asRoot(a, 'user delete bob');
     await unknown;
     await assert.rejects(store.put('shop/bob', '3'), { code: 'wrongPassword' });
@@ -275,7 +275,7 @@ describe('three members with authentication on', () => {
 
   it('a user can still ask a member for its status when there is no quorum', async () => {
     await Promise.all(all.splice(1).map((one) => one[Symbol.asyncDispose]()));
-    while (await a.member.catchUp(100)) await setTimeout(50);
+    await eventually(async () => !(await a.member.catchUp(100)));
     await using store = connect(a.address, ANN);
     assert.equal((await store.status()).name, 'a');
   });

@@ -3,7 +3,6 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { connect, type Store } from '../../src/exports/coterie.ts';
 import type { Codec, Method } from '../../src/store/api/codec.ts';
 import {
@@ -27,7 +26,7 @@ import { TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 import { Instances } from './instances.ts';
-import { until } from '../support/until.ts';
+import { eventually, until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { Program } from './program.ts';
 
@@ -107,17 +106,17 @@ for (const { name, skip, start } of SERVERS) {
       assert.equal(text(again.key), text(key));
       const next = client.call(lockService.lock, LockRequest.of({ name: bytes('l'), lease: second }));
       await using store = connect(served.addresses);
-      while ((await store.count({ prefix: 'l/' })) < 2) await setTimeout(10);
+      await eventually(async () => (await store.count({ prefix: 'l/' })) >= 2);
       await client.call(lockService.unlock, UnlockRequest.of({ key }));
       await client.call(lockService.unlock, UnlockRequest.of({ key }));
       assert.equal(text((await next).key), `l/${second.toString(16)}`);
 
       const impatient = new AbortController();
       const given = client.call(lockService.lock, LockRequest.of({ name: bytes('l'), lease: first }), impatient);
-      while ((await store.count({ prefix: 'l/' })) < 2) await setTimeout(10);
+      await eventually(async () => (await store.count({ prefix: 'l/' })) >= 2);
       impatient.abort();
       await assert.rejects(given, { code: 1 });
-      while ((await store.count({ prefix: 'l/' })) > 1) await setTimeout(10);
+      await eventually(async () => (await store.count({ prefix: 'l/' })) <= 1);
 
       const unleased = await client.call(lockService.lock, LockRequest.of({ name: bytes('m') }));
       assert.match(text(unleased.key), /^m\/[0-9a-f]+$/);
@@ -250,7 +249,7 @@ for (const { name, skip, start } of SERVERS) {
       // etcdctl would wait for the data keys too.
       for (const key of data) await store.delete(key);
       const next = new Program('etcdctl', ['lock', 'shared', '--endpoints', address, 'echo', 'mine']);
-      while ((await store.count({ prefix: 'shared/' })) < 2) await setTimeout(10);
+      await eventually(async () => (await store.count({ prefix: 'shared/' })) >= 2);
       await _held.release();
       await next.printed(/^mine\n$/);
     });

@@ -8,7 +8,7 @@ import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { skipWithout } from '../tools.ts';
 import { execute } from './command.ts';
 import { freePorts } from './ports.ts';
-import { until } from '../support/until.ts';
+import { eventually } from '../support/until.ts';
 import { ROOT } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -44,13 +44,6 @@ async function start(t: TestContext, typed: readonly string[], env: Environment)
   });
 }
 
-function soon(what: string, holds: () => Promise<boolean>): Promise<true> {
-  return until(
-    async () => (await holds()) || undefined,
-    () => `it never came true that ${what}`,
-  );
-}
-
 test('the image serves only when it is told how to be secured, and is healthy only then', async (t) => {
   const typed = JSON.parse(lineOf('Dockerfile', 'CMD '));
   const refused = await runRecorded(typed, { env: { ...IMAGE, COTERIE_DATA: join(directory, 'never') } });
@@ -59,7 +52,7 @@ test('the image serves only when it is told how to be secured, and is healthy on
   const [, ...check] = JSON.parse(lineOf('Dockerfile', 'HEALTHCHECK .* CMD '));
   assert.equal((await execute(process.execPath, check, { env })).code, 1);
   await start(t, typed, { ...env, COTERIE_INSECURE: 'true' });
-  await soon('it is healthy', async () => (await execute(process.execPath, check, { env })).code === 0);
+  await eventually(async () => (await execute(process.execPath, check, { env })).code === 0, 'it is healthy');
 });
 
 test('systemd finds no fault with the unit', { skip: skipWithout('systemd-analyze') }, async () => {

@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { connect, UnavailableError, UnknownOutcomeError } from '../../src/exports/coterie.ts';
 import { TestCluster } from './cluster.ts';
 import { Load } from './load.ts';
-import { until } from '../support/until.ts';
+import { eventually, until } from '../support/until.ts';
 
 /** Leases last about a second: after this, whatever a paused leader held has run out. */
 const LONGER_THAN_LEASE_MS = 2_500;
@@ -158,13 +158,6 @@ async function readOrUnavailable(store: ReturnType<typeof connect>, key: string)
 
 function codeOf(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : 'none';
-}
-
-function eventually<T>(read: () => Promise<T | null>): Promise<T> {
-  return until(
-    async () => (await read()) ?? undefined,
-    () => 'there were nothing but refusals',
-  );
 }
 
 function insist<T>(write: () => Promise<T>): Promise<T> {

@@ -5,7 +5,6 @@ import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
 import type { TlsOptions } from '../../src/runtimes/host/tls/certificates.ts';
@@ -15,7 +14,7 @@ import { TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 import { freePorts } from './ports.ts';
-import { PATIENCE_MS } from '../support/until.ts';
+import { PATIENCE_MS, eventually } from '../support/until.ts';
 
 TestNode.servesCalls = true;
 
@@ -93,7 +92,7 @@ test('all certificates and their authority are replaced while a client writes, a
   await using store = connect(a.client, { ...client, timeoutMs: PATIENCE_MS });
   const allSay = async (pattern: RegExp): Promise<void> => {
     do await store.put('key', 'rotating');
-    while (await setTimeout(10, !nodes.every(({ complaints }) => pattern.test(complaints))));
+    await eventually(() => nodes.every(({ complaints }) => pattern.test(complaints)));
   };
   await writeFile(ca, await readFile(path('next/ca.pem')), { flag: 'a' });
   await allSay(/new authorities/);

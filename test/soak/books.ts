@@ -8,7 +8,7 @@ import { orderOf } from './customers.ts';
 export const STOCK = 1_000_000_000;
 
 /** Repeats an idempotent step through outages, until it returns something. */
-export function eventually<T>(what: string, step: () => Promise<T | undefined>): Promise<T> {
+export function retryThroughOutages<T>(what: string, step: () => Promise<T | undefined>): Promise<T> {
   const ignoreOutage = (error: unknown): undefined => {
     if (!isCoterieError(error, 'unavailable', 'unknownOutcome', 'answerGone')) throw error;
   };
@@ -29,7 +29,7 @@ export class Books {
 
   async awaitOutcome(index: number): Promise<void> {
     const { id, outcome } = orderOf(index);
-    await eventually(`order ${id} to be ${outcome}`, async () => {
+    await retryThroughOutages(`order ${id} to be ${outcome}`, async () => {
       const entry = await this.#orders.get(id);
       assert.ok(entry !== null, `the acknowledged order ${id} is lost`);
       return entry.value.state === outcome || undefined;
@@ -39,7 +39,7 @@ export class Books {
   /** Deletes a finished order, and adds its lamps to a total. */
   async archive(index: number): Promise<void> {
     const { id, body, outcome } = orderOf(index);
-    await eventually(`the deletion of order ${id}`, () =>
+    await retryThroughOutages(`the deletion of order ${id}`, () =>
       this.#store.transact(async (tx) => {
         if ((await this.#orders.in(tx).get(id)) === null) return false;
         await this.#orders.in(tx).delete(id);
@@ -47,7 +47,8 @@ export class Books {
         return true;
       }),
     );
-    if (outcome === 'cancelled') await eventually('the failed jobs to be discarded', () => this.#discardFailedJobs());
+    if (outcome === 'cancelled')
+      await retryThroughOutages('the failed jobs to be discarded', () => this.#discardFailedJobs());
   }
 
   /** Checks that at one revision no stock is lost and the index equals a scan. Returns the orders. */

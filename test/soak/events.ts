@@ -2,7 +2,7 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { isCoterieError, type Store } from '../../src/exports/coterie.ts';
 import { checkBackup } from '../../src/store/server/maintenance/backup-file.ts';
-import { eventually } from './books.ts';
+import { retryThroughOutages } from './books.ts';
 import { type Deployment, NAMES } from './deployment.ts';
 
 const PAUSE_MS = 3_000;
@@ -20,7 +20,7 @@ export const SCHEDULE = [
 ] as const;
 
 export function eventsOf(deployment: Deployment, store: Store) {
-  const leader = () => eventually('a leader', async () => (await store.status()).leader?.charAt(0));
+  const leader = () => retryThroughOutages('a leader', async () => (await store.status()).leader?.charAt(0));
   return {
     async 'rolling deploy'() {
       for (const name of NAMES) {
@@ -49,7 +49,7 @@ export function eventsOf(deployment: Deployment, store: Store) {
         await deployment.start(name);
         await deployment.stop(name, 'SIGTERM', old);
       }
-      await eventually('the last handover', async () => {
+      await retryThroughOutages('the last handover', async () => {
         const { members } = await store.status();
         return (members.length === NAMES.length && members.every(({ learner }) => !learner)) || undefined;
       });
@@ -58,14 +58,14 @@ export function eventsOf(deployment: Deployment, store: Store) {
     'majority paused': () => deployment.pause(['a', 'b'], PAUSE_MS),
     /** Triggers the shop's cron, and returns a file with all earlier writes. */
     async backup(): Promise<string> {
-      const { revision } = await eventually('a write', () => store.put('backup', ''));
-      await eventually('the cron', () =>
+      const { revision } = await retryThroughOutages('a write', () => store.put('backup', ''));
+      await retryThroughOutages('the cron', () =>
         store.triggerCron('backup').then(
           () => true,
           (error) => (isCoterieError(error, 'cronNoInstance') ? undefined : Promise.reject(error)),
         ),
       );
-      return eventually('the backup', async () => {
+      return retryThroughOutages('the backup', async () => {
         const newest = globSync('*.backup', { cwd: deployment.backups }).sort().at(-1);
         if (newest === undefined) return undefined;
         const backup = await checkBackup(join(deployment.backups, newest));

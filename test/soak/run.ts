@@ -7,7 +7,7 @@ import { serveProvider } from '../../examples/shop/provider.js';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../src/exports/coterie.ts';
 import { freePorts } from '../e2e/ports.ts';
-import { Books, checkProvider, eventually, STOCK } from './books.ts';
+import { Books, checkProvider, retryThroughOutages, STOCK } from './books.ts';
 import { Customers } from './customers.ts';
 import { Deployment, NAMES } from './deployment.ts';
 import { eventsOf, SCHEDULE } from './events.ts';
@@ -34,7 +34,7 @@ export async function soak({ minutes, rate, directory, onSample }: Settings) {
   for (const name of NAMES) await deployment.provision(name);
   await Promise.all(NAMES.map((name) => deployment.start(name)));
   await using store = connect(NAMES.map((name) => deployment.hosts[name].address));
-  await eventually('the stock', () => store.put('stock/lamp', String(STOCK), { ifAbsent: true }));
+  await retryThroughOutages('the stock', () => store.put('stock/lamp', String(STOCK), { ifAbsent: true }));
 
   const books = new Books(store);
   const customers = new Customers(deployment);
@@ -73,7 +73,7 @@ export async function soak({ minutes, rate, directory, onSample }: Settings) {
       begun.push(name);
       await events[name]();
       console.log(`${(atMs / 60_000).toFixed(1)} min: ${name}, ${((elapsedMs() - atMs) / 1_000).toFixed(1)} s`);
-      await eventually('an audit', () => books.audit());
+      await retryThroughOutages('an audit', () => books.audit());
     }
     hasEventsLeft = false;
   }
@@ -94,8 +94,8 @@ export async function soak({ minutes, rate, directory, onSample }: Settings) {
   sample();
 
   checkProvider(provided, orderCount);
-  const orders = await eventually('an audit', () => books.audit());
-  const { members, corruptReplicas = [] } = await eventually('the status', () => store.status());
+  const orders = await retryThroughOutages('an audit', () => books.audit());
+  const { members, corruptReplicas = [] } = await retryThroughOutages('the status', () => store.status());
   assert.deepEqual(members.map(({ name }) => name.charAt(0)).sort(), NAMES, 'each instance must have one member');
   assert.deepEqual(corruptReplicas, []);
   const takenUnderLoad = globSync('*.backup', { cwd: deployment.backups });

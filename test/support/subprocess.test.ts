@@ -2,15 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isAlive } from './process-usage.ts';
 import { Subprocess } from './subprocess.ts';
-import { until } from './until.ts';
+import { eventually } from './until.ts';
 
 const IDLE = 'setInterval(() => {}, 1000)';
 const node = (script, options) => new Subprocess('a').spawn(process.execPath, ['-e', script], options);
-const untilDead = (pid) =>
-  until(
-    () => !isAlive(pid) || undefined,
-    () => `process ${pid} is still alive`,
-  );
 
 test('waiting for a process that exits fails with its output, and the next run starts without that output', async () => {
   const server = node('console.error("no disk"); process.exitCode = 3');
@@ -33,7 +28,7 @@ test('killing a detached process kills its children', async () => {
   const pid = Number(await shell.line(/\d/));
   assert(isAlive(pid));
   await shell.kill();
-  await untilDead(pid);
+  await eventually(() => !isAlive(pid));
 });
 
 test('a process is killed when its parent exits', async () => {
@@ -41,5 +36,6 @@ test('a process is killed when its parent exits', async () => {
     import { Subprocess } from '${import.meta.resolve('./subprocess.ts')}';
     console.log('%s', new Subprocess('b').spawn('sleep', ['600']).pid);
     process.exit();`);
-  await untilDead(Number(await parent.line(/^\d+$/)));
+  const pid = Number(await parent.line(/^\d+$/));
+  await eventually(() => !isAlive(pid));
 });

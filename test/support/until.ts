@@ -20,3 +20,11 @@ export async function until<T>(look: () => T | undefined | Promise<T | undefined
   }
   throw new Error(missing());
 }
+
+/** Waits until `look` returns a truthy value. By default, a timeout shows the source of `look`. */
+export function eventually<T>(look: () => T | Promise<T>, what: string = String(look)): Promise<T> {
+  return until<T>(
+    async () => (await look()) || undefined,
+    () => `timed out waiting for: ${what}`,
+  );
+}

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { connect, open } from '../../exports/coterie.ts';
-import { damage, eventually, flush, replicasOf, startWithKeys } from '../server/damaged-rows.fixture.ts';
+import { damage, untilSucceeds, flush, replicasOf, startWithKeys } from '../server/damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from '../server/served.fixture.ts';
 import { STATE_ROW } from '../sharding/formats/state.ts';
 import { salvage } from './salvage.ts';
@@ -64,10 +64,10 @@ describe('a salvage of damaged rows', { concurrency: true }, () => {
       await assert.rejects(store.increment('a'), { name: 'RefusedError' });
       await store.delete('c');
       await store.put('c', 'only in the log');
-      const [name, replica] = await eventually(() => replicasOf(first).find(([, { catchUp }]) => catchUp.damage));
+      const [name, replica] = await untilSucceeds(() => replicasOf(first).find(([, { catchUp }]) => catchUp.damage));
       const slot = Math.max(...cluster.running.map(({ member }) => member.node.inspect(name).learner.chosen));
       assert.equal(first.member.status().damagedReplicas[0].isServing, false);
-      await eventually(() => {
+      await untilSucceeds(() => {
         first.member.node.deliver(name, { type: 'settle' });
         return replica.acceptor.log.last >= slot && replica.learner.bytesSinceFlush === 0;
       });

@@ -34,7 +34,7 @@ export function replicasOf({ member: { node } }: Served): [name: string, replica
 export async function flush({ running }: DurableCluster): Promise<void> {
   for (const [name, slot] of running.flatMap(replicasOf).map(([name, { learner }]) => [name, learner.chosen] as const))
     for (const { member } of running)
-      await eventually(() => {
+      await untilSucceeds(() => {
         member.node.deliver(name, { type: 'settle' });
         const replica = member.node.inspect(name);
         return replica instanceof Replica && replica.learner.lowWater >= slot;
@@ -46,7 +46,7 @@ export async function damage(directory: string, text: string, offset = 0, length
   await using file = await open(join(directory, 'storage', 'data.mdb'), 'r+');
   // A running flush could copy the intact page, so the file is changed between flushes, without yielding.
   const running = clustersByDirectory.get(directory)?.running.filter(({ member }) => !member.lifecycle.isClosing) ?? [];
-  await eventually(() => running.flatMap(replicasOf).every(([, { learner }]) => !learner.flushing));
+  await untilSucceeds(() => running.flatMap(replicasOf).every(([, { learner }]) => !learner.flushing));
   const bytes = readFileSync(file.fd);
   assert(bytes.includes(text), `${directory} does not hold ${text}`);
   for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1)) {
@@ -56,7 +56,7 @@ export async function damage(directory: string, text: string, offset = 0, length
 }
 
 /** Retries until `attempt` returns a truthy value without throwing. */
-export function eventually<T>(attempt: () => T | Promise<T>): Promise<T> {
+export function untilSucceeds<T>(attempt: () => T | Promise<T>): Promise<T> {
   let problem: unknown = attempt;
   const once = async (): Promise<T | undefined> => {
     try {

@@ -7,7 +7,7 @@ import { rowKey } from '../machine/mvcc/row.ts';
 import { lastRow } from '../machine/mvcc/versions.ts';
 import { REPLICA } from '../machine/process-names.ts';
 import { range } from '../machine/requests.ts';
-import { damage, eventually, flush, NAMES, replicasOf, startWithKeys } from './damaged-rows.fixture.ts';
+import { damage, untilSucceeds, flush, NAMES, replicasOf, startWithKeys } from './damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from './served.fixture.ts';
 
 const leaseRow = (id) => LEASE_PREFIX + leaseDigits(BigInt(id));
@@ -23,7 +23,7 @@ function countInvalidations(t, { running }) {
 /** Waits until all flushed rows pass their checksums. */
 async function untilRepaired({ running }) {
   for (const [, { learner, catchUp }] of running.flatMap(replicasOf)) {
-    await eventually(() => {
+    await untilSucceeds(() => {
       learner.storage.pin('test');
       return catchUp.receiving === null && [...learner.storage.pinned('test').entries('', MAX_KEY)];
     });
@@ -87,7 +87,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
   for (const role of ['follower', 'leader']) {
     test(`a ${role} takes a snapshot instead of another version of a row that changes in place`, async (t) => {
       await using cluster = await startWithKeys(false);
-      const odd = await eventually(() =>
+      const odd = await untilSucceeds(() =>
         cluster.running.find(({ member }) => member.core.isLeader === (role === 'leader')),
       );
       for (const served of cluster.running)
@@ -108,11 +108,11 @@ describe('damaged rows', { concurrency: 3 }, () => {
     const { quarantine } = c.member.core;
     const { set } = quarantine;
     t.mock.method(quarantine, 'set', (_, replica) => set.call(quarantine, true, replica));
-    await eventually(() => quarantine.isActive);
+    await untilSucceeds(() => quarantine.isActive);
     for (const name of ['a', 'b']) await damage(cluster.directoryOf(name), 'old-of-a');
     const { mock: retries } = t.mock.method(a.member.core.repair, 'onRepairTimer');
     report(a, rowKey(2, 0));
-    await eventually(() => retries.callCount() > 3);
+    await untilSucceeds(() => retries.callCount() > 3);
     assert.throws(() => storageOf(a).get(rowKey(2, 0)), { code: 'damagedRow' });
     assert.deepEqual(a.member.status().damagedReplicas, [{ group: 0, isServing: true }]);
     await using store = connect(a.address, LONG_TIMEOUT);
@@ -133,7 +133,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     await damage(cluster.directoryOf('b'), '\x0a\x07deleted\x18', 0, 2);
     await damage(cluster.directoryOf('c'), rowKey(2, 0), 12);
     await store.compact(10);
-    for (const { member } of cluster.running) await eventually(() => member.core.machine.versions.rows === 4);
+    for (const { member } of cluster.running) await untilSucceeds(() => member.core.machine.versions.rows === 4);
     for (const served of cluster.running) for (const revision of [5, 6, 7]) report(served, rowKey(revision, 0));
     await untilRepaired(cluster);
     for (const served of cluster.running) {
@@ -157,7 +157,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     await flush(cluster);
     for (const [index, name] of NAMES.entries()) await damage(cluster.directoryOf(name), rowKey(5 + index, 0), 12);
     const read = ({ member }) =>
-      eventually(async () => (await member.call(range(Buffer.from(member.name)), LONG_TIMEOUT)).count === 1);
+      untilSucceeds(async () => (await member.call(range(Buffer.from(member.name)), LONG_TIMEOUT)).count === 1);
     await Promise.all(cluster.running.map(read));
     await untilRepaired(cluster);
     assert.equal(invalidations(), 0);
@@ -188,8 +188,8 @@ describe('damaged rows', { concurrency: 3 }, () => {
     const invalidations = countInvalidations(t, cluster);
     const receivers = cluster.running.slice(0, 2);
     for (const { member } of receivers) member.node.deliver(REPLICA, { type: 'damaged', row: rowKey(2, 0) });
-    await eventually(() => invalidations() >= 2);
-    await eventually(() => receivers.every(({ member }) => !member.isReceivingState));
+    await untilSucceeds(() => invalidations() >= 2);
+    await untilSucceeds(() => receivers.every(({ member }) => !member.isReceivingState));
     await cluster.assertServes();
   });
 
@@ -197,7 +197,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     await using cluster = await startWithKeys(false);
     for (const name of NAMES) await damage(cluster.directoryOf(name), `old-of-${name}`);
     cluster.first.member.node.deliver(REPLICA, { type: 'damaged', row: rowKey(2, 0) });
-    await eventually(() => storageOf(cluster.first).get(rowKey(2, 0)) && !cluster.first.member.isReceivingState);
+    await untilSucceeds(() => storageOf(cluster.first).get(rowKey(2, 0)) && !cluster.first.member.isReceivingState);
     await cluster.assertServes();
   });
 });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
-import { until } from '../../../../test/support/until.ts';
+import { eventually } from '../../../../test/support/until.ts';
 import { connect, open } from '../../../exports/coterie.ts';
 import { changeCorruptAlarms } from '../../../store/server/maintenance/corrupt-alarms.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
@@ -21,11 +21,6 @@ test('a quarantined replica that has left its group can be salvaged, and then di
     await Promise.all([a, b, c].map((served) => served[Symbol.asyncDispose]()));
     await rm(directory, { recursive: true });
   });
-  const eventually = (holds) =>
-    until(
-      async () => (await holds()) || undefined,
-      () => `not reached: ${holds}`,
-    );
   const run = (line) => runRecorded([...line.split(' '), '--endpoints', a.address]);
   const succeed = (line) => eventually(async () => (await run(line)).code === 0);
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, it, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { execute } from '../../../../test/e2e/command.ts';
-import { until } from '../../../../test/support/until.ts';
+import { eventually } from '../../../../test/support/until.ts';
 import { connect, op, UnavailableError } from '../../../exports/coterie.ts';
 import { encode, MAX_KEY } from '../../../exports/kernel.ts';
 import { recordingFiles } from '../../../runtimes/host/recording/recording-ring.ts';
@@ -31,11 +31,6 @@ import { SuggestedCommands } from '../../output/suggestions.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const at = ({ address }: Served, line: string) => runRecorded([...line.split(' '), '--endpoints', address]);
-const eventually = (what: string, holds: () => Promise<boolean>) =>
-  until(
-    async () => (await holds()) || undefined,
-    () => what,
-  );
 const reportOften = ({ member }: Served) =>
   member.run({ type: 'wish', wish: { type: 'grow', settings: { reportMs: 200 } } }, LONG_TIMEOUT);
 
@@ -246,12 +241,12 @@ describe('an operator of three members', () => {
     await reportOften(a);
     await all[2]?.[Symbol.asyncDispose]();
     await Promise.all([
-      eventually('health', async () => (await get('/health')).includes('NO LEADER IN 1 OF 5')),
-      eventually('metrics', async () => (await get('/metrics')).includes('\ncoterie_groups_leaderless 1\n')),
-      eventually('the page', async () => (await get('/')).includes('No leader in 1 of 5')),
-      eventually('status', async () => (await at(a, 'status')).stdout.includes('problem: no leader in 1 of 5')),
+      eventually(async () => (await get('/health')).includes('NO LEADER IN 1 OF 5'), 'health'),
+      eventually(async () => (await get('/metrics')).includes('\ncoterie_groups_leaderless 1\n'), 'metrics'),
+      eventually(async () => (await get('/')).includes('No leader in 1 of 5'), 'the page'),
+      eventually(async () => (await at(a, 'status')).stdout.includes('problem: no leader in 1 of 5'), 'status'),
     ]);
-    await eventually('ready', async () => (await get('/readyz')) === 'ok\n');
+    await eventually(async () => (await get('/readyz')) === 'ok\n', 'ready');
   });
 });
 
@@ -266,9 +261,9 @@ test('the quota counts all groups together, and compaction by itself frees space
       ({ code }) => code === 'noSpace',
     );
   for (const key of 'az') await store.put(key, new Uint8Array(100_000));
-  await eventually('the alarm', isRefused);
+  await eventually(isRefused, 'the alarm');
   await store.delete('z');
-  await eventually('room', async () => (await store.status()).storageBytesInUse < 150_000);
+  await eventually(async () => (await store.status()).storageBytesInUse < 150_000, 'room');
   await at(served, 'alarm disarm');
   await store.put('k', '');
 });
@@ -285,20 +280,21 @@ test('groups report their leases, and each revision once, by which history is ke
   await store.put('a', '');
   await write();
   await eventually(
-    'three revisions',
     async () => (await served.member.keyspace.sharded.statsCache.countRevisions()) === 3,
+    'three revisions',
   );
-  await eventually('the lease', async () =>
-    (await (await fetch(`http://${served.address}/metrics`)).text()).includes('\ncoterie_leases 1\n'),
+  await eventually(
+    async () => (await (await fetch(`http://${served.address}/metrics`)).text()).includes('\ncoterie_leases 1\n'),
+    'the lease',
   );
   assert(await store.get('a', { revision }));
-  await eventually('a compaction', async () => {
+  await eventually(async () => {
     await store.put('a', '');
     return store.get('a', { revision }).then(
       () => false,
       ({ code }) => code === 'compacted',
     );
-  });
+  }, 'a compaction');
 });
 
 describe('the directory of a member of a sharded store', () => {

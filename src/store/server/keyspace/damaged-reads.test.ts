@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { connect } from '../../../exports/coterie.ts';
 import { Compare } from '../../api/kv_pb.ts';
 import { range, txn } from '../../machine/requests.ts';
-import { damage, eventually, startWithKeys } from '../damaged-rows.fixture.ts';
+import { damage, untilSucceeds, startWithKeys } from '../damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from '../served.fixture.ts';
 
 test('a get, a compare, a watch and a backup each start the repair of a row, and the replica serves on', async (t) => {
@@ -26,7 +26,7 @@ test('a get, a compare, a watch and a backup each start the repair of a row, and
     if (text === 'value-of-c') await assert.rejects(read(), { code: 'unavailable', message: /damaged/ });
     else assert(await read());
     clock.mock.restore();
-    await eventually(read);
+    await untilSucceeds(read);
   }
 
   await damage(cluster.directoryOf('a'), 'old-of-b');

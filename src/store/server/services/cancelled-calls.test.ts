@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
-import { until } from '../../../../test/support/until.ts';
+import { eventually, until } from '../../../../test/support/until.ts';
 import { connect, open } from '../../../exports/coterie.ts';
 import { authService } from '../../api/auth_pb.ts';
 import { Links } from '../../client/backends/links.ts';
@@ -18,11 +18,6 @@ import { verifyPassword } from './auth/passwords.ts';
 import { enableAuth, methodsOf } from './services.fixture.ts';
 
 const WRONG = { name: 'root', password: 'wrong' };
-const eventually = (isTrue: () => boolean) =>
-  until(
-    () => isTrue() || undefined,
-    () => String(isTrue),
-  );
 
 const LOGINS: Record<string, (address: string, signal: AbortSignal) => Promise<unknown>> = {
   gRPC: async (address, signal) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { connect as dial } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../../../test/support/until.ts';
+import { eventually } from '../../../../test/support/until.ts';
 import { connect, op } from '../../../exports/coterie.ts';
 import { fromByteString as bytes, toByteString } from '../../api/byte-string.ts';
 import { OverloadedError, UnavailableError } from '../../api/calls/errors.ts';
@@ -24,11 +24,6 @@ const OTHER = { key: bytes('z'), end: bytes(''), watchId: 7n };
 
 const keysOf = ({ events }: WatchResponse) =>
   events.map(({ previous }) => previous?.value.length === VALUE.length && toByteString(previous.key));
-const eventually = (isTrue: () => boolean) =>
-  until(
-    () => isTrue() || undefined,
-    () => String(isTrue),
-  );
 
 async function start(t: TestContext, layout: (typeof LAYOUTS)[number], memoryBytes = 16 * MIB) {
   const logged: unknown[] = [];

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { httpGet } from '../../../../../test/e2e/http-get.ts';
-import { until } from '../../../../../test/support/until.ts';
+import { eventually, until } from '../../../../../test/support/until.ts';
 import { PutRequest } from '../../../api/kv_pb.ts';
 import { status } from '../../../api/status-codes.ts';
 import { WatchResponse, watchService } from '../../../api/watch_pb.ts';
@@ -22,11 +22,6 @@ import { base64, OpenPost, post } from './client.fixture.ts';
 import { jsonGateway } from './gateway.ts';
 
 const VERSIONS = ['HTTP/1.1', 'HTTP/2'] as const;
-const eventually = (holds, what) =>
-  until(
-    async () => (await holds()) || undefined,
-    () => `never true: ${what}`,
-  );
 
 /** Serves only the Watch route, and hands its calls to the test. */
 async function serveCalls(t, { heldBytesMax, checkHost = () => null } = {}) {
