@@ -45,10 +45,6 @@ export function newOrder(random: Random, product: number, placedAt: number): Ord
   };
 }
 
-export function numbersBelow(length: number): number[] {
-  return Array.from({ length }, (_, number) => number);
-}
-
 /** Returns the item whose turn it is. */
 export function inTurn<Item>(items: readonly Item[], turn: number): Item {
   const item = items[turn % items.length];
@@ -63,3 +59,5 @@ export function requireTotals({ sold, orders, paid }: Totals, checkouts: number)
     `${checkouts} checkouts must add up, but ${sold} items are sold, and ${paid} of ${orders} orders are paid`,
   );
 }
+
+export { numbersBelow } from '../../test/support/values.ts';

@@ -5,8 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { type EtcdServer, serveEtcd } from '../../src/store/server/etcd.ts';
 import { startMember } from '../../src/store/server/member/start-member.ts';
-import { execute } from './command.ts';
-import { Etcd, isEtcdMissing } from './etcd.ts';
+import { Etcd, isEtcdMissing, runEtcdctl } from './etcd.ts';
 import { until } from '../support/until.ts';
 
 /** `etcdctl lease …` prints the same of both. */
@@ -85,8 +84,7 @@ type Etcdctl = (...words: string[]) => Promise<string>;
 /** Gives what is printed, and of an error the text. Which second it is in is nobody's promise. */
 function etcdctl(address: string): Etcdctl {
   return async (...words) => {
-    const typed = ['--endpoints', address, '--dial-timeout=60s', '--command-timeout=60s', ...words];
-    const { stdout, stderr } = await execute('etcdctl', typed, { env: { ETCDCTL_API: '3' } });
+    const { stdout, stderr } = await runEtcdctl(address, words);
     const error = stderr
       .split('\n')
       .filter((line) => line.startsWith('Error'))

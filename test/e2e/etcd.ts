@@ -1,13 +1,27 @@
+import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '../../src/exports/coterie.ts';
 import { skipWithout } from '../tools.ts';
-import { execute } from './command.ts';
+import { execute, type CommandResult } from './command.ts';
 import { freePorts } from './ports.ts';
 import { Subprocess } from '../support/subprocess.ts';
 
 export const isEtcdMissing: string | false = skipWithout('etcd', 'etcdctl');
+
+/** Runs etcdctl with long timeouts, because its own few seconds may not be enough on a busy machine. */
+export function runEtcdctl(endpoints: string, words: readonly string[], input = ''): Promise<CommandResult> {
+  const flags = ['--endpoints', endpoints, '--dial-timeout=60s', '--command-timeout=60s'];
+  return execute('etcdctl', [...flags, ...words], { input, env: { ETCDCTL_API: '3' } });
+}
+
+/** Returns the output of an etcdctl command that must succeed. */
+export async function etcdctl(endpoints: string, ...words: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runEtcdctl(endpoints, words);
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
 
 /** Runs one member of etcd, alone. */
 export class Etcd {

@@ -3,6 +3,7 @@ import { after, before, describe, it } from 'node:test';
 import { skipWithout } from '../tools.ts';
 import { TestCluster } from './cluster.ts';
 import { execute } from './command.ts';
+import { runEtcdctl } from './etcd.ts';
 
 describe('etcdctl, through a follower of a cluster of three', { skip: skipWithout('etcdctl') }, () => {
   let cluster: TestCluster;
@@ -16,10 +17,7 @@ describe('etcdctl, through a follower of a cluster of three', { skip: skipWithou
   after(() => cluster.close());
 
   async function etcdctl(typed: readonly string[], input = ''): Promise<string> {
-    const env = { ETCDCTL_API: '3' };
-    // On a busy machine, etcdctl's own few seconds may not be enough.
-    const flags = ['--endpoints', endpoint, '--dial-timeout=60s', '--command-timeout=60s'];
-    const { code, stdout, stderr } = await execute('etcdctl', [...flags, ...typed], { input, env });
+    const { code, stdout, stderr } = await runEtcdctl(endpoint, typed, input);
     assert.equal(code, 0, `etcdctl ${typed.join(' ')}: ${stderr}`);
     return stdout;
   }

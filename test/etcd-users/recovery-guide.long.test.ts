@@ -10,6 +10,7 @@ import { etcdctlKeys, fixture } from '../etcd-snapshots/snapshots.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { skipWithout } from '../tools.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { etcdctl } from '../e2e/etcd.ts';
 
 const root = temporaryDirectory();
 const SNAPSHOT = join(root, 'snapshot.db');
@@ -21,13 +22,6 @@ async function printed(...typed: string[]) {
   const result = await runRecorded(typed);
   assert.equal(result.code, 0, result.stderr);
   return result;
-}
-
-async function etcdctl(endpoint: string, ...words: string[]) {
-  const flags = [`--endpoints=${endpoint}`, '--dial-timeout=60s', '--command-timeout=60s'];
-  const { code, stdout, stderr } = await execute('etcdctl', [...flags, ...words]);
-  assert.equal(code, 0, stderr);
-  return stdout;
 }
 
 /** Runs `coterie etcd` with the guide's flags until the test ends, and returns its client URL once it serves. */

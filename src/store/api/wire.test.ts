@@ -8,8 +8,8 @@ import { HealthRequest } from './health_pb.ts';
 import { CompactRequest, PutRequest, RangeRequest, TxnRequest } from './kv_pb.ts';
 import { WatchCreate } from './watch_pb.ts';
 import { NESTING_MAX, WireError } from './wire.ts';
+import { bytes as utf8 } from '../../../test/support/values.ts';
 
-const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 
 test('any bytes are a message or a WireError, and nothing else', () => {

@@ -9,9 +9,8 @@ import { AT, apply, executeCommand, read, execute as run } from './execute.fixtu
 import { LEASES_MAX } from './lease/leases.ts';
 import { StoreMachine } from './machine.ts';
 import { compact, EVERYTHING, put, range, remove, txn } from './requests.ts';
+import { bytes, text } from '../../../test/support/values.ts';
 
-const bytes = (text: string) => new TextEncoder().encode(text);
-const text = (value: Uint8Array) => new TextDecoder().decode(value);
 const everything = { end: EVERYTHING.end };
 
 /** Makes a machine that has executed these requests. */

@@ -3,9 +3,9 @@ import type { StoreRequest } from '../api/command_pb.ts';
 import { Compare, type Operation } from '../api/kv_pb.ts';
 import { LeaseGrantRequest, LeaseRevokeRequest } from '../api/lease_pb.ts';
 import { compact, increment, put, range, remove, txn } from './requests.ts';
+import { bytes as utf8 } from '../../../test/support/values.ts';
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
-const utf8 = (text: string) => new TextEncoder().encode(text);
 const A = 97;
 const KEYS = [bytes(A), bytes(A, 0), bytes(A, A), bytes(A + 1), bytes(A + 2), bytes(0xff), bytes(0xff, 0xff)];
 

@@ -4,8 +4,8 @@ import type { StoreErrorCode, StoreRequest } from '../api/command_pb.ts';
 import { Compare, type Operation, type TxnRequest } from '../api/kv_pb.ts';
 import { compact, put, range, remove, txn } from './requests.ts';
 import { isReadOnly, toCommand } from './validate.ts';
+import { bytes } from '../../../test/support/values.ts';
 
-const bytes = (text: string) => new TextEncoder().encode(text);
 const set = (key: string) => put(bytes(key), bytes('1'));
 const drop = (key: string, end = '') => remove(bytes(key), { end: bytes(end) });
 const get = range(bytes('a'));

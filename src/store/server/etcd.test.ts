@@ -28,6 +28,7 @@ import { isReadOnly, isStale } from '../machine/validate.ts';
 import { createMemberServer, type EtcdServer, serveEtcd } from './etcd.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';
 import { TestClient } from './transport/grpc/test-client.fixture.ts';
+import { bytes as utf8 } from '../../../test/support/values.ts';
 
 interface Fixture {
   readonly member: FakeMember;
@@ -46,7 +47,6 @@ async function start(t: TestContext): Promise<Fixture> {
   return { member, server, client };
 }
 
-const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const put = (key: string, value: string): PutRequest => PutRequest.of({ key: utf8(key), value: utf8(value) });
 const get = (key: string, fields: Partial<RangeRequest> = {}): RangeRequest =>
   RangeRequest.of({ key: utf8(key), ...fields });

@@ -20,6 +20,7 @@ import { FakeMember } from './member/fake-member.fixture.ts';
 import type { RequestReplyOptions } from './request-reply.ts';
 import { advertisedHosts } from './transport/udp/advertised-hosts.ts';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { bytes } from '../../../test/support/values.ts';
 
 interface Served {
   readonly member: FakeMember;
@@ -39,7 +40,6 @@ async function serve(t: TestContext, options: Partial<RequestReplyOptions> = {})
   return { member, client, store: createClient(KeyValue, client) };
 }
 
-const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const KEY = bytes('k');
 const EXACTLY = { semantics: 'exactlyOnce' } as const;
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { execute } from '../../../../test/e2e/command.ts';
-import { Etcd } from '../../../../test/e2e/etcd.ts';
+import { Etcd, etcdctl } from '../../../../test/e2e/etcd.ts';
 import { skipWithout } from '../../../../test/tools.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { fromByteString as bytes } from '../../../store/api/byte-string.ts';
@@ -25,17 +25,6 @@ async function printed(...typed) {
   const result = await runRecorded(typed);
   assert.equal(result.code, 0, result.stderr);
   return result;
-}
-
-async function etcdctl(address, ...words) {
-  const { code, stdout, stderr } = await execute('etcdctl', [
-    `--endpoints=${address}`,
-    '--dial-timeout=60s',
-    '--command-timeout=60s',
-    ...words,
-  ]);
-  assert.equal(code, 0, stderr);
-  return stdout;
 }
 
 /** Serves a member as `coterie etcd` does at `address`, and as `coterie serve` does at `plainAddress`. */

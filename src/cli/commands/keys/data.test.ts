@@ -4,8 +4,8 @@ import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import { coterie, execute } from '../../../../test/e2e/command.ts';
-import { Etcd, isEtcdMissing } from '../../../../test/e2e/etcd.ts';
+import { coterie } from '../../../../test/e2e/command.ts';
+import { Etcd, isEtcdMissing, runEtcdctl } from '../../../../test/e2e/etcd.ts';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/support/until.ts';
 import { connect, type KeyValue, open, type Store } from '../../../exports/coterie.ts';
@@ -31,8 +31,7 @@ async function refused(why: RegExp, ...typed: string[]): Promise<void> {
 }
 
 async function etcdctl(address: string, ...typed: string[]): Promise<string> {
-  const flags = ['--endpoints', address, '--command-timeout=60s', '--dial-timeout=60s'];
-  const { stdout, stderr } = await execute('etcdctl', [...flags, ...typed], { env: { ETCDCTL_API: '3' } });
+  const { stdout, stderr } = await runEtcdctl(address, typed);
   return stdout + stderr;
 }
 

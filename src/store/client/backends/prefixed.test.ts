@@ -10,8 +10,8 @@ import type { Backend } from './backend.ts';
 import { EmbeddedBackend } from './embedded.ts';
 import { PrefixedBackend } from './prefixed.ts';
 import { deserializeError, serializeError } from './thread-errors.ts';
+import { bytes } from '../../../../test/support/values.ts';
 
-const bytes = (text: string) => new TextEncoder().encode(text);
 const prefixed = (backend: Partial<Backend>) => new PrefixedBackend(backend as Backend, bytes('t/'));
 
 test('an empty key is refused, and does not address the prefix itself', async () => {

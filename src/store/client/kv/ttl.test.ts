@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulate } from '../../../exports/testing.ts';
 import { LEASES_MAX } from '../../machine/lease/leases.ts';
 import { op } from './operations.ts';
 import { SharedLeases, trustingClocks } from './ttl.ts';
+import { calm } from '../calm.fixture.ts';
 
 const HOUR_MS = 3_600_000;
-const calm = (program) => simulate({ seed: 1, members: 1, faults: [], shrink: false }, program);
 const puts = (length, ttlMs) => Array.from({ length }, (_, n) => op.put(`k/${n}`, '', { ttlMs }));
 
 /** A store that has only leases, and a clock that the test sets. */

@@ -11,8 +11,8 @@ import { StoreMachine } from '../machine.ts';
 import { compact, put, range, remove, txn } from '../requests.ts';
 import { COMPACTION } from './compaction.ts';
 import { ROWS } from './row.ts';
+import { bytes } from '../../../../test/support/values.ts';
 
-const bytes = (text: string) => new TextEncoder().encode(text);
 const set = (key: string, value: string) => put(bytes(key), bytes(value));
 const drop = (key: string) => remove(bytes(key));
 const get = (key: string, revision = 0) => range(bytes(key), { revision });

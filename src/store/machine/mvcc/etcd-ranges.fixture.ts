@@ -9,8 +9,7 @@ import {
   SortTarget,
 } from '../../api/kv_pb.ts';
 import { EVERYTHING, put, remove } from '../requests.ts';
-
-const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+import { bytes } from '../../../../test/support/values.ts';
 
 /** An empty store gets these writes before it is asked: revisions 2 to 17. Some versions are equal, and some values. */
 export const HISTORY: readonly (PutRequest | DeleteRequest)[] = [

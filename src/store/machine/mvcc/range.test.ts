@@ -9,9 +9,7 @@ import { apply, read as ask, execute } from '../execute.fixture.ts';
 import { StoreMachine } from '../machine.ts';
 import { EVERYTHING, put, range, remove, txn } from '../requests.ts';
 import { etcdRanges, HISTORY, tableOfRanges } from './etcd-ranges.fixture.ts';
-
-const bytes = (text: string) => new TextEncoder().encode(text);
-const text = (value: Uint8Array) => new TextDecoder().decode(value);
+import { bytes, text } from '../../../../test/support/values.ts';
 
 /** c=1 (created 2, written 2), a=3 (3, 6, twice), b=2 (4, 4), d=2 (5, 5). */
 const machine = new StoreMachine(new MemoryStorage());

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { encodeRowValue, readIndexInOperation } from './row-value.ts';
+import { hex } from '../../../../test/support/values.ts';
 
-const hex = (bytes) => Buffer.from(bytes).toString('hex');
 const TOMBSTONE = KeyValue.of({ key: Buffer.from('k'), modRevision: 7 });
 
 for (const [index, golden] of [

@@ -15,11 +15,11 @@ import { managerRecordV6, seedV6 } from './replica-manager.ts';
 import { isReply } from './replies.ts';
 import { commandV6, queryV6 } from './requests.ts';
 import { STATE_ROW } from './state.ts';
+import { hex } from '../../../../test/support/values.ts';
 
 const GOLDEN = readFileSync(join(import.meta.dirname, 'golden-0.2.txt'), 'utf8')
   .trim()
   .split('\n');
-const hex = (bytes) => Buffer.from(bytes).toString('hex');
 
 function samplesOf(kind) {
   const lines = GOLDEN.filter((line) => line.startsWith(`${kind} `));

@@ -3,13 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { op, open } from '../../../../exports/coterie.ts';
-import { simulate } from '../../../../exports/testing.ts';
 import { collectWarnings } from '../warnings.fixture.ts';
+import { calmCluster } from '../../calm.fixture.ts';
+import { forever } from '../../../../../test/support/values.ts';
 
-const calm = (program) => simulate({ seed: 1, faults: [] }, program);
 const times = (length, call) => Promise.all(Array.from({ length }, (_, index) => call(index)));
 const schema = { '~standard': { version: 1, vendor: 'test', validate: async (value) => ({ value }) } };
-const forever = () => new Promise(() => {});
 
 /** Resolves with the number of runs that one increment took. */
 async function countRuns(store, key, options = {}) {
@@ -39,7 +38,7 @@ async function takeTurn(store, other, inTurn) {
 }
 
 test('callers in one process need two runs each', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     assert.equal(Math.max(...(await times(20, () => countRuns(store, 'k')))), 2);
   }));
 
@@ -51,7 +50,7 @@ test('backoff needs no fake timer to be advanced', async (t) => {
 });
 
 test('no caller starves while three clients keep sending transactions for one key', () =>
-  calm(async ({ connect }) => {
+  calmCluster(async ({ connect }) => {
     const runs = [];
     const caller = async (store) => {
       for (let count = 0; count < 3; count += 1) runs.push(await countRuns(store, 'k'));
@@ -64,7 +63,7 @@ test('no caller starves while three clients keep sending transactions for one ke
   }));
 
 test('thirty clients need few runs for a commit on one key, and leave no long backoff behind', (t) =>
-  calm(async ({ connect }) => {
+  calmCluster(async ({ connect }) => {
     collectWarnings(t);
     const stores = await times(30, (index) => connect(`client${index}`));
     const runs = [];
@@ -84,7 +83,7 @@ test('thirty clients need few runs for a commit on one key, and leave no long ba
   }));
 
 test('a body that hangs delays only transactions on its keys, and a signal or close() ends their wait', () =>
-  calm(async ({ connect, store: other }) => {
+  calmCluster(async ({ connect, store: other }) => {
     const store = await connect('client');
     await takeTurn(store, other, forever);
     const startMs = store.clock.now();
@@ -102,7 +101,7 @@ test('a body that hangs delays only transactions on its keys, and a signal or cl
   }));
 
 test('several bodies that hang delay the others for one turn in all', () =>
-  calm(async ({ connect, store: other }) => {
+  calmCluster(async ({ connect, store: other }) => {
     const store = await connect('client');
     await takeTurn(store, other, forever);
     void times(5, () => {
@@ -135,7 +134,7 @@ for (const [title, count, bodyMs, keyOf] of [
   ['a quick transaction that writes their key', 1, 0, () => 'stock/own'],
 ]) {
   test(`others keep their speed beside ${title}, whose losses cause one warning and end with the signal`, (t) =>
-    calm(async ({ connect, store: other }) => {
+    calmCluster(async ({ connect, store: other }) => {
       const warnings = collectWarnings(t);
       const store = await connect('client');
       const abort = new AbortController();
@@ -162,7 +161,7 @@ for (const [title, count, bodyMs, keyOf] of [
 }
 
 test('a transaction of similar length does not queue behind many losers, and later losers warn again', (t) =>
-  calm(async ({ connect, store: other }) => {
+  calmCluster(async ({ connect, store: other }) => {
     const warnings = collectWarnings(t);
     const store = await connect('client');
     const report = async (tx) => {
@@ -183,7 +182,7 @@ test('a transaction of similar length does not queue behind many losers, and lat
   }));
 
 test('a slow transaction commits among quick ones of its client, also after it has lost a turn', () =>
-  calm(async ({ connect, store: other }) => {
+  calmCluster(async ({ connect, store: other }) => {
     const store = await connect('client');
     const selling = sell(store, 110);
     const report = async (lostRuns, bodyMs = 200) => {
@@ -268,7 +267,7 @@ test('each kind of write outside the transaction gets one warning with the right
 });
 
 test('a body that waits for a transaction on its own key does not deadlock', (t) =>
-  calm(async ({ store, connect }) => {
+  calmCluster(async ({ store, connect }) => {
     collectWarnings(t);
     const other = await connect('other');
     await (await takeTurn(store, other, () => countRuns(store, 'k'))).ended;

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulate } from '../../../../exports/testing.ts';
 import { ANY_JSON } from './indexes/catalog.ts';
 import { EntryImport } from './transfer/import.ts';
+import { calm } from '../../calm.fixture.ts';
 
-const calm = (program) => simulate({ seed: 1, members: 1, faults: [], shrink: false }, program);
 const indexOf = (store) => store.collection('c/', ANY_JSON, { indexes: { n: { fields: ['n'] } } }).index('n');
 
 async function importEntries(store, length, entriesPerSecond) {

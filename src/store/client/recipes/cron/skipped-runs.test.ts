@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from '../../../../exports/testing.ts';
 import { latestTime, parsePattern } from './cron-pattern.ts';
+import { forever } from '../../../../../test/support/values.ts';
 
 const EVERY_TEN_SECONDS = '*/10 * * * * *';
 
@@ -80,8 +81,6 @@ test('a made-up run keeps its time through a retry and a crash, and the next out
       ['missed', 0, 0, 1],
     ]);
   }));
-
-const forever = () => new Promise(() => {});
 
 for (const [name, [options, pattern, expected]] of Object.entries({
   'later due times': [{}, EVERY_TEN_SECONDS, [0, 0, 0, 20]],

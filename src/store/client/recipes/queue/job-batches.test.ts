@@ -2,13 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op, open, RefusedError, UnknownOutcomeError } from '../../../../exports/coterie.ts';
-import { simulate } from '../../../../exports/testing.ts';
 import { DEFAULT_REQUEST_LIMITS, isReadOnly, validate } from '../../../machine/validate.ts';
+import { calmCluster } from '../../calm.fixture.ts';
+import { forever, numbersBelow } from '../../../../../test/support/values.ts';
 
-const calm = (program) => simulate({ seed: 1, faults: [] }, program);
-const forever = () => new Promise(() => {});
-const numbers = (length) => Array.from({ length }, (_, value) => value);
-const fill = (queue, count) => queue.addMany(numbers(count).map((value) => ({ value })));
+const fill = (queue, count) => queue.addMany(numbersBelow(count).map((value) => ({ value })));
 const isBatch = ({ success }) =>
   success[0].type === 'txn' && success[0].compares.length > 1 && success[0].compares[0].target === 'create';
 
@@ -31,14 +29,14 @@ function barrier(count) {
 
 for (const options of [{}, { rateLimit: { limit: 10_000, windowMs: 1_000 } }]) {
   test(`a backlog starts in order, in batches that the store accepts, with ${JSON.stringify(options)}`, (t) =>
-    calm(async ({ store }) => {
+    calmCluster(async ({ store }) => {
       const queue = store.queue('q', options);
       await fill(queue, 300);
       const commit = t.mock.method(store, 'commit');
       const seen = [];
       await using worker = queue.work(async ({ value }) => void seen.push(value), { concurrency: 32 });
       await completions(worker, 300);
-      assert.deepEqual(seen, numbers(300));
+      assert.deepEqual(seen, numbersBelow(300));
       assert.ok(commit.mock.callCount() < 40, `${commit.mock.callCount()} transactions`);
       await Promise.all(commit.mock.calls.map(({ result }) => result));
     }));
@@ -77,7 +75,7 @@ const MISHAPS = {
 
 for (const [what, mishap] of Object.entries(MISHAPS)) {
   test(`each job runs once, within the concurrency limit, if every other batch ${what}`, (t) =>
-    calm(async ({ store }) => {
+    calmCluster(async ({ store }) => {
       const queue = store.queue('q');
       await fill(queue, 40);
       const commit = store.commit.bind(store);
@@ -102,14 +100,14 @@ for (const [what, mishap] of Object.entries(MISHAPS)) {
       assert.deepEqual(errors, []);
       assert.deepEqual(
         seen.sort((a, b) => a - b),
-        numbers(40),
+        numbersBelow(40),
       );
       assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 0 });
     }));
 }
 
 test('a pause stops a busy worker, which then starts with the highest priority', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     await fill(queue, 200);
     const seen = [];
@@ -123,7 +121,7 @@ test('a pause stops a busy worker, which then starts with the highest priority',
     const all = completions(worker, 201);
     while (!(await queue.isPaused())) await store.clock.wait(100);
     await store.clock.wait(500);
-    assert.deepEqual(seen, numbers(150));
+    assert.deepEqual(seen, numbersBelow(150));
     await queue.add('first', { priority: 2 });
     await queue.resume();
     await all;
@@ -131,7 +129,7 @@ test('a pause stops a busy worker, which then starts with the highest priority',
   }));
 
 test('workers that race take the share of a stuck worker too', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     const stuck = queue.work(forever);
     await queue.add(-1);
@@ -146,7 +144,7 @@ test('workers that race take the share of a stuck worker too', () =>
   }));
 
 test('jobs that fail together share a transaction', (t) =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1 });
     await fill(queue, 60);
     const commit = t.mock.method(store, 'commit');
@@ -159,7 +157,7 @@ test('jobs that fail together share a transaction', (t) =>
   }));
 
 test('a worker shrinks its batches to a store that allows few operations in a transaction', (t) =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     await fill(queue, 200);
     const commit = store.commit.bind(store);

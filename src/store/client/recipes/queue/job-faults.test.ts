@@ -2,13 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op, open, RefusedError, UnknownOutcomeError } from '../../../../exports/coterie.ts';
-import { simulate } from '../../../../exports/testing.ts';
 import { needsSpace } from '../../../machine/validate.ts';
 import { bytesOf } from './batches.ts';
+import { calmCluster } from '../../calm.fixture.ts';
+import { forever, numbersBelow } from '../../../../../test/support/values.ts';
 
-const calm = (program) => simulate({ seed: 1, faults: [] }, program);
-const forever = () => new Promise(() => {});
-const numbers = (length) => Array.from({ length }, (_, value) => value);
 const EMPTY = { waiting: 0, delayed: 0, active: 0, failed: 0 };
 
 /** Refuses the transactions that a full store refuses, until the mock is restored. */
@@ -20,7 +18,7 @@ function fillStore(t, store) {
 }
 
 test('on a full store jobs can be removed, running jobs go on, and the worker says why it waits', (t) =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1 });
     const [seen, errors, jobs] = [[], [], new Map()];
     const handler = async (job) => {
@@ -49,12 +47,12 @@ test('on a full store jobs can be removed, running jobs go on, and the worker sa
 
 for (const isFull of [false, true]) {
   test(`a slow drain${isFull ? ' of a full store' : ''} removes the jobs that move meanwhile, and no later ones`, (t) =>
-    calm(async ({ store, connect }) => {
+    calmCluster(async ({ store, connect }) => {
       const queue = store.queue('q', { rateLimit: { limit: 1, windowMs: 600_000 } });
       const worker = queue.work(() => {});
       await queue.result(await queue.add('takes the permit'));
       const job = (value) => ({ value, delayMs: 300 * value, ...(value % 2 === 0 && { group: `g${value % 20}` }) });
-      const ids = await queue.addMany(numbers(30).map(job));
+      const ids = await queue.addMany(numbersBelow(30).map(job));
       const code = queue.result(ids[0]).catch((error) => error.code);
       const admin = connect('admin');
       const commit = admin.commit.bind(admin);
@@ -84,7 +82,7 @@ test('a drain ends while fake timers stand still', async (t) => {
 });
 
 test('a drain spares the retries of jobs that were active or failed at the call, but not of delayed ones', (t) =>
-  calm(async ({ store, connect }) => {
+  calmCluster(async ({ store, connect }) => {
     const queue = store.queue('q', { attempts: 1 });
     await queue.addMany(['failed', 'delayed', 'active'].map((id) => ({ id, value: 0 })));
     const handlers = {
@@ -121,7 +119,7 @@ for (const [what, isSent] of [
   ['is lost', false],
 ]) {
   test(`done() cannot tell what happened if its write ${what} and the lease then ends`, (t) =>
-    calm(async ({ store }) => {
+    calmCluster(async ({ store }) => {
       const queue = store.queue('q');
       await queue.add(1);
       const { promise, resolve } = Promise.withResolvers();
@@ -147,10 +145,10 @@ for (const [what, isSent] of [
 
 for (const attempts of [1, 5]) {
   test(`only the job that kills its workers fails, and becomes a dead letter, with ${attempts} attempts`, () =>
-    calm(async ({ store, connect }) => {
+    calmCluster(async ({ store, connect }) => {
       const options = { attempts, deadLetter: 'dead' };
       const queue = store.queue('q', options);
-      await queue.addMany(['poison', ...numbers(7)].map((value) => ({ value })));
+      await queue.addMany(['poison', ...numbersBelow(7)].map((value) => ({ value })));
       const ran = [];
       let crashes = 0;
       for (let life = 0; life < 8; life += 1) {
@@ -168,7 +166,7 @@ for (const attempts of [1, 5]) {
         await store.clock.wait(5_000);
         await own.close();
       }
-      assert.deepEqual(ran.sort(), numbers(7));
+      assert.deepEqual(ran.sort(), numbersBelow(7));
       assert.equal(crashes, Math.max(attempts, 3));
       assert.deepEqual(await queue.counts(), { ...EMPTY, failed: 1 });
       const [failed] = await Array.fromAsync(queue.list('failed'));
@@ -178,7 +176,7 @@ for (const attempts of [1, 5]) {
 }
 
 test('long jobs whose worker died twice hold up the queue only for a bounded time', () =>
-  calm(async ({ store, connect }) => {
+  calmCluster(async ({ store, connect }) => {
     const queue = store.queue('q');
     await queue.addMany([{ value: 'long' }, { value: 'long' }]);
     const handler = async ({ value }) => (value === 'long' ? forever() : 'done');
@@ -200,23 +198,23 @@ test('long jobs whose worker died twice hold up the queue only for a bounded tim
   }));
 
 test('a group keeps the order of the commits when each producer has an earlier clock than the last', (t) =>
-  calm(async ({ store, connect }) => {
-    const producers = numbers(8).map((index) => {
+  calmCluster(async ({ store, connect }) => {
+    const producers = numbersBelow(8).map((index) => {
       const own = connect(`producer-${index}`);
       t.mock.method(own.clock, 'date', () => new Date(store.clock.date().getTime() - index * 60_000));
       return own.queue('q');
     });
-    for (const value of numbers(24)) await producers[value % 8].add(value, { group: 'g' });
+    for (const value of numbersBelow(24)) await producers[value % 8].add(value, { group: 'g' });
     const seen = [];
     await using _worker = store.queue('q').work(async ({ value }) => void seen.push(value), { concurrency: 4 });
     await store.clock.wait(10_000);
-    assert.deepEqual(seen, numbers(24));
+    assert.deepEqual(seen, numbersBelow(24));
   }));
 
 test('many due retries with large progress do not stop a worker', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q', { backoffMs: 10_000 });
-    await queue.addMany(numbers(110).map((value) => ({ value, priority: 1 })));
+    await queue.addMany(numbersBelow(110).map((value) => ({ value, priority: 1 })));
     const fail = (job) => job.progress('x'.repeat(16_000)).then(() => Promise.reject(new Error('no')));
     const failing = queue.work(fail, { concurrency: 110, onError: () => {} });
     await store.clock.wait(5_000);
@@ -228,10 +226,10 @@ test('many due retries with large progress do not stop a worker', () =>
   }));
 
 test('the backoff has a maximum, and jitter spreads the retries', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 4, backoffMs: 10_000, backoffMaxMs: 15_000, backoffJitter: 0.5 });
-    await queue.addMany(numbers(20).map((value) => ({ value })));
-    const starts = numbers(20).map(() => []);
+    await queue.addMany(numbersBelow(20).map((value) => ({ value })));
+    const starts = numbersBelow(20).map(() => []);
     const handler = ({ value }) => Promise.reject(starts[value].push(store.clock.now()));
     await using _worker = queue.work(handler, { concurrency: 20, onError: () => {} });
     await store.clock.wait(45_000);
@@ -241,7 +239,7 @@ test('the backoff has a maximum, and jitter spreads the retries', () =>
   }));
 
 test('list() does not show a job in the state of an earlier job with the same id', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     await queue.addMany(['a', 'b'].map((id) => ({ value: `old ${id}`, id })));
     const listed = [];
@@ -254,7 +252,7 @@ test('list() does not show a job in the state of an earlier job with the same id
   }));
 
 test('the job of a dead worker is requeued although its progress nearly fills a request', (t) =>
-  calm(async ({ store, connect }) => {
+  calmCluster(async ({ store, connect }) => {
     const queue = store.queue('q');
     const id = await queue.add(1);
     const dying = connect('dying');
@@ -273,7 +271,7 @@ test('the job of a dead worker is requeued although its progress nearly fills a 
   }));
 
 test('a group goes on after a cancellation on a full store, if its jobs were added during its first check', (t) =>
-  calm(async ({ store, connect }) => {
+  calmCluster(async ({ store, connect }) => {
     const queue = connect('producer').queue('q');
     await queue.cancel(await queue.add('cancelled', { group: 'g' }));
     const commit = store.commit.bind(store);

@@ -2,15 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NonRetryableError, open, UnknownOutcomeError } from '../../../../../exports/coterie.ts';
-import { simulate } from '../../../../../exports/testing.ts';
 import { collectWarnings } from '../../../kv/warnings.fixture.ts';
+import { calmCluster } from '../../../calm.fixture.ts';
+import { forever } from '../../../../../../test/support/values.ts';
 
-const calm = (program) => simulate({ seed: 1, faults: [] }, program);
-const forever = () => new Promise(() => {});
 const QUIET = { onError: () => {} };
 
 test('a job that is handed back keeps its place and its attempts', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1 });
     const [id] = await queue.addMany([{ value: 1 }, { value: 2 }]);
     const worker = queue.work(forever);
@@ -26,7 +25,7 @@ test('a job that is handed back keeps its place and its attempts', () =>
   }));
 
 test('close() keeps its deadline when the store does not answer, and the next worker sees a stalled job', (t) =>
-  calm(async ({ store, connect }) => {
+  calmCluster(async ({ store, connect }) => {
     const cutOff = connect('worker');
     const queue = store.queue('q');
     const id = await queue.add(1);
@@ -44,7 +43,7 @@ test('close() keeps its deadline when the store does not answer, and the next wo
   }));
 
 test('close() with a deadline ends a run of a cron, which another instance then starts again', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const [first, second] = [Promise.withResolvers(), Promise.withResolvers()];
     const closing = await store.cron('c', '* * * * * *', (run) => new Promise(() => first.resolve(run)));
     const run = await first.promise;
@@ -55,7 +54,7 @@ test('close() with a deadline ends a run of a cron, which another instance then 
   }));
 
 test('a retry keeps its priority, and overtakes the jobs that the worker has already read', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q', { backoffMs: 50 });
     const ids = await queue.addMany([{ value: 'high', priority: 1 }, ...['a', 'b', 'c'].map((value) => ({ value }))]);
     const seen = [];
@@ -77,7 +76,7 @@ test('a retry keeps its priority, and overtakes the jobs that the worker has alr
   }));
 
 test('a priority holds behind more due jobs than a worker reads', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     await queue.addMany(
       Array.from({ length: 140 }, (_, value) => ({ value, delayMs: 1, priority: Number(value === 139) })),
@@ -89,7 +88,7 @@ test('a priority holds behind more due jobs than a worker reads', () =>
   }));
 
 test('a job runs after all delayed jobs that the worker had read were cancelled', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     const ids = await queue.addMany(Array.from({ length: 129 }, (_, value) => ({ value, delayMs: 5_000 })));
     await using _worker = queue.work(async ({ value }) => value);
@@ -99,7 +98,7 @@ test('a job runs after all delayed jobs that the worker had read were cancelled'
   }));
 
 test('results expire, and leave no keys', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q', { keepResultsMs: 2_000 });
     const ids = await queue.addMany([{ value: 1 }, { value: 2, id: 'named' }]);
     await using _worker = store.queue('q').work(async ({ value }) => value);
@@ -140,7 +139,7 @@ test('result() survives a watch that has fallen behind compaction', async (t) =>
 });
 
 test('a call by id reads no waiting, delayed or failed job but its own', (t) =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 2, backoffMs: 1e6 });
     const handler = async (job) => {
       if (job.value === 'released') return queue.pause().then(() => job.release());
@@ -189,14 +188,14 @@ test('invalid options and ids are refused', async () => {
 });
 
 test("a default producer gets its result, whatever the worker's keepResultsMs", () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     await using _ = store.queue('q', { keepResultsMs: 0 }).work(async () => 5);
     const queue = store.queue('q');
     assert.equal(await queue.result(await queue.add(1)), 5);
   }));
 
 test('a call that waits for a job does not take the deletion of its keys for a completion', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     const waiting = assert.rejects(queue.result(await queue.add(1)), { code: 'jobNotFound' });
     await store.clock.wait(1_000);
@@ -205,7 +204,7 @@ test('a call that waits for a job does not take the deletion of its keys for a c
   }));
 
 test('an update of a collection takes a TTL', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const counts = store.collection('c/', {
       '~standard': { version: 1, vendor: '', validate: (value) => ({ value }) },
     });

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulate } from '../../../../../exports/testing.ts';
-
-const calm = (program) => simulate({ seed: 1, members: 1, faults: [], shrink: false }, program);
+import { calm } from '../../../calm.fixture.ts';
 
 async function anHourAhead(t, { clock }, action) {
   const date = clock.date.bind(clock);

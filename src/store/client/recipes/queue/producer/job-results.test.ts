@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op } from '../../../../../exports/coterie.ts';
-import { simulate } from '../../../../../exports/testing.ts';
+import { calm } from '../../../calm.fixture.ts';
 
-const calm = (program) => simulate({ seed: 1, members: 1, faults: [], shrink: false }, program);
 const QUIET = { onError: () => {} };
 
 /** Awaits `onChange(change, range)` before a watch of the store yields a change. */

@@ -6,13 +6,13 @@ import { UnknownOutcomeError } from '../../../../../exports/coterie.ts';
 import { simulate } from '../../../../../exports/testing.ts';
 import { collectWarnings } from '../../../kv/warnings.fixture.ts';
 import { retryTransient } from '../../retry.ts';
+import { calmCluster } from '../../../calm.fixture.ts';
 
 const SEEDS = seedCount(2, 10);
 /** The search for a planted bug ends at the first seed that catches it. */
 const SEARCH_SEEDS = 30;
 const JOBS = 12;
 const QUIET = { ttlSeconds: 2, concurrency: 2, onError: () => {} };
-const calm = (program) => simulate({ seed: 1, faults: [] }, program);
 const insist = (store, call) => retryTransient(store.clock, undefined, call);
 
 /** Lets `replacement` handle the next commit that ends a job. */
@@ -26,7 +26,7 @@ function interceptEnding(t, store, replacement) {
 }
 
 test('the body does not run again after a commit whose response was lost', (t) =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1 });
     await using _worker = queue.work((job) => {
       interceptEnding(t, store, (send) => send().then(() => Promise.reject(new UnknownOutcomeError('lost'))));
@@ -37,7 +37,7 @@ test('the body does not run again after a commit whose response was lost', (t) =
   }));
 
 test('a delayed commit cannot apply once the body runs again, even if its reads are current again', (t) =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     collectWarnings(t);
     const queue = store.queue('q', { attempts: 1 });
     let [runs, sendLate] = [0, null];
@@ -61,7 +61,7 @@ test('a delayed commit cannot apply once the body runs again, even if its reads 
   }));
 
 test('a job waits for a transaction that its handler did not await, but not beyond its timeout', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1, timeoutMs: 1_000 });
     const errors = [];
     await using _worker = queue.work((job) => {
@@ -76,7 +76,7 @@ test('a job waits for a transaction that its handler did not await, but not beyo
   }));
 
 test('a cron run completes together with its transaction', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const counted = Promise.withResolvers();
     await using _cron = await store.cron('c', '0 0 1 1 *', (run) =>
       run.transact((tx) => tx.increment('n')).then(counted.resolve),
@@ -120,7 +120,7 @@ test('simulation catches a transaction that is separate from the completion', as
 });
 
 test('the condition that store.transact takes is refused, and not ignored', () =>
-  calm(async ({ store }) => {
+  calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1 });
     await using lock = await store.lock('lock');
     await using _worker = queue.work((job) => job.transact((tx) => tx.put('k', ''), { if: lock.holds }), QUIET);

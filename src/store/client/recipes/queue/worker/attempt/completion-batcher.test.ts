@@ -2,12 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compare, op, RefusedError, UnknownOutcomeError } from '../../../../../../exports/coterie.ts';
-import { simulate } from '../../../../../../exports/testing.ts';
+import { calm } from '../../../../calm.fixture.ts';
 
 const JOBS = 6;
 const VALUES = Array.from({ length: JOBS }, (_, value) => value);
 const ALL_DONE = VALUES.map(() => 'done');
-const calm = (program) => simulate({ seed: 1, members: 1, faults: [] }, program);
 const claimsIn = ({ compares = [] }) => compares.filter(({ target }) => target === 'create').length;
 
 /**

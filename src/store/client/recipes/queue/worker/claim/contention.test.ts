@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sample } from '../../../../../../../test/seeds.ts';
-import { simulate } from '../../../../../../exports/testing.ts';
 import { Peers } from './peers.ts';
+import { calm } from '../../../../calm.fixture.ts';
 
 const JOBS = 100;
-const calm = (program) => simulate({ seed: 1, members: 1, faults: [], shrink: false }, program);
 const times = (length, make) => Array.from({ length }, (_, index) => make(index));
 
 /** Has three workers work a backlog beside `full` others. */

@@ -2,11 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { open } from '../../../../../../exports/coterie.ts';
-import { simulate } from '../../../../../../exports/testing.ts';
+import { calm } from '../../../../calm.fixture.ts';
+import { forever, numbersBelow } from '../../../../../../../test/support/values.ts';
 
-const calm = (program) => simulate({ seed: 1, members: 1, faults: [] }, program);
-const numbers = (length) => Array.from({ length }, (_, value) => value);
-const forever = () => new Promise(() => {});
 const closeAll = (workers) => Promise.all(workers.map((worker) => worker.close({ timeoutMs: 0 })));
 
 for (const options of [{}, { group: 'g' }, { delayMs: 100 }]) {
@@ -14,10 +12,10 @@ for (const options of [{}, { group: 'g' }, { delayMs: 100 }]) {
     calm(async ({ store, connect }) => {
       const requests = async (count) => {
         const own = connect(`w${count}`);
-        const workers = numbers(count).map(() => own.queue(`q${count}`).work(() => {}));
+        const workers = numbersBelow(count).map(() => own.queue(`q${count}`).work(() => {}));
         await store.clock.wait(1_000);
         const commit = t.mock.method(own, 'commit');
-        for (const value of numbers(10))
+        for (const value of numbersBelow(10))
           await store
             .queue(`q${count}`)
             .add(value, options)
@@ -33,10 +31,10 @@ for (const options of [{}, { group: 'g' }, { delayMs: 100 }]) {
   test(`full workers delay a job with ${JSON.stringify(options)} only briefly`, () =>
     calm(async ({ store }) => {
       const queue = store.queue('q');
-      const workers = numbers(8).map(() => queue.work(({ value }) => value ?? forever()));
-      await queue.addMany(numbers(7).map(() => ({ value: null })));
+      const workers = numbersBelow(8).map(() => queue.work(({ value }) => value ?? forever()));
+      await queue.addMany(numbersBelow(7).map(() => ({ value: null })));
       await store.clock.wait(1_000);
-      for (const value of numbers(8)) {
+      for (const value of numbersBelow(8)) {
         const id = await queue.add(value, options);
         await store.clock.wait(500);
         assert.equal((await queue.get(id)).state, 'completed');
@@ -50,9 +48,9 @@ test('a full worker delays no job under fake timers', { timeout: 60_000 }, async
   await using store = await open(':memory:');
   const queue = store.queue('q');
   const { promise: held, resolve } = Promise.withResolvers();
-  const workers = numbers(2).map(() => queue.work(({ value }) => value ?? held));
+  const workers = numbersBelow(2).map(() => queue.work(({ value }) => value ?? held));
   await queue.add(null);
-  for (const value of numbers(20)) assert.equal(await queue.result(await queue.add(value)), value);
+  for (const value of numbersBelow(20)) assert.equal(await queue.result(await queue.add(value)), value);
   resolve();
   await Promise.all(workers.map((worker) => worker.close()));
 });
@@ -60,7 +58,7 @@ test('a full worker delays no job under fake timers', { timeout: 60_000 }, async
 test('a job of a backlog takes one request, and jobs added since the last one still go first', (t) =>
   calm(async ({ store, connect }) => {
     const [queue, own] = [store.queue('q'), connect('worker')];
-    const ids = await queue.addMany(numbers(60).map((value) => ({ value })));
+    const ids = await queue.addMany(numbersBelow(60).map((value) => ({ value })));
     const commit = t.mock.method(own, 'commit');
     const seen = [];
     await using _worker = own.queue('q').work(async ({ value }) => {
@@ -85,7 +83,7 @@ test('jobs that keep calling retryAfter do not starve a waiting job', () =>
 test('the jobs of a group with several slots are claimed in order, by workers whose clocks differ', (t) =>
   calm(async ({ store, connect }) => {
     const tokens = [];
-    const workers = numbers(5).map((index) => {
+    const workers = numbersBelow(5).map((index) => {
       const own = connect(`worker-${index}`);
       t.mock.method(own.clock, 'date', () => new Date(store.clock.date().getTime() - index * 60_000));
       const handler = ({ value, token }) => {
@@ -95,7 +93,7 @@ test('the jobs of a group with several slots are claimed in order, by workers wh
       return own.queue('q', { groupConcurrency: 8 }).work(handler);
     });
     await store.clock.wait(500);
-    await store.queue('q').addMany(numbers(80).map((value) => ({ value, group: 'g' })));
+    await store.queue('q').addMany(numbersBelow(80).map((value) => ({ value, group: 'g' })));
     await store.clock.wait(5_000);
     assert.equal(tokens.filter(Boolean).length, 80);
     assert.deepEqual(
@@ -109,7 +107,7 @@ test('the jobs of a group with several slots are claimed in order, by workers wh
 async function longestWaitMs({ store, connect }, { workers, concurrency, runMs, intervalMs, jobs, options }) {
   const waitsMs = [];
   const handler = ({ value }) => waitsMs.push(store.clock.now() - value) && store.clock.wait(runMs);
-  const started = numbers(workers).map((index) =>
+  const started = numbersBelow(workers).map((index) =>
     connect(`w${index}`).queue('q', options).work(handler, { concurrency }),
   );
   await store.clock.wait(1_000);
@@ -133,7 +131,7 @@ test('the delays for full workers do not add up under a rate limit', () =>
 
 test('a stream of urgent jobs does not delay another job while workers are idle', () =>
   calm(async (world) => {
-    const jobs = numbers(500).map((index) => ({ priority: index === 30 ? 0 : 5 }));
+    const jobs = numbersBelow(500).map((index) => ({ priority: index === 30 ? 0 : 5 }));
     const waitMs = await longestWaitMs(world, { workers: 8, concurrency: 100, runMs: 0, intervalMs: 1, jobs });
     assert.ok(waitMs < 200, `${waitMs} ms`);
   }));
@@ -141,15 +139,17 @@ test('a stream of urgent jobs does not delay another job while workers are idle'
 test('the only free worker takes jobs by priority after a pause, whatever their turns', () =>
   calm(async ({ store }) => {
     const [queue, seen] = [store.queue('q'), []];
-    const workers = numbers(4).map(() => queue.work(({ value }) => (value === null ? forever() : seen.push(value))));
-    await queue.addMany(numbers(3).map(() => ({ value: null })));
-    for (const _round of numbers(5)) {
+    const workers = numbersBelow(4).map(() =>
+      queue.work(({ value }) => (value === null ? forever() : seen.push(value))),
+    );
+    await queue.addMany(numbersBelow(3).map(() => ({ value: null })));
+    for (const _round of numbersBelow(5)) {
       await store.clock.wait(1_000);
       await queue.pause();
-      for (const priority of numbers(6)) await queue.add(priority, { priority });
+      for (const priority of numbersBelow(6)) await queue.add(priority, { priority });
       await queue.resume();
       await store.clock.wait(1_000);
-      assert.deepEqual(seen.splice(0), numbers(6).toReversed());
+      assert.deepEqual(seen.splice(0), numbersBelow(6).toReversed());
     }
     await closeAll(workers);
   }));
@@ -162,8 +162,10 @@ test('workers under a rate limit take a backlog in order, without reading all of
       tokens[value] = token;
       return own.clock.wait(200);
     };
-    const workers = numbers(10).map(() => own.queue('q', { rateLimit: { limit: 20, windowMs: 1_000 } }).work(handler));
-    await store.queue('q').addMany(numbers(500).map((value) => ({ value })));
+    const workers = numbersBelow(10).map(() =>
+      own.queue('q', { rateLimit: { limit: 20, windowMs: 1_000 } }).work(handler),
+    );
+    await store.queue('q').addMany(numbersBelow(500).map((value) => ({ value })));
     await store.clock.wait(2_500);
     await closeAll(workers);
     assert.ok(tokens.length >= 40);
@@ -180,10 +182,10 @@ test('workers that have lost a race finish a backlog under fake timers', { timeo
   await using store = await open(':memory:');
   const queue = store.queue('q');
   const { promise: held, resolve } = Promise.withResolvers();
-  const workers = numbers(3).map(() => queue.work(({ value }) => value || held));
+  const workers = numbersBelow(3).map(() => queue.work(({ value }) => value || held));
   await queue.result(await queue.add(1));
-  const [, ...ids] = await queue.addMany(numbers(40).map((value) => ({ value })));
-  assert.deepEqual(await Promise.all(ids.map((id) => queue.result(id))), numbers(40).slice(1));
+  const [, ...ids] = await queue.addMany(numbersBelow(40).map((value) => ({ value })));
+  assert.deepEqual(await Promise.all(ids.map((id) => queue.result(id))), numbersBelow(40).slice(1));
   resolve();
   await Promise.all(workers.map((worker) => worker.close()));
 });

@@ -1,0 +1,9 @@
+import { simulate } from '../../exports/testing.ts';
+
+const NO_FAULTS = { seed: 1, faults: [], shrink: false };
+
+/** Runs a test in virtual time, against one member and without faults. */
+export const calm = (program) => simulate({ ...NO_FAULTS, members: 1 }, program);
+
+/** Like `calm`, with three members. */
+export const calmCluster = (program) => simulate({ ...NO_FAULTS, members: 3 }, program);
