@@ -11,16 +11,11 @@ import { clockMutex } from '../test/published/clock-mutex.ts';
 import { twoPhase } from '../test/published/two-phase.ts';
 import { parseFlags } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
+import { ownCpuMicros } from '../test/support/process-usage.ts';
 
 const { quick } = parseFlags({ usage: 'check', options: {} });
 const RUNS = quick ? 1 : 3;
 const SEARCH = quick ? { limits: { states: 500 } } : {};
-
-/** CPU time of this process, which excludes other load on the machine. */
-function cpuMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1_000;
-}
 
 interface Row {
   readonly name: string;
@@ -37,9 +32,9 @@ function measure<S, A>(name: string, make: () => Model<S, A>): Row {
   let result = explore(make(), SEARCH);
   for (let run = 0; run < RUNS; run += 1) {
     const model = make();
-    const started = cpuMs();
+    const started = ownCpuMicros();
     result = explore(model, SEARCH);
-    best = Math.min(best, cpuMs() - started);
+    best = Math.min(best, (ownCpuMicros() - started) / 1_000);
   }
   const { states, bytes } = result;
   return { name, states, bytes, ms: best, asymmetric: null, unreduced: null };

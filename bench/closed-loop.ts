@@ -1,3 +1,6 @@
+import { ownCpuMicros } from '../test/support/process-usage.ts';
+import { quantile } from '../test/support/quantile.ts';
+
 /** Results of one closed-loop run. */
 export interface Sample {
   readonly perSecond: number;
@@ -17,17 +20,15 @@ export async function drive(
 ): Promise<Sample> {
   await loop(call, inFlight, seconds / 4);
   const serverBefore = await serverCpuUs();
-  const cpu = process.cpuUsage();
+  const clientBefore = ownCpuMicros();
   const { latencies, failures, elapsedS } = await loop(call, inFlight, seconds);
-  const { user, system } = process.cpuUsage(cpu);
-  const sorted = Float64Array.from(latencies).sort();
-  const at = (share: number): number => (sorted[Math.floor(sorted.length * share)] ?? Number.NaN) * 1000;
+  const clientUs = ownCpuMicros() - clientBefore;
   return {
     perSecond: (latencies.length - failures) / elapsedS,
-    p50Us: at(0.5),
-    p99Us: at(0.99),
+    p50Us: 1000 * quantile(latencies, 0.5),
+    p99Us: 1000 * quantile(latencies, 0.99),
     failures,
-    clientCpuUs: (user + system) / Math.max(1, latencies.length),
+    clientCpuUs: clientUs / Math.max(1, latencies.length),
     serverCpuUs: ((await serverCpuUs()) - serverBefore) / Math.max(1, latencies.length),
   };
 }

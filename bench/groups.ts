@@ -15,6 +15,7 @@ import { StoreMachine } from '../src/store/machine/machine.ts';
 import { parseFlags, positiveInteger } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 import { Subprocess } from '../test/support/subprocess.ts';
+import { ownCpuMicros } from '../test/support/process-usage.ts';
 
 const NODES = ['a', 'b', 'c'];
 const TIMEOUT_MS = 120_000;
@@ -79,13 +80,13 @@ async function serve(node: string, directory: string, groups: number): Promise<v
 }
 
 function reportOf(host: Host, replicas: readonly Replica[]): Report {
-  const { user, system } = process.cpuUsage();
+  const cpuMicros = ownCpuMicros();
   return {
     port: host.endpoint?.port ?? 0,
     leading: replicas.filter(({ leader }) => leader.term?.isWaiting === false).length,
     resting: replicas.filter(({ quiescence }) => quiescence?.isQuiescent).length,
     stored: replicas.filter(({ quiescence }) => quiescence?.isFlushTimerOff).length,
-    processorMs: (user + system) / 1000,
+    processorMs: cpuMicros / 1000,
     messages: host.metrics.sentMessages,
     memory: process.memoryUsage(),
   };

@@ -12,6 +12,7 @@ import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags
 import { bullMq, embedded, type QueueSystem, server } from './jobs/systems.ts';
 import { WORKLOADS, type Workload } from './jobs/workloads.ts';
 import { figure, printTable } from './markdown.ts';
+import { ownCpuMicros } from '../test/support/process-usage.ts';
 
 interface Sample {
   readonly perSecond: number;
@@ -121,8 +122,7 @@ async function measure(system: QueueSystem, workload: Workload): Promise<Sample>
 }
 
 function totals(system: QueueSystem): Record<'atMs' | 'cpuMicros' | 'transactions' | 'lostClaims', number> {
-  const { user, system: kernel } = process.cpuUsage();
-  const cpuMicros = user + kernel + 1e6 * system.serverCpuSeconds();
+  const cpuMicros = ownCpuMicros() + 1e6 * system.serverCpuSeconds();
   return { atMs: performance.now(), cpuMicros, transactions: 0, lostClaims: 0, ...system.counts };
 }
 

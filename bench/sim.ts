@@ -11,6 +11,8 @@ import { Simulation } from '../src/exports/sim.ts';
 import { storeTrial } from '../src/store/verification/scenarios/system.ts';
 import { parseFlags, positiveInteger } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
+import { ownCpuMicros } from '../test/support/process-usage.ts';
+import { median } from '../test/support/quantile.ts';
 
 const flags = parseFlags({
   usage: 'sim [--seeds 40]',
@@ -80,10 +82,9 @@ const NODES = ['a', 'b', 'c', 'd', 'e'];
 const STEPS = flags.quick ? 5_000 : 1_000_000;
 
 function processorSeconds(run: () => void): number {
-  const before = process.cpuUsage();
+  const before = ownCpuMicros();
   run();
-  const { user, system } = process.cpuUsage(before);
-  return (user + system) / 1e6;
+  return (ownCpuMicros() - before) / 1e6;
 }
 
 function measure(name: string, make: (index: number) => Process<Ball, string, number>, paranoid = false): string[] {
@@ -96,8 +97,7 @@ function measure(name: string, make: (index: number) => Process<Ball, string, nu
     const seconds = processorSeconds(() => sim.run({ steps }));
     return steps / seconds;
   });
-  const median = rates.sort((a, b) => a - b)[1] ?? 0;
-  return [name, figure(median), '-', '-'];
+  return [name, figure(median(rates)), '-', '-'];
 }
 
 const next = (index: number): Address => address(NODES[(index + 1) % NODES.length] ?? '');

@@ -1,12 +1,12 @@
 /** The process that holds one database on disk, and runs the workloads on it. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type * as Coterie from '../../src/exports/coterie.ts';
 import { serveParent } from '../child.ts';
 import { coterieDatabase } from './coterie-database.ts';
 import { SqliteDatabase } from './sqlite-database.ts';
 import { type WorkloadName, Workloads } from './workloads.ts';
+import { mebibytesOf } from '../../test/support/process-usage.ts';
 
 export interface Turn {
   readonly operations: number;
@@ -55,7 +55,7 @@ serveParent<DatabaseCalls>({
   },
   async memoryBytes() {
     if (process.platform !== 'linux') return Number.NaN;
-    return 1024 * Number(readFileSync('/proc/self/status', 'utf8').match(/^RssAnon:\s+(\d+)/m)?.[1]);
+    return 2 ** 20 * mebibytesOf(process.pid);
   },
   audit: () => opened().workloads.audit(),
   close: async () => opened().system.close(),

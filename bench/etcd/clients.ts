@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import type { Cluster } from './cluster.ts';
 import { Connection } from './connection.ts';
 import { quantile } from '../../test/support/quantile.ts';
+import { ownCpuMicros } from '../../test/support/process-usage.ts';
 
 export interface Timing {
   readonly perSecond: number;
@@ -51,14 +52,14 @@ export class Clients {
         latenciesMs[index] = performance.now() - sentMs;
       }
     };
-    const [cpuSeconds, generatorCpu, startMs] = [this.#cluster.cpuSeconds(), process.cpuUsage(), performance.now()];
+    const [cpuSeconds, generatorCpu, startMs] = [this.#cluster.cpuSeconds(), ownCpuMicros(), performance.now()];
     await Promise.all(Array.from({ length: this.#count }, (_, client) => work(client)));
     const elapsedMs = performance.now() - startMs;
-    const { user, system } = process.cpuUsage(generatorCpu);
+    const generatorMicros = ownCpuMicros() - generatorCpu;
     return {
       perSecond: (1_000 * total) / elapsedMs,
       cpuMicros: (1e6 * (this.#cluster.cpuSeconds() - cpuSeconds)) / total,
-      generatorCpuMicros: (user + system) / total,
+      generatorCpuMicros: generatorMicros / total,
       p50Ms: quantile(latenciesMs, 0.5),
       p99Ms: quantile(latenciesMs, 0.99),
     };

@@ -6,6 +6,7 @@ import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { RpcServer, type RpcServerOptions, type ServiceDefinition } from '../../src/exports/rpc.ts';
 import { startMember } from '../../src/store/server/index.ts';
 import { keyValueService } from '../../src/store/server/services/request-reply/key-value-service.ts';
+import { ownCpuMicros } from '../../test/support/process-usage.ts';
 
 export const GRPC_PATH = '/bench.Echo/Echo';
 export const KEY: Uint8Array = new Uint8Array(32).fill(7);
@@ -46,8 +47,7 @@ async function serve(): Promise<void> {
   process.stdout.write(`${JSON.stringify(ports)}\n`);
   // Each line asks for the CPU time used so far.
   process.stdin.on('data', () => {
-    const { user, system } = process.cpuUsage();
-    process.stdout.write(`${user + system}\n`);
+    process.stdout.write(`${ownCpuMicros()}\n`);
   });
   process.stdin.on('end', async () => {
     await rm(directory, { recursive: true, force: true });

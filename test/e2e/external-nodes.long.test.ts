@@ -10,6 +10,7 @@ import { blocksOf, patternOf } from '../page.ts';
 import { skipWithout } from '../tools.ts';
 import { until } from '../support/until.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { isAlive } from '../support/process-usage.ts';
 
 const LOCK = 'examples/external/lock.ts';
 const SERVER = 'python3 examples/external/server.py';
@@ -98,17 +99,8 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
     await once(cli, 'exit');
     for (const pid of readFileSync(file, 'utf8').trim().split(' '))
       await until(
-        () => !isRunning(pid) || undefined,
+        () => !isAlive(Number(pid)) || undefined,
         () => `process ${pid} is left behind`,
       );
   });
-}
-
-/** An orphan stays a zombie where nothing reaps it, as in some containers. */
-function isRunning(pid: string): boolean {
-  try {
-    return !readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z ');
-  } catch {
-    return false;
-  }
 }

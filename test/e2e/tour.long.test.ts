@@ -12,6 +12,7 @@ import { close, freePorts, isFree, listen } from './ports.ts';
 import { Program } from './program.ts';
 import { until } from '../support/until.ts';
 import { MAIN, ROOT } from '../support/paths.ts';
+import { isAlive } from '../support/process-usage.ts';
 
 describe('the tour', () => {
   let directory: string;
@@ -213,14 +214,6 @@ async function gone(pid: number): Promise<void> {
     () => !isAlive(pid) || undefined,
     () => `process ${pid} goes on although it should have ended: ${process.kill(pid, 'SIGKILL')}`,
   );
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
 }
 
 /** Finds a port from which on `up` has all six that it needs. */

@@ -7,6 +7,7 @@ import { COSTS, ORDER_COST, ORDERS_PEER_MESSAGES_MAX, OVERHEAD_BYTES, VALUE_COPI
 import { Deployment, TOPOLOGIES } from './deployment.ts';
 import type { Cost } from './meter.ts';
 import { LARGE_VALUE, OPERATIONS } from './operations.ts';
+import { median } from '../support/quantile.ts';
 
 const CALLS = 10;
 const REPLICAS = 3;
@@ -56,12 +57,12 @@ test('sharded: an order inside one shard stays within its queries and peer messa
       const costs: Cost[] = [];
       for (let turn = 0; turn < CALLS; turn += 1) costs.push(await deployment.meter.count(order));
       // The median leaves out the occasional messages of a background task.
-      const median = (of: keyof Cost) => costs.map((cost) => cost[of]).sort((a, b) => a - b)[CALLS / 2];
+      const medianOf = (of: keyof Cost) => median(costs.map((cost) => cost[of]));
       assert.deepEqual(
-        { requests: median('requests'), commands: median('commands'), queries: median('queries') },
+        { requests: medianOf('requests'), commands: medianOf('commands'), queries: medianOf('queries') },
         ORDER_COST,
       );
-      peerMessages += median('peerMessages');
+      peerMessages += medianOf('peerMessages');
       await store.close();
     }
     const found = `an order through each member took ${peerMessages} peer messages in all`;

@@ -4,7 +4,8 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { chartOf } from './chart.ts';
 import { soak } from './run.ts';
-import { LEVEL_MINUTES_MIN, levels, quantile, type Sample } from './samples.ts';
+import { LEVEL_MINUTES_MIN, levels, type Sample } from './samples.ts';
+import { quantile } from '../support/quantile.ts';
 
 const USAGE = `Usage: npm run soak -- [flags]
 

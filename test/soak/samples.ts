@@ -2,6 +2,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from './deployment.ts';
 import { mebibytesOf } from '../support/process-usage.ts';
+import { median } from '../support/quantile.ts';
 
 const MIB = 1024 * 1024;
 /** A shorter run ends before caches and the write-ahead log have reached their size. */
@@ -38,10 +39,6 @@ export function usageOf({ instance, data }: Host): Usage | null {
   }
 }
 
-export function quantile(values: readonly number[], fraction: number): number {
-  return values.toSorted((one, other) => one - other)[Math.ceil(fraction * values.length) - 1] ?? Number.NaN;
-}
-
 /** Compares each instance's median usage in the last quarter of a run with that in the quarter before. */
 export function levels(samples: readonly Sample[]) {
   const quarter = Math.floor(samples.length / 4);
@@ -49,10 +46,7 @@ export function levels(samples: readonly Sample[]) {
   return Object.entries(SLACK_MIB).flatMap(([resource, slack]) =>
     Object.keys(samples[0].usage).map((name) => {
       const [before, after] = periods.map((period) =>
-        quantile(
-          period.flatMap(({ usage }) => usage[name]?.[resource] ?? []),
-          0.5,
-        ),
+        median(period.flatMap(({ usage }) => usage[name]?.[resource] ?? [])),
       );
       return { resource, name, before, after, isLevel: after <= before * GROWTH_FACTOR_MAX + slack };
     }),

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { pretendWindows } from '../../runtimes/host/windows.fixture.ts';
 import { CommandFailure } from '../command.ts';
 import { runChild } from './child.ts';
+import { isAlive } from '../../../test/support/process-usage.ts';
 
 /** A process that ignores SIGTERM, prints its pid and then closes its stdout. */
 const STUBBORN = `sh -c 'trap "" TERM; echo $$; exec sleep 60 >/dev/null'`;
@@ -13,14 +13,6 @@ const SCRIPTS = {
   'an orphan in another session': `(setsid ${STUBBORN} &); sleep 60`,
   'an orphan that holds stdout open': `setsid sh -c 'trap "" TERM; echo $$; exec sleep 60' &`,
 };
-
-function isAlive(pid) {
-  try {
-    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
-  } catch {
-    return false;
-  }
-}
 
 describe('an aborted command', { concurrency: true, skip: process.platform !== 'linux' && 'needs Linux' }, () => {
   for (const [kind, options] of Object.entries({ 'in its own group': { input: '' }, 'in our group': {} })) {

@@ -8,6 +8,7 @@ import { CORE, REPLICA_MANAGER } from '../map.ts';
 import { GroupReplica } from '../shard/replica.ts';
 import { describeAbsentDomain } from './describe.ts';
 import { TwoRegions } from './two-regions.fixture.ts';
+import { median } from '../../../../test/support/quantile.ts';
 
 const PUT = put(bytes('a'), bytes(''));
 
@@ -41,7 +42,7 @@ function medianMs(store, request, node) {
     assert.equal(store.call(request, node).type, request.type);
     return Math.round(store.simulation.nowMs - startMs);
   });
-  return times.sort((a, b) => a - b)[2];
+  return median(times);
 }
 
 for (const [name, setUp, home] of [
