@@ -1,22 +1,18 @@
 /** Calls functions in a child process, so that the systems which a benchmark compares share no heap and no compiler. */
+import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { Subprocess } from '../test/support/subprocess.ts';
 
 type Functions<Calls> = { readonly [Name in keyof Calls]: (...args: never[]) => Promise<unknown> };
 type Reply = { readonly result: unknown } | { readonly error: unknown };
 
 /** Starts a module that calls `serveParent`. Disposing of it kills the process. */
 export class Child<Calls extends Functions<Calls>> implements AsyncDisposable {
-  readonly #process: Subprocess;
+  readonly #process: ChildProcess;
   readonly #exited: Promise<Reply>;
 
   constructor(module: string, nodeFlags: readonly string[] = []) {
-    this.#process = new Subprocess(module).fork(module, [], {
-      stdio: 'inherit',
-      execArgv: [...process.execArgv, ...nodeFlags],
-      serialization: 'advanced',
-    });
-    this.#exited = once(this.#process.child, 'exit').then(([code, signal]) => ({
+    this.#process = fork(module, { execArgv: [...process.execArgv, ...nodeFlags], serialization: 'advanced' });
+    this.#exited = once(this.#process, 'exit').then(([code, signal]) => ({
       error: new Error(`${module} ended with ${code ?? signal}`),
     }));
   }
@@ -26,15 +22,16 @@ export class Child<Calls extends Functions<Calls>> implements AsyncDisposable {
     name: Name,
     ...args: Parameters<Calls[Name]>
   ): Promise<Awaited<ReturnType<Calls[Name]>>> {
-    const replied = once(this.#process.child, 'message').then(([reply]): Reply => reply);
-    this.#process.child.send([name, args]);
+    const replied = once(this.#process, 'message').then(([reply]): Reply => reply);
+    this.#process.send([name, args]);
     const reply = await Promise.race([replied, this.#exited]);
     if ('error' in reply) throw reply.error;
     return reply.result as Awaited<ReturnType<Calls[Name]>>;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#process.kill();
+    this.#process.kill('SIGKILL');
+    await this.#exited;
   }
 }
 

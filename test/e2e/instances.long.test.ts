@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, afterEach, before, describe, it } from 'node:test';
+import { afterEach, before, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
@@ -12,6 +12,7 @@ import { Instances } from './instances.ts';
 import { freePorts } from './ports.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const WRITE_EVERY_MS = 10;
 const PROGRAM = fileURLToPath(new URL('./instance.ts', import.meta.url));
@@ -62,20 +63,14 @@ class Instance extends Subprocess {
 }
 
 describe('the instances of a service', () => {
-  let directory: string;
+  const directory = temporaryDirectory();
   let instances: readonly Instance[];
   let store: Store;
-
-  before(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'coterie-service-'));
-  });
 
   afterEach(async () => {
     await store.close();
     await Promise.all(instances.map((instance) => instance.kill()));
   });
-
-  after(() => rm(directory, { recursive: true }));
 
   /** The instances a, b and c, none of them started; and a client of theirs. */
   async function service(name: string): Promise<readonly [Instance, Instance, Instance]> {

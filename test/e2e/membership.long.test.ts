@@ -1,24 +1,20 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { connect, type Store } from '../../src/exports/coterie.ts';
 import { ownerOf } from '../../src/runtimes/host/directory/directory.ts';
 import { TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 describe('the members of a cluster', () => {
-  let directory: string;
+  const directory = temporaryDirectory();
   let ports: number[];
 
   before(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'coterie-membership-'));
     ports = await freePorts(12);
   });
-
-  after(() => rm(directory, { recursive: true, force: true }));
 
   const at = (index: number): string => `127.0.0.1:${ports[index]}`;
   const clusterOf = (names: string): string =>

@@ -14,7 +14,8 @@ import { TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 import { freePorts } from './ports.ts';
-import { PATIENCE_MS, eventually } from '../support/until.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { setTimeout } from 'node:timers/promises';
 
 TestNode.servesCalls = true;
 
@@ -92,7 +93,7 @@ test('all certificates and their authority are replaced while a client writes, a
   await using store = connect(a.client, { ...client, timeoutMs: PATIENCE_MS });
   const allSay = async (pattern: RegExp): Promise<void> => {
     do await store.put('key', 'rotating');
-    await eventually(() => nodes.every(({ complaints }) => pattern.test(complaints)));
+    while (await setTimeout(10, !nodes.every(({ complaints }) => pattern.test(complaints))));
   };
   await writeFile(ca, await readFile(path('next/ca.pem')), { flag: 'a' });
   await allSay(/new authorities/);
