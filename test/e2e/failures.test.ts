@@ -149,7 +149,7 @@ describe('a cluster of three under load', () => {
 /** Returns the value; null if the store cannot serve it. */
 async function readOrUnavailable(store: ReturnType<typeof connect>, key: string): Promise<string | null> {
   try {
-    return (await store.get(key))?.valueText ?? '';
+    return (await store.get(key))?.valueText ?? 'the key is missing';
   } catch (error) {
     assert.equal(codeOf(error), 'unavailable');
     return null;
