@@ -13,6 +13,7 @@ const pages = [
   'docs/{clients,concepts,guide}/*.md',
   'docs/operations/encryption.md',
   'docs/reference/catalogue-factories.md',
+  'docs/reference/collections.md',
 ];
 
 for (const name of globSync(pages, { cwd: ROOT, exclude })) {
