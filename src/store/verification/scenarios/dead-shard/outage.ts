@@ -74,7 +74,7 @@ export class Outage {
   #groupsBeingPrepared(): GroupId[] {
     const tasks = this.#simulation
       .all(Router)
-      .flatMap(([, { frames }]) => Array.from(frames.values(), ({ task }) => task));
+      .flatMap(([, { scheduler }]) => Array.from(scheduler.frames.values(), ({ task }) => task));
     return tasks
       .flatMap((task) => (task instanceof CoordinatorTask && task.votes !== null ? task.undecided() : []))
       .map(({ group }) => group);

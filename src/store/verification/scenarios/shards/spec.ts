@@ -192,7 +192,9 @@ export const GOALS: Readonly<Record<Exclude<ShardCoverageGoal, OutsideGoal>, Goa
   'wait for a lock': some(({ machine }) => machine.participant.waiting.size > 0),
   'attempt refused': some(({ machine }) => machine.participant.refused.size > 0),
   recovery: (world) =>
-    world.all(Router).some(([, { frames }]) => frames.values().some(({ task }) => task instanceof RecoveryTask)),
+    world
+      .all(Router)
+      .some(([, { scheduler }]) => scheduler.frames.values().some(({ task }) => task instanceof RecoveryTask)),
   'ticket answered twice': (world) => clientsIn(world).answeredTwice > 0,
   'lease expired': some(({ machine }) => machine.state.expired.size > 0),
   'history compacted': some(({ machine }) => machine.compaction.revision > 0),
