@@ -12,6 +12,7 @@ import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { isTooLarge } from '../../../kv/transact/commit-if.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { ttlOrForever } from '../../../kv/ttl.ts';
+import type { ThrottleOptions } from '../batch-throttle.ts';
 import { type BatchResult, commitInBatches } from '../batches.ts';
 import { EntryCodec } from '../entry-codec.ts';
 import { joinKey, keyAsText } from '../entry-key.ts';
@@ -19,7 +20,6 @@ import { type EntryPut, type EntryWriter, plainWriter } from '../entry-writer.ts
 import { ANY_JSON, findCollections, type IndexedCollection, readCollection } from '../indexes/catalog.ts';
 import { AdoptedIndexes, IndexDefinitions } from '../indexes/definitions.ts';
 import { IndexedWriter } from '../indexes/writer.ts';
-import type { ThrottleOptions } from '../batch-throttle.ts';
 import { EntryLineError, isSameJson, type ParsedEntryLine, toLineText } from './entry-line.ts';
 import { reservedFor } from './reserved-keys.ts';
 import { SeenKeys } from './seen-keys.ts';
