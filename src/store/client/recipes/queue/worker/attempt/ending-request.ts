@@ -20,12 +20,14 @@ import type { Lease } from '../../../../kv/lease.ts';
 import { compare, op } from '../../../../kv/operations.ts';
 import { keysRead, type TxnResult } from '../../../../kv/results.ts';
 import { isGuardFailure } from '../../../../kv/transact/commit-if.ts';
-import { isTransient, retryTransient } from '../../../retry.ts';
+import { isTransient } from '../../../retry.ts';
 import { inChunks } from '../../batches.ts';
 import type { JobKeys } from '../../records/job-keys.ts';
 import type { ThroughputCounter } from '../../records/throughput.ts';
 import { isOutcomeUnknown } from '../worker-errors.ts';
 import type { ReceiptKey, ReceiptKeys } from './receipt-keys.ts';
+
+const RETRY_DELAY_MS = 100;
 
 export interface Ending {
   readonly id: string;
@@ -127,22 +129,21 @@ export class EndingRequest {
     this.#context.receipts.release(this.#receipt);
   }
 
-  /** Gives up when the lease ends. */
-  #repeatUntilAnswered(txn: TxnRequest, first?: Promise<TxnResult>): Promise<TxnResult> {
-    const { store, lease } = this.#context;
-    return retryTransient(store.clock, lease.signal, (earlierCopies) =>
-      this.#awaitAnswer(earlierCopies === 0 && first !== undefined ? first : store.commit(txn)),
-    );
-  }
-
-  async #awaitAnswer(response: Promise<TxnResult>): Promise<TxnResult> {
-    try {
-      return this.#noteAnswer(await response);
-    } catch (error) {
-      this.#isInDoubt ||= isOutcomeUnknown(error);
-      if (isTransient(error)) this.#context.onError(error);
-      else if (await this.#isLeaseGone(error)) throw this.#leaseLost();
-      throw error;
+  /**
+   * Gives up when the lease ends. `retryTransient` would add a microtask, and the jobs that were claimed in the same request
+   * could then end before this receipt's key is free for them.
+   */
+  async #repeatUntilAnswered(txn: TxnRequest, first?: Promise<TxnResult>): Promise<TxnResult> {
+    const { store, lease, onError } = this.#context;
+    for (let sent = first ?? store.commit(txn); ; sent = store.commit(txn)) {
+      try {
+        return this.#noteAnswer(await sent);
+      } catch (error) {
+        this.#isInDoubt ||= isOutcomeUnknown(error);
+        if (!isTransient(error)) throw (await this.#isLeaseGone(error)) ? this.#leaseLost() : error;
+        onError(error);
+      }
+      await store.clock.wait(RETRY_DELAY_MS, lease.signal);
     }
   }
 
