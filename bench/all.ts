@@ -8,6 +8,7 @@ import { availableParallelism, cpus, loadavg, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { buildEtcd } from '../test/conformance/etcd.ts';
+import { signalGroup } from '../test/support/subprocess.ts';
 import { BENCHMARKS } from './benchmarks.ts';
 import { builtPackage } from './built-package.ts';
 import { preparePostgres } from './checkout/postgres.ts';
@@ -15,7 +16,6 @@ import { etcdVersion } from './etcd/cluster.ts';
 import { LOADS } from './etcd/standard-loads.ts';
 import { parseFlags, positiveNumber, usageError } from './flags.ts';
 import { installBullMq } from './jobs/install.ts';
-import { signalGroup } from '../test/support/subprocess.ts';
 
 const LIST = [...BENCHMARKS].map(([name, { question }]) => `  ${name.padEnd(15)}${question}`).join('\n');
 const USAGE = `[NAME] [flags]

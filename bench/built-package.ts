@@ -2,8 +2,8 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statS
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { copyBuild } from '../test/built.ts';
-import { COTERIE, type System } from './etcd/cluster.ts';
 import { MAIN } from '../test/support/paths.ts';
+import { COTERIE, type System } from './etcd/cluster.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** Below the checkout, where the package finds its dependencies. */

@@ -9,9 +9,9 @@ import { lock } from '../src/runtimes/check/testing/lock.fixture.ts';
 import { singleDecree } from '../src/runtimes/check/testing/single-decree.fixture.ts';
 import { clockMutex } from '../test/published/clock-mutex.ts';
 import { twoPhase } from '../test/published/two-phase.ts';
+import { ownCpuMicros } from '../test/support/process-usage.ts';
 import { parseFlags } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
-import { ownCpuMicros } from '../test/support/process-usage.ts';
 
 const { quick } = parseFlags({ usage: 'check', options: {} });
 const RUNS = quick ? 1 : 3;

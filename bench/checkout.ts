@@ -6,15 +6,15 @@
 import { chmod, mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { MAIN } from '../test/support/paths.ts';
+import { median } from '../test/support/quantile.ts';
 import { Application, type Database } from './checkout/application.ts';
 import { BOUNDS_ACROSS_SHARDS, boundsBetweenNamespaces } from './checkout/coterie-shop.ts';
 import { preparePostgres, startPostgres } from './checkout/postgres.ts';
 import { Cluster, COTERIE, type System } from './etcd/cluster.ts';
-import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber, someOf, usageError } from './flags.ts';
 import { growAt } from './grow.ts';
 import { figure, printTable } from './markdown.ts';
-import { MAIN } from '../test/support/paths.ts';
 
 interface Row {
   readonly title: string;

@@ -7,10 +7,10 @@ import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, open, type Store } from 'coterie';
+import { median } from '../test/support/quantile.ts';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { drive, type Sample } from './closed-loop.ts';
 import { Cluster, ETCD, etcdVersion } from './etcd/cluster.ts';
-import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 

@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from 'coterie';
+import { median } from '../test/support/quantile.ts';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { Cluster, ETCD, etcdVersion, type Member } from './etcd/cluster.ts';
 import { Network } from './etcd/network.ts';
-import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 

@@ -12,10 +12,10 @@ import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../src/replication/options.ts';
 import { Replica } from '../src/replication/replica.ts';
 import { Host } from '../src/runtimes/host/host.ts';
 import { StoreMachine } from '../src/store/machine/machine.ts';
+import { ownCpuMicros } from '../test/support/process-usage.ts';
+import { Subprocess } from '../test/support/subprocess.ts';
 import { parseFlags, positiveInteger } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
-import { Subprocess } from '../test/support/subprocess.ts';
-import { ownCpuMicros } from '../test/support/process-usage.ts';
 
 const NODES = ['a', 'b', 'c'];
 const TIMEOUT_MS = 120_000;

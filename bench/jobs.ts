@@ -7,12 +7,12 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { ownCpuMicros } from '../test/support/process-usage.ts';
 import { median, quantile } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
 import { bullMq, embedded, type QueueSystem, server } from './jobs/systems.ts';
 import { WORKLOADS, type Workload } from './jobs/workloads.ts';
 import { figure, printTable } from './markdown.ts';
-import { ownCpuMicros } from '../test/support/process-usage.ts';
 
 interface Sample {
   readonly perSecond: number;

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as Coterie from '../src/exports/coterie.ts';
+import { median } from '../test/support/quantile.ts';
+import { Subprocess } from '../test/support/subprocess.ts';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { drive } from './closed-loop.ts';
 import { Cluster } from './etcd/cluster.ts';
-import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
-import { Subprocess } from '../test/support/subprocess.ts';
 
 const flags = parseFlags({
   usage: 'shared [--rounds 5] [--seconds 1] [--entries 1000000]',

@@ -9,10 +9,10 @@ import { parseScenario } from '../src/compat/lab/parse-scenario.ts';
 import { type Address, address, type NodeDefinition, Process } from '../src/exports/kernel.ts';
 import { Simulation } from '../src/exports/sim.ts';
 import { storeTrial } from '../src/store/verification/scenarios/system.ts';
-import { parseFlags, positiveInteger } from './flags.ts';
-import { figure, printTable } from './markdown.ts';
 import { ownCpuMicros } from '../test/support/process-usage.ts';
 import { median } from '../test/support/quantile.ts';
+import { parseFlags, positiveInteger } from './flags.ts';
+import { figure, printTable } from './markdown.ts';
 
 const flags = parseFlags({
   usage: 'sim [--seeds 40]',

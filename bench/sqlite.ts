@@ -3,11 +3,11 @@ import { existsSync, mkdtempDisposableSync, readdirSync, statSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { median } from '../test/support/quantile.ts';
 import { builtPackage } from './built-package.ts';
 import type { Turn } from './embedded/database-process.ts';
 import { type DatabaseProcess, parseEntries, parseRows, startDatabaseProcess } from './embedded/setup.ts';
 import { BATCH_ORDERS, WORKLOADS, type WorkloadName } from './embedded/workloads.ts';
-import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 

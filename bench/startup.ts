@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { median } from '../test/support/quantile.ts';
 import { builtPackage, coterieIn } from './built-package.ts';
 import { Cluster, ETCD, etcdVersion, type System } from './etcd/cluster.ts';
-import { median } from '../test/support/quantile.ts';
 import { parseFlags, positiveInteger, positiveNumber } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 

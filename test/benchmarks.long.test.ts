@@ -9,8 +9,8 @@ import { requireTotals } from '../bench/checkout/shop.ts';
 import { regressionsIn } from '../bench/cost/report.ts';
 import { fillCompileCache } from '../scripts/test/compile-cache.ts';
 import { IS_WIDE, sample } from './seeds.ts';
-import { skipWithout } from './tools.ts';
 import { ROOT } from './support/paths.ts';
+import { skipWithout } from './tools.ts';
 
 /** The column or row that shows that a peer was measured. */
 const PEER_OUTPUT = {

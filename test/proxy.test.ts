@@ -11,8 +11,8 @@ import { connect, connectBackend } from '../src/store/client/connect.ts';
 import { collectWarnings } from '../src/store/client/kv/warnings.fixture.ts';
 import { loadSecurity } from '../src/store/server/security.ts';
 import { serveMember } from '../src/store/server/served.fixture.ts';
-import { PATIENCE_MS, until } from './support/until.ts';
 import { temporaryDirectory } from './support/temporary-directory.ts';
+import { PATIENCE_MS, until } from './support/until.ts';
 
 /** Only the mock proxy is given this name, and it never resolves it. */
 const REMOTE = 'store.test:2379';

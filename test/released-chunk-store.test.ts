@@ -9,8 +9,8 @@ import { ChunkServer } from '../src/protocols/chunk-store/chunk-server.ts';
 import { larger } from '../src/protocols/chunk-store/index.ts';
 import { Host } from '../src/runtimes/host/host.ts';
 import { openTrace } from '../src/studio/open.ts';
-import { until } from './support/until.ts';
 import { unpack } from './releases/archives.ts';
+import { until } from './support/until.ts';
 
 const VERSE = 'Roses are red,\nviolets are blue,\nthis is in pieces,\nand comes back to you.\n';
 /** The releases that have the chunk store, and the last poem that their `run chunk-store` stores. */

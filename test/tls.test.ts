@@ -14,8 +14,8 @@ import { loadSecurity } from '../src/store/server/security.ts';
 import { serveMember } from '../src/store/server/served.fixture.ts';
 import { impersonate } from '../src/store/server/unauthenticated.fixture.ts';
 import { freePorts } from './e2e/ports.ts';
-import { until } from './support/until.ts';
 import { temporaryDirectory } from './support/temporary-directory.ts';
+import { until } from './support/until.ts';
 
 const host = '127.0.0.1';
 const directory = temporaryDirectory();

@@ -6,10 +6,10 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { freePorts } from '../../test/e2e/ports.ts';
+import { Subprocess } from '../../test/support/subprocess.ts';
 import { findTool } from '../../test/tools.ts';
 import { installPackages } from '../install-packages.ts';
 import { POSTGRES_USER } from './postgres-shop.ts';
-import { Subprocess } from '../../test/support/subprocess.ts';
 
 const PROGRAMS = ['postgres', 'initdb', 'pg_basebackup', 'psql'] as const;
 type Program = (typeof PROGRAMS)[number];

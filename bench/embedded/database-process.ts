@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type * as Coterie from '../../src/exports/coterie.ts';
+import { mebibytesOf } from '../../test/support/process-usage.ts';
 import { serveParent } from '../child.ts';
 import { coterieDatabase } from './coterie-database.ts';
 import { SqliteDatabase } from './sqlite-database.ts';
 import { type WorkloadName, Workloads } from './workloads.ts';
-import { mebibytesOf } from '../../test/support/process-usage.ts';
 
 export interface Turn {
   readonly operations: number;

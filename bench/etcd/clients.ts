@@ -1,9 +1,9 @@
 /** Concurrent clients that share connections as those of etcd's `benchmark` program do. */
 import assert from 'node:assert/strict';
+import { ownCpuMicros } from '../../test/support/process-usage.ts';
+import { quantile } from '../../test/support/quantile.ts';
 import type { Cluster } from './cluster.ts';
 import { Connection } from './connection.ts';
-import { quantile } from '../../test/support/quantile.ts';
-import { ownCpuMicros } from '../../test/support/process-usage.ts';
 
 export interface Timing {
   readonly perSecond: number;

@@ -6,10 +6,10 @@ import { Client, credentials } from '@grpc/grpc-js';
 import type { Method } from '../../src/store/api/codec.ts';
 import { maintenanceService, type StatusResponse } from '../../src/store/api/maintenance_pb.ts';
 import { freePorts } from '../../test/e2e/ports.ts';
-import { usageError } from '../flags.ts';
 import { MAIN } from '../../test/support/paths.ts';
-import { Subprocess } from '../../test/support/subprocess.ts';
 import { cpuSecondsOf, mebibytesOf } from '../../test/support/process-usage.ts';
+import { Subprocess } from '../../test/support/subprocess.ts';
+import { usageError } from '../flags.ts';
 
 /** The environment variable `ETCD` names another binary than the one on the path. */
 const ETCD_PROGRAM = process.env['ETCD'] || 'etcd';

@@ -8,10 +8,10 @@ import { randomBytes } from 'node:crypto';
 import { Compare, kvService } from '../../src/store/api/kv_pb.ts';
 import { WatchCreate, type WatchResponse, watchService } from '../../src/store/api/watch_pb.ts';
 import { compact, put, range, txn } from '../../src/store/machine/requests.ts';
+import { median, quantile } from '../../test/support/quantile.ts';
 import { Clients, scaled, type Timing } from './clients.ts';
 import type { Cluster } from './cluster.ts';
 import type { Connection } from './connection.ts';
-import { median, quantile } from '../../test/support/quantile.ts';
 
 const UPDATES = 10_000;
 const OBJECTS = 2_000;

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import { kvService } from '../../src/store/api/kv_pb.ts';
 import { EVERYTHING, range } from '../../src/store/machine/requests.ts';
+import { median } from '../../test/support/quantile.ts';
 import { Clients, scaled } from './clients.ts';
 import type { Cluster, Member } from './cluster.ts';
 import { Connection } from './connection.ts';
-import { median } from '../../test/support/quantile.ts';
 import { checkedGet, keyOf, transactionOfPuts } from './standard-loads.ts';
 
 const KEYS = 1_000_000;

@@ -3,10 +3,10 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { connect, type OperationResult, open, type Store } from '../../src/exports/coterie.ts';
 import { freePorts } from '../../test/e2e/ports.ts';
-import { Cluster, COTERIE, type System } from '../etcd/cluster.ts';
-import { installBullMq } from './install.ts';
 import { cpuSecondsOf } from '../../test/support/process-usage.ts';
 import { Subprocess } from '../../test/support/subprocess.ts';
+import { Cluster, COTERIE, type System } from '../etcd/cluster.ts';
+import { installBullMq } from './install.ts';
 
 export interface BenchQueue {
   add(value: number): Promise<unknown>;

@@ -2,18 +2,18 @@
  * Counts the commands for an order, with real members, clients and workers in virtual time. CPUs take no time here, so
  * it shows whether more shards add work, and not how fast a store is.
  */
-import { Random, processOf, type Address } from '../../src/exports/kernel.ts';
-import type { Settings } from '../../src/store/sharding/placement/settings.ts';
-import { shopInNamespaces } from '../checkout/coterie-shop.ts';
-import { inTurn, newOrder, numbersBelow, requireTotals } from '../checkout/shop.ts';
-import { PRODUCTS_PER_NAMESPACE, WORKERS_PER_NAMESPACE } from './load.ts';
-import { addClient, createStore } from './cluster-settings.ts';
-import { type SimulatedStore } from '../../test/support/simulated-store.ts';
-import { type RunObserver } from '../../src/runtimes/sim/options.ts';
-import { type Effect } from '../../src/kernel/process.ts';
+import { type Address, processOf, Random } from '../../src/exports/kernel.ts';
+import type { Effect } from '../../src/kernel/process.ts';
+import type { RunObserver } from '../../src/runtimes/sim/options.ts';
 import { commandsIn } from '../../src/store/sharding/by-hand.fixture.ts';
 import { ROUTER } from '../../src/store/sharding/map.ts';
-import { type RouterMessage } from '../../src/store/sharding/router/router.ts';
+import type { Settings } from '../../src/store/sharding/placement/settings.ts';
+import type { RouterMessage } from '../../src/store/sharding/router/router.ts';
+import type { SimulatedStore } from '../../test/support/simulated-store.ts';
+import { shopInNamespaces } from '../checkout/coterie-shop.ts';
+import { inTurn, newOrder, numbersBelow, requireTotals } from '../checkout/shop.ts';
+import { addClient, createStore } from './cluster-settings.ts';
+import { PRODUCTS_PER_NAMESPACE, WORKERS_PER_NAMESPACE } from './load.ts';
 
 export interface CheckoutLoad {
   readonly nodes: number;

@@ -1,13 +1,13 @@
 /** The members and clients of the simulated benchmarks. */
 import { membershipOf } from '../../src/exports/protocols.ts';
 import { FORMAT } from '../../src/kernel/version.ts';
+import type { RunObserver } from '../../src/runtimes/sim/options.ts';
 import type { Store } from '../../src/store/client/store.ts';
 import { defineMemberNode } from '../../src/store/server/member/node-definition.ts';
 import { connectFrom } from '../../src/store/simulated/client.ts';
 import { clientAddress } from '../../src/store/simulated/member.ts';
-import { inTurn, numbersBelow } from '../checkout/shop.ts';
 import { SimulatedStore } from '../../test/support/simulated-store.ts';
-import { type RunObserver } from '../../src/runtimes/sim/options.ts';
+import { inTurn, numbersBelow } from '../checkout/shop.ts';
 
 interface ClusterSettings {
   readonly nodes: number;

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect } from '../../src/exports/coterie.ts';
+import { MAIN } from '../../test/support/paths.ts';
 import type { CpuUsage } from '../../test/support/simulated-cpu.ts';
 import { boundsBetweenNamespaces } from '../checkout/coterie-shop.ts';
 import { Cluster, COTERIE, type Member, type System } from '../etcd/cluster.ts';
 import { growAt } from '../grow.ts';
 import { type Load, nameOf, type Point, pointBetween, runLoad } from './load.ts';
-import { MAIN } from '../../test/support/paths.ts';
 
 export interface RealPoint extends Point {
   /** Like `cpuUs`, but with the threads that write to the disk, compile and collect garbage. */

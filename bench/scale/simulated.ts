@@ -1,7 +1,7 @@
 import type { CpuCosts } from '../../test/support/simulated-cpu.ts';
 import { boundsBetweenNamespaces } from '../checkout/coterie-shop.ts';
-import { type Load, nameOf, type Point, pointBetween, runLoad } from './load.ts';
 import { addClient, createStore } from './cluster-settings.ts';
+import { type Load, nameOf, type Point, pointBetween, runLoad } from './load.ts';
 
 /** Assumed for a data centre with local SSDs. */
 const DELAYS = { latencyMs: 0.1, syncMs: 0.5 };

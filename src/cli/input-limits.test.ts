@@ -5,10 +5,10 @@ import { readFile, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../test/e2e/ports.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 import { encode, Random } from '../exports/kernel.ts';
 import { SCRIPT_BYTES_MAX, TEXT_BYTES_MAX } from './input/files.ts';
 import { runRecorded } from './recorded-terminal.fixture.ts';
-import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 
 const root = temporaryDirectory();
 let files = 0;

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 import { savedForms } from '../runtimes/host/encodings.fixture.ts';
 import { shellLine } from '../runtimes/host/shell/words.ts';
 import { type Arguments, parse } from './arguments.ts';
@@ -12,7 +13,6 @@ import { up } from './commands/run/up.ts';
 import { runRecorded } from './recorded-terminal.fixture.ts';
 import { runWithSettings } from './settings.ts';
 import { processTerminal, type Terminal } from './terminal.ts';
-import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 
 const directory = temporaryDirectory();
 const file = join(directory, 'coterie.json');

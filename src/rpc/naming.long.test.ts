@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 import { openByName } from '../exports/rpc.ts';
 import { formatEndpoint } from '../runtimes/host/net/endpoint.ts';
 import { RejectedError, UnreachableError } from './errors.ts';
@@ -8,7 +9,6 @@ import { lookup, NameTable, namingService, Registration } from './naming.ts';
 import { openPair } from './sockets.fixture.ts';
 import { createClient, createService, methodName } from './stub.ts';
 import { Naming } from './stubs/naming_pb.ts';
-import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 
 const A = 'registrant-of-a-1';
 const B = 'registrant-of-b-1';

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 import { PATIENCE_MS } from '../../test/support/until.ts';
 import { DEFAULT_LIMITS } from '../exports/protocols.ts';
 import { DEFAULT_AGREEMENT } from '../protocols/request-reply/protocol.ts';
@@ -21,7 +22,6 @@ import {
 import { RpcServer } from './server.ts';
 import { SESSION_IDLE_MS_MAX, sessionService } from './sessions.ts';
 import { LOCAL, openClient, openPair } from './sockets.fixture.ts';
-import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 
 /** Retries within a tenth of a second: between two sockets of one machine that wait for each other nothing is lost. */
 const HASTY = { retry: { ...DEFAULT_AGREEMENT.retry, tries: 3, firstTimeoutMs: 10, timeoutMsMax: 30 } };

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { ROOT } from '../support/paths.ts';
 import { breaksOf } from './compatibility.ts';
 import { REFERENCE_ENTRIES, referencePages } from './reference.ts';
 import { reportOf } from './report.ts';
-import { ROOT } from '../support/paths.ts';
 
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type SimulatedCluster, simulate } from '../../src/exports/testing.ts';
-import { lacksPackages, TOOLS } from './project.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { lacksPackages, TOOLS } from './project.ts';
 
 const SEEDS = { seeds: 6, members: 0, faultsUntilMs: 8_000 } as const;
 

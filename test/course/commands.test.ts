@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { LABS } from '../../src/lab/course/labs/index.ts';
-import { coterie, skeleton } from './grading.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { coterie, skeleton } from './grading.ts';
 
 async function refusal(...words) {
   const { code, stderr } = await runRecorded(['lab', ...words]);

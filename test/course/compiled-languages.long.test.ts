@@ -6,10 +6,10 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { blocksOf, patternOf } from '../page.ts';
 import { wideTest } from '../seeds.ts';
-import { skipWithout, tool } from '../tools.ts';
-import { coterie, skeleton, skipFor, solution } from './grading.ts';
 import { ROOT } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { skipWithout, tool } from '../tools.ts';
+import { coterie, skeleton, skipFor, solution } from './grading.ts';
 
 const FILES = { go: 'solution.go', java: 'src/main/java/Solution.java' };
 const TEST = ['lab', 'test', '--only', 'one-client', '--exec-timeout=120s'];

@@ -12,9 +12,9 @@ import { buildSolution } from '../../src/lab/course/build.ts';
 import { runSeeds } from '../../src/lab/course/grade.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
 import { IS_WIDE, sample } from '../seeds.ts';
-import { skipWithout } from '../tools.ts';
 import { MAIN } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { skipWithout } from '../tools.ts';
 
 const SOLUTIONS = fileURLToPath(new URL('solutions/', import.meta.url));
 /** A busy machine must not turn a step into a hang. */

@@ -32,9 +32,9 @@ import { RULES } from '../../src/store/server/services/auth/rules.ts';
 import { keyValueService } from '../../src/store/server/services/request-reply/key-value-service.ts';
 import { MethodTable } from '../../src/store/server/transport/call.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
+import { eventually, PATIENCE_MS } from '../support/until.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 import { freePorts } from './ports.ts';
-import { PATIENCE_MS, eventually } from '../support/until.ts';
 
 const password = 'correct:horse';
 const ANN = { user: 'ann', password, timeoutMs: PATIENCE_MS };

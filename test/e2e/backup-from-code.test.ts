@@ -4,8 +4,8 @@ import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../src/exports/coterie.ts';
-import { freePorts } from './ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { freePorts } from './ports.ts';
 
 const root = temporaryDirectory();
 const path = (name: string) => join(root, name);

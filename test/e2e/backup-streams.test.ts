@@ -12,9 +12,9 @@ import { connect, open } from '../../src/exports/coterie.ts';
 import { localClock } from '../../src/store/client/kv/clock.ts';
 import { verifyStream } from '../../src/store/server/maintenance/backup-stream.ts';
 import { enableSharding, serveMember } from '../../src/store/server/served.fixture.ts';
-import { freePorts } from './ports.ts';
 import { MAIN } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { freePorts } from './ports.ts';
 
 const root = temporaryDirectory();
 const path = (name: string) => join(root, name);

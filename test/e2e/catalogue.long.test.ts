@@ -24,11 +24,11 @@ import { type Protocol, protocolTrial } from '../../src/lab/scenarios/index.ts';
 import { Host } from '../../src/runtimes/host/host.ts';
 import { sleep } from '../../src/runtimes/host/time.ts';
 import { everyNth } from '../seeds.ts';
-import { freePorts } from './ports.ts';
-import { excludeStallsFromClock } from './stall-free-clock.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { freePorts } from './ports.ts';
+import { excludeStallsFromClock } from './stall-free-clock.ts';
 
 interface Told {
   readonly node: string;

@@ -11,12 +11,12 @@ import { Random } from '../../src/exports/kernel.ts';
 import { frameOf } from '../../src/runtimes/host/net/frame.ts';
 import { encodeGreeting, PROTOCOL } from '../../src/runtimes/host/net/handshake.ts';
 import { encodeMessageFrame } from '../../src/runtimes/host/net/message-frame.ts';
+import { until } from '../support/until.ts';
 import { TestNode } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Load } from './load.ts';
 import { freePorts } from './ports.ts';
 import { Program } from './program.ts';
-import { until } from '../support/until.ts';
 import { untilVoters } from './voters.ts';
 
 /** Starts a, b and c as operators do: without links between, so that addresses are what they are. */

@@ -4,9 +4,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from './ports.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { freePorts } from './ports.ts';
 
 test('a server survives log lines that nobody reads, and shuts down cleanly', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-stderr-'));

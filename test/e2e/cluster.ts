@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, type StoreStatus } from '../../src/exports/coterie.ts';
 import type { Endpoint } from '../../src/runtimes/host/net/endpoint.ts';
+import { MAIN } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
+import { until } from '../support/until.ts';
 import { Link } from './link.ts';
 import { starting } from './pace.ts';
 import { close, freePorts, listen } from './ports.ts';
-import { until } from '../support/until.ts';
-import { MAIN } from '../support/paths.ts';
-import { Subprocess } from '../support/subprocess.ts';
 
 /** Runs a member as a real process, started again as often as a test likes, on the same data. */
 export class TestNode extends Subprocess {

@@ -5,8 +5,8 @@ import { z } from 'zod';
 import { connect } from '../../src/exports/coterie.ts';
 import { collectWarnings } from '../../src/store/client/kv/warnings.fixture.ts';
 import { unpackRelease } from '../releases/archives.ts';
-import { TestCluster } from './cluster.ts';
 import { PATIENCE_MS } from '../support/until.ts';
+import { TestCluster } from './cluster.ts';
 
 const release = await unpackRelease('67963e5b');
 const cluster = await TestCluster.start(1, [], release.main);

@@ -1,8 +1,8 @@
+import { once } from 'node:events';
 import { invocationOf } from '../../src/runtimes/host/shell/batch-files.ts';
-import { PATIENCE_MS } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
-import { once } from 'node:events';
+import { PATIENCE_MS } from '../support/until.ts';
 
 export interface CommandResult {
   readonly code: number | null;

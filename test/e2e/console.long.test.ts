@@ -16,12 +16,12 @@ import { rowsOf, usersOf } from '../../src/store/client/console/collections.suit
 import { failJob, send } from '../../src/store/client/console/console.fixture.ts';
 import { FAILED_LIMITS } from '../../src/store/client/console/failed-jobs.ts';
 import { CronKeys } from '../../src/store/client/recipes/cron/cron-keys.ts';
-import { freePorts } from './ports.ts';
-import { CHROMIUM, skip } from './studio-process.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { freePorts } from './ports.ts';
+import { CHROMIUM, skip } from './studio-process.ts';
 
 const MARKUP = `</pre></bdi>"'><img src=x onerror="document.title='ran'"><script>document.title='ran'</script>`;
 const INDEX = new URL('../../src/exports/coterie.ts', import.meta.url);

@@ -22,12 +22,12 @@ import { recipesSuite } from '../../src/store/client/recipes/recipes.suite.ts';
 import { storeSuite } from '../../src/store/client/store.suite.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { IS_WIDE, sample } from '../seeds.ts';
+import { MAIN } from '../support/paths.ts';
+import { eventually, until } from '../support/until.ts';
 import { TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 import { Instances } from './instances.ts';
-import { eventually, until } from '../support/until.ts';
-import { MAIN } from '../support/paths.ts';
 import { Program } from './program.ts';
 
 const SUITES = [lockSuite, queueSuite, recipesSuite];

@@ -3,8 +3,8 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect, type Store } from '../../src/exports/coterie.ts';
-import { TestCluster, type TestNode } from './cluster.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
+import { TestCluster, type TestNode } from './cluster.ts';
 
 const KEY = 'needle';
 const NEEDLE = 'a value that is nowhere else';

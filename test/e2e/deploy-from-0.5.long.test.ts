@@ -6,8 +6,8 @@ import { pathToFileURL } from 'node:url';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import type { Store } from '../../src/exports/coterie.ts';
 import { unpackRelease } from '../releases/archives.ts';
-import { hosts, newAddresses } from './hosts.ts';
 import { until } from '../support/until.ts';
+import { hosts, newAddresses } from './hosts.ts';
 
 test('beside 0.5, a deploy adds at most one voter, and after the upgrade a newcomer shares a vote', async (t) => {
   const { checkout } = await unpackRelease('67963e5b');

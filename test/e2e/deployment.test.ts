@@ -5,12 +5,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { ROOT } from '../support/paths.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { eventually } from '../support/until.ts';
 import { skipWithout } from '../tools.ts';
 import { execute } from './command.ts';
 import { freePorts } from './ports.ts';
-import { eventually } from '../support/until.ts';
-import { ROOT } from '../support/paths.ts';
-import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 type Environment = Record<string, string>;
 

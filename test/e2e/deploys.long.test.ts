@@ -7,9 +7,9 @@ import { parseEndpoint } from '../../src/runtimes/host/net/endpoint.ts';
 import { join as joinCluster } from '../../src/store/client/embedded/join.ts';
 import { startMember } from '../../src/store/server/index.ts';
 import { IS_WIDE } from '../seeds.ts';
-import { hosts, newAddresses } from './hosts.ts';
-import { until } from '../support/until.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { until } from '../support/until.ts';
+import { hosts, newAddresses } from './hosts.ts';
 
 const NAMES = ['a', 'b', 'c'] as const;
 

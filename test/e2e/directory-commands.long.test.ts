@@ -11,13 +11,13 @@ import { open } from '../../src/exports/coterie.ts';
 import { FIRST_FORMAT } from '../../src/kernel/format-gates.ts';
 import { unpack, unpackRelease } from '../releases/archives.ts';
 import { sample } from '../seeds.ts';
+import { MAIN, ROOT } from '../support/paths.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 import { skipUnless } from '../tools.ts';
 import { coterie } from './command.ts';
 import { Program } from './program.ts';
 import { RELEASE_0_5, RELEASE_0_6, readJson, WRITERS } from './released-data.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
-import { MAIN, ROOT } from '../support/paths.ts';
-import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const ENTRIES = 20;
 const OTHER_UID = 54_321;

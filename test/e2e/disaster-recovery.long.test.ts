@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
+import { until } from '../support/until.ts';
 import { TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
-import { until } from '../support/until.ts';
 
 const ROOT = { user: 'root', password: 'secret', timeoutMs: 30_000 };
 

@@ -12,13 +12,13 @@ import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { fromPem } from '../../src/runtimes/host/tls/der.ts';
 import { fixture } from '../etcd-snapshots/snapshots.ts';
 import { unpack } from '../releases/archives.ts';
+import { MAIN } from '../support/paths.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { until } from '../support/until.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { at, call, clusterOf, launch, start, wordsOf } from './etcd-command.ts';
 import { freePorts } from './ports.ts';
 import { Program } from './program.ts';
-import { until } from '../support/until.ts';
-import { MAIN } from '../support/paths.ts';
-import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const root = temporaryDirectory();
 

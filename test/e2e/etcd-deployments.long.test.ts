@@ -14,9 +14,9 @@ import { CertificateAuthority, createSelfSigned } from '../../src/store/admin/ce
 import { serveMetrics } from '../../src/store/server/etcd.ts';
 import { loadSecurity } from '../../src/store/server/security.ts';
 import { serveMember } from '../../src/store/server/served.fixture.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { at, call, clusterOf, launch, start } from './etcd-command.ts';
 import { freePorts } from './ports.ts';
-import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const root = temporaryDirectory();
 

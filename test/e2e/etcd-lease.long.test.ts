@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { type EtcdServer, serveEtcd } from '../../src/store/server/etcd.ts';
 import { startMember } from '../../src/store/server/member/start-member.ts';
-import { Etcd, isEtcdMissing, runEtcdctl } from './etcd.ts';
 import { until } from '../support/until.ts';
+import { Etcd, isEtcdMissing, runEtcdctl } from './etcd.ts';
 
 /** `etcdctl lease …` prints the same of both. */
 describe('leases, beside a real etcd', { skip: isEtcdMissing }, () => {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
-import { Etcd, isEtcdMissing } from './etcd.ts';
 import { PATIENCE_MS } from '../support/until.ts';
+import { Etcd, isEtcdMissing } from './etcd.ts';
 
 test('a group keeps the order within a transaction, although the sort of etcd is not stable', {
   skip: isEtcdMissing,

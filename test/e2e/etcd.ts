@@ -3,10 +3,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '../../src/exports/coterie.ts';
-import { skipWithout } from '../tools.ts';
-import { execute, type CommandResult } from './command.ts';
-import { freePorts } from './ports.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { skipWithout } from '../tools.ts';
+import { type CommandResult, execute } from './command.ts';
+import { freePorts } from './ports.ts';
 
 export const isEtcdMissing: string | false = skipWithout('etcd', 'etcdctl');
 

@@ -7,10 +7,10 @@ import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
 import { blocksOf, patternOf } from '../page.ts';
-import { skipWithout } from '../tools.ts';
-import { until } from '../support/until.ts';
-import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { isAlive } from '../support/process-usage.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { until } from '../support/until.ts';
+import { skipWithout } from '../tools.ts';
 
 const LOCK = 'examples/external/lock.ts';
 const SERVER = 'python3 examples/external/server.py';

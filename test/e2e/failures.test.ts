@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { connect, UnavailableError, UnknownOutcomeError } from '../../src/exports/coterie.ts';
+import { eventually, until } from '../support/until.ts';
 import { TestCluster } from './cluster.ts';
 import { Load } from './load.ts';
-import { eventually, until } from '../support/until.ts';
 
 /** Leases last about a second: after this, whatever a paused leader held has run out. */
 const LONGER_THAN_LEASE_MS = 2_500;

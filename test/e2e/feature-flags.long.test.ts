@@ -3,9 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from './ports.ts';
-import { until } from '../support/until.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { until } from '../support/until.ts';
+import { freePorts } from './ports.ts';
 
 const SERVE = join(import.meta.dirname, '../../examples/feature-flags/serve.ts');
 

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
+import { until } from '../support/until.ts';
 import { skipUnless } from '../tools.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { trackTimers } from './timers.ts';
-import { until } from '../support/until.ts';
 
 const VALUE = new Uint8Array(100_000).fill(7);
 

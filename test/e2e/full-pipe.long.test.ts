@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
-import { skipWithoutPosix } from '../tools.ts';
-import { freePorts } from './ports.ts';
-import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { until } from '../support/until.ts';
+import { skipWithoutPosix } from '../tools.ts';
+import { freePorts } from './ports.ts';
 
 function openFullPipe(path: string): number {
   execFileSync('mkfifo', [path]);

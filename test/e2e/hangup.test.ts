@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
-import { TestCluster } from './cluster.ts';
-import { PATIENCE_MS } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { TestCluster } from './cluster.ts';
 
 test('on SIGHUP', async (t) => {
   const cluster = await TestCluster.start(1);

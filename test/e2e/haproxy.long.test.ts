@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { freePorts } from './ports.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
 
 describe('a member with TLS', { skip: skipWithout('haproxy', 'etcdctl', 'curl') }, () => {
   let directory: string;

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { type OpenOptions, open, type Store } from '../../src/exports/coterie.ts';
 import { collectWarnings } from '../../src/store/client/kv/warnings.fixture.ts';
-import { freePorts } from './ports.ts';
 import { until } from '../support/until.ts';
+import { freePorts } from './ports.ts';
 
 type Cluster = Readonly<Record<string, string>>;
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { open } from '../../src/exports/coterie.ts';
-import { trackTimers } from './timers.ts';
-import { until } from '../support/until.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { until } from '../support/until.ts';
+import { trackTimers } from './timers.ts';
 
 test('an idle embedded store does not poll, and still compacts after later writes', async (t) => {
   const directory = temporaryDirectory(t);

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { connect, open } from '../../src/exports/coterie.ts';
-import { freePorts } from './ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { freePorts } from './ports.ts';
 
 const parent = temporaryDirectory();
 const [a = '', b = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);

@@ -13,11 +13,11 @@ import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import { REUSE_BUILD } from '../built.ts';
 import { IS_WIDE } from '../seeds.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 import { NODES } from './nodes.ts';
 import { freePorts } from './ports.ts';
 import { readmeExample } from './readme-example.ts';
 import { CHROMIUM, skip as skipBrowser, startStudio } from './studio-process.ts';
-import { PATIENCE_MS } from '../support/until.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const { version } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'));

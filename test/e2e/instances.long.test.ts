@@ -7,12 +7,12 @@ import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
 import { Members } from '../../src/store/client/members.ts';
+import { Subprocess } from '../support/subprocess.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 import { TestNode } from './cluster.ts';
 import { Instances } from './instances.ts';
 import { freePorts } from './ports.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
-import { Subprocess } from '../support/subprocess.ts';
-import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const WRITE_EVERY_MS = 10;
 const PROGRAM = fileURLToPath(new URL('./instance.ts', import.meta.url));

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
 import { storedLocalAddress } from '../../src/store/admin/local-address.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 import { TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
-import { PATIENCE_MS } from '../support/until.ts';
 
 test('a joined member restarts when its --join name no longer resolves', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-join-'));

@@ -7,8 +7,8 @@ import { open } from '../../src/exports/coterie.ts';
 import { maintenanceService } from '../../src/store/api/maintenance_pb.ts';
 import { connectBackend } from '../../src/store/client/connect.ts';
 import { LONG_TIMEOUT, serveMembers } from '../../src/store/server/served.fixture.ts';
-import { freePorts } from './ports.ts';
 import { eventually } from '../support/until.ts';
+import { freePorts } from './ports.ts';
 
 const NAMES = ['a', 'b', 'c'];
 

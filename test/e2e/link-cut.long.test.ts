@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
-import { TestCluster } from './cluster.ts';
 import { PATIENCE_MS } from '../support/until.ts';
+import { TestCluster } from './cluster.ts';
 
 const KEYS = [...'abcdefghijklmnop'];
 

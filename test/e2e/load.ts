@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { type ConnectOptions, compare, connect, op, type Store } from '../../src/exports/coterie.ts';
-import { pace } from './pace.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
+import { pace } from './pace.ts';
 
 /**
  * Writers that each put keys of their own, once each, and increment one counter together, until they are told to stop.

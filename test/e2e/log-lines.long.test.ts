@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { connect } from '../../src/exports/coterie.ts';
-import { TestCluster } from './cluster.ts';
 import { PATIENCE_MS } from '../support/until.ts';
+import { TestCluster } from './cluster.ts';
 
 /** Members keep less of their log in memory for one that is a little behind. */
 const MEGABYTES = 100;

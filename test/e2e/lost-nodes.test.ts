@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../src/exports/coterie.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 import { TestCluster } from './cluster.ts';
 import { freePorts } from './ports.ts';
-import { PATIENCE_MS } from '../support/until.ts';
-import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const REMOVED = /removed .*while it was unreachable.* member salvage /;
 

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { connect, type StoreStatus } from '../../src/exports/coterie.ts';
+import { ROOT } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
+import { until } from '../support/until.ts';
 import { starting } from './pace.ts';
 import { freePorts } from './ports.ts';
-import { until } from '../support/until.ts';
-import { Subprocess } from '../support/subprocess.ts';
-import { ROOT } from '../support/paths.ts';
 
 export const KINDS = ['servers', 'instances'] as const;
 export type Kind = (typeof KINDS)[number];

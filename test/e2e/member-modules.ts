@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { connect, UnavailableError } from '../../src/exports/coterie.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 import { freePorts } from './ports.ts';
 import { Program } from './program.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
 
 interface Installation {
   /** The CLI's main file. */

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { connect, type Store } from '../../src/exports/coterie.ts';
 import { ownerOf } from '../../src/runtimes/host/directory/directory.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 import { TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
-import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 describe('the members of a cluster', () => {
   const directory = temporaryDirectory();

@@ -9,12 +9,12 @@ import { WatchCreate, watchService } from '../../src/store/api/watch_pb.ts';
 import { loadGlibc } from '../../src/store/server/memory/glibc.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { IS_WIDE } from '../seeds.ts';
+import { MAIN } from '../support/paths.ts';
+import { mebibytesOf } from '../support/process-usage.ts';
+import { Subprocess } from '../support/subprocess.ts';
+import { until } from '../support/until.ts';
 import { skipUnless } from '../tools.ts';
 import { freePorts } from './ports.ts';
-import { until } from '../support/until.ts';
-import { MAIN } from '../support/paths.ts';
-import { Subprocess } from '../support/subprocess.ts';
-import { mebibytesOf } from '../support/process-usage.ts';
 
 const MIB = 2 ** 20;
 const KEYS = 200;

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { until } from '../support/until.ts';
 import { TestNode } from './cluster.ts';
 import { Load } from './load.ts';
 import { freePorts } from './ports.ts';
-import { until } from '../support/until.ts';
 
 test('ranges merge under load while a node is down, and the node serves the merged range when it returns', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-merges-'));

@@ -11,9 +11,9 @@ import { maintenanceService } from '../../src/store/api/maintenance_pb.ts';
 import { connectBackend } from '../../src/store/client/connect.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { IS_WIDE, sample } from '../seeds.ts';
+import { ROOT } from '../support/paths.ts';
 import { Load } from './load.ts';
 import { type Machine, threeMachines, untilOnlyVoters } from './machines.ts';
-import { ROOT } from '../support/paths.ts';
 
 const RELEASES = { '0.5': '67963e5b', '0.6': '5aeba2db' } as const;
 /** The leader's position in the cluster. */

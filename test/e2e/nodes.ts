@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { skipUnless } from '../tools.ts';
 import { ROOT } from '../support/paths.ts';
+import { skipUnless } from '../tools.ts';
 
 const { engines } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const OLDEST_VERSION = `${engines.node.replace('>=', '')}.0`;

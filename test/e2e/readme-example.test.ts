@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { ROOT } from '../support/paths.ts';
 import { execute } from './command.ts';
 import { readmeExample } from './readme-example.ts';
-import { ROOT } from '../support/paths.ts';
 
 test('the program of the README runs as it stands', async () => {
   const { program, shown } = await readmeExample();

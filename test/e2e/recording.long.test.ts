@@ -6,10 +6,10 @@ import { loadRecording } from '../../src/cli/input/recording.ts';
 import { importModule } from '../../src/cli/modules/import-module.ts';
 import { connect } from '../../src/exports/coterie.ts';
 import { openTrace } from '../../src/studio/open.ts';
+import { until } from '../support/until.ts';
 import { TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Load } from './load.ts';
-import { until } from '../support/until.ts';
 
 const BYTES_MAX = 4 * 2 ** 20;
 const SECRET = 'nobody else may read this';

@@ -9,6 +9,7 @@ import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { CORE, replicaName, successorsOfAll } from '../../src/store/sharding/map.ts';
 import { readLeaseReferences } from '../../src/store/sharding/shard/lease-references.ts';
 import { unpack } from '../releases/archives.ts';
+import { until } from '../support/until.ts';
 import { freePorts } from './ports.ts';
 import {
   RELEASE_0_2,
@@ -22,7 +23,6 @@ import {
   testShardedStore,
   WRITERS,
 } from './released-data.ts';
-import { until } from '../support/until.ts';
 
 for (const writer of WRITERS) testFixture(writer, 'three-members', 3);
 for (const release of [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5]) {

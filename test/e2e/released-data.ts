@@ -30,9 +30,9 @@ import { verifyContents06 } from '../releases/contents-0.6.ts';
 import { verifyLaterContents } from '../releases/later-contents.ts';
 import { operatorOf } from '../releases/operator.ts';
 import { storedGroups } from '../releases/stored-groups.ts';
-import { TestCluster } from './cluster.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { TestCluster } from './cluster.ts';
 
 /** The data names the client addresses of another run, which must not be dialled. */
 export const OPTIONS = { discover: false, timeoutMs: PATIENCE_MS };

@@ -5,10 +5,10 @@ import { withOfflineMember } from '../../src/store/admin/offline-store.ts';
 import { extract } from '../releases/archives.ts';
 import { describeKeys } from '../releases/contents.ts';
 import { verifyContents06 } from '../releases/contents-0.6.ts';
+import { until } from '../support/until.ts';
 import { hosts } from './hosts.ts';
 import { holdFixedPorts } from './ports.ts';
 import { RELEASE_0_6, readJson } from './released-data.ts';
-import { until } from '../support/until.ts';
 
 await holdFixedPorts();
 

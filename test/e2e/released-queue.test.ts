@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { connect, op, UnavailableError } from '../../src/exports/coterie.ts';
 import { asOutageOf } from '../../src/store/client/kv/outage-errors.ts';
 import { unpackRelease } from '../releases/archives.ts';
-import { TestCluster } from './cluster.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
+import { TestCluster } from './cluster.ts';
 
 const EMPTY = { waiting: 0, delayed: 0, active: 0, failed: 0 };
 const HOUR_MS = 3_600_000;

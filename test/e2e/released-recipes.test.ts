@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect, op } from '../../src/exports/coterie.ts';
 import { unpackRelease } from '../releases/archives.ts';
-import { TestCluster } from './cluster.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
+import { TestCluster } from './cluster.ts';
 
 test('recipes beside a client of 0.2', async (t) => {
   const release = await unpackRelease('bb9b3f3');

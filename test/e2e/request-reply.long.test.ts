@@ -15,11 +15,11 @@ import {
   UnknownOutcomeError,
 } from '../../src/exports/rpc.ts';
 import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
-import { coterie } from './command.ts';
-import { freePorts } from './ports.ts';
-import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { until } from '../support/until.ts';
+import { coterie } from './command.ts';
+import { freePorts } from './ports.ts';
 
 const INCREMENTS = 40;
 const KILLS = 2;

@@ -8,9 +8,9 @@ import { connect } from '../../src/exports/coterie.ts';
 import { Empty } from '../../src/store/api/header_pb.ts';
 import { maintenanceService } from '../../src/store/api/maintenance_pb.ts';
 import { connectBackend } from '../../src/store/client/connect.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 import { TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
 
 test('after a backup, the loss of everything and a restore, clients go on, and keep nothing that was taken back', async (t) => {
   const cluster = await TestCluster.start();

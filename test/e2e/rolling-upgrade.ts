@@ -17,13 +17,13 @@ import { verifyContents06, writeContents06 } from '../releases/contents-0.6.ts';
 import { verifyLaterContents, writeLaterContents } from '../releases/later-contents.ts';
 import { operatorOf } from '../releases/operator.ts';
 import { IS_WIDE } from '../seeds.ts';
+import { MAIN } from '../support/paths.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Load } from './load.ts';
 import { starting } from './pace.ts';
 import { freePorts } from './ports.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
-import { MAIN } from '../support/paths.ts';
 
 const AS_ROOT = { ...ROOT, timeoutMs: PATIENCE_MS };
 

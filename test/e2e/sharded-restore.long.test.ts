@@ -9,9 +9,9 @@ import { connect } from '../../src/exports/coterie.ts';
 import { enableSharding, serveMember } from '../../src/store/server/served.fixture.ts';
 import { unpack } from '../releases/archives.ts';
 import { describeKeys, ROOT, verifyUsers } from '../releases/contents.ts';
-import { TestCluster } from './cluster.ts';
-import { until } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
+import { until } from '../support/until.ts';
+import { TestCluster } from './cluster.ts';
 
 const OPTIONS = { timeoutMs: 60_000 };
 

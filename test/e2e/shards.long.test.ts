@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import type { Overview } from '../../src/store/sharding/placement/messages.ts';
+import { until } from '../support/until.ts';
 import { skipWithout } from '../tools.ts';
 import { TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Load } from './load.ts';
 import { pace, starting } from './pace.ts';
 import { freePorts } from './ports.ts';
-import { until } from '../support/until.ts';
 
 const env = { ETCDCTL_API: '3' };
 const skip = skipWithout('etcdctl');

@@ -13,10 +13,10 @@ import { CALL_TIMEOUT_MS } from '../../src/store/client/backends/native.ts';
 import { openForCommand } from '../../src/store/client/shared/open-shared.ts';
 import { unpack } from '../releases/archives.ts';
 import { IS_WIDE, sample } from '../seeds.ts';
-import { Program } from './program.ts';
-import { until } from '../support/until.ts';
 import { ROOT } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { until } from '../support/until.ts';
+import { Program } from './program.ts';
 
 const SHARED = { shared: true };
 const LIBRARY = JSON.stringify(import.meta.resolve('../../src/exports/coterie.ts'));

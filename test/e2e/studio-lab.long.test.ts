@@ -6,9 +6,9 @@ import { test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { grade, skipFor, solution } from '../course/grading.ts';
 import { sample } from '../seeds.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 import { skipWithout } from '../tools.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
-import { PATIENCE_MS } from '../support/until.ts';
 
 const CORRECT = 'if body["seq"] > client["seq"]:';
 const EXECUTES_RETRIES = 'if body["seq"] >= client["seq"]:';

@@ -20,11 +20,11 @@ import { startRun } from '../../src/studio/open.ts';
 import { formatLink, NO_LINK } from '../../src/studio/run-link.ts';
 import type { ProtocolModule } from '../../src/studio/runs/system.ts';
 import { sample } from '../seeds.ts';
-import { crawlSite, sharedPhrases } from './site-crawler.ts';
-import { CHROMIUM, skip, startStudio } from './studio-process.ts';
-import { PATIENCE_MS } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { crawlSite, sharedPhrases } from './site-crawler.ts';
+import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 
 async function openPage(t: TestContext, address: string): Promise<Page> {
   const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
-import { CHROMIUM, skip, startStudio } from './studio-process.ts';
-import { PATIENCE_MS } from '../support/until.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 
 /** The page, its style sheet and its code, the same for its worker, and the source. */
 const REQUESTS_MAX = 12;

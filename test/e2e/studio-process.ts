@@ -1,7 +1,7 @@
 import type { TestContext } from 'node:test';
-import { findTool, skipWithout } from '../tools.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { findTool, skipWithout } from '../tools.ts';
 
 export const CHROMIUM: string = findTool('chromium') ?? findTool('chromium-browser') ?? '';
 export const skip: string | false = CHROMIUM === '' && skipWithout('chromium');

@@ -7,10 +7,10 @@ import { chromium } from 'playwright-core';
 import type { Loader } from '../../src/studio/loader.ts';
 import { openLink } from '../../src/studio/open.ts';
 import { parseLink } from '../../src/studio/run-link.ts';
-import { CHROMIUM, skip, startStudio } from './studio-process.ts';
-import { PATIENCE_MS } from '../support/until.ts';
 import { MAIN } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 
 test('a failing seed is served as its shrunk run and opens at the violation', async (t) => {
   const address = new URL(await startStudio(t, ['ricart-agrawala', '--mistake', '--seed', '1']));

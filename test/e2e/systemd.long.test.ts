@@ -3,10 +3,10 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { MAIN } from '../support/paths.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { execute } from './command.ts';
 import { freePorts } from './ports.ts';
-import { MAIN } from '../support/paths.ts';
 
 /** Starts a service as systemd does. Once its main process is ready, prints its name, and sends SIGUSR1 and SIGTERM. */
 const MANAGER = `

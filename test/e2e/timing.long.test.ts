@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { MAIN } from '../support/paths.ts';
+import { until } from '../support/until.ts';
 import { freePorts } from './ports.ts';
 import { Program } from './program.ts';
-import { until } from '../support/until.ts';
-import { MAIN } from '../support/paths.ts';
 
 const NAMES = ['a', 'b', 'c'];
 /** Several times the default election timeout. */

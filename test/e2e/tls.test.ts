@@ -5,17 +5,17 @@ import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
 import type { TlsOptions } from '../../src/runtimes/host/tls/certificates.ts';
 import { Credentials } from '../../src/runtimes/host/tls/credentials.ts';
 import { impersonate } from '../../src/store/server/unauthenticated.fixture.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 import { TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 import { freePorts } from './ports.ts';
-import { PATIENCE_MS } from '../support/until.ts';
-import { setTimeout } from 'node:timers/promises';
 
 TestNode.servesCalls = true;
 

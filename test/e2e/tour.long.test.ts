@@ -6,13 +6,13 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { MAIN, ROOT } from '../support/paths.ts';
+import { isAlive } from '../support/process-usage.ts';
+import { until } from '../support/until.ts';
 import { TestCluster } from './cluster.ts';
 import { coterie, execute } from './command.ts';
 import { close, freePorts, isFree, listen } from './ports.ts';
 import { Program } from './program.ts';
-import { until } from '../support/until.ts';
-import { MAIN, ROOT } from '../support/paths.ts';
-import { isAlive } from '../support/process-usage.ts';
 
 describe('the tour', () => {
   let directory: string;

@@ -4,11 +4,11 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { embedModule, formatLink, NO_LINK } from '../../src/studio/run-link.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 import { coterie } from './command.ts';
 import { httpGet } from './http-get.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
-import { PATIENCE_MS } from '../support/until.ts';
-import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 /** A protocol that says when it is loaded. */
 const PROTOCOL = `import { Process } from 'coterie/kernel';

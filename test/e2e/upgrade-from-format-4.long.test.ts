@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
 import { FORMAT } from '../../src/runtimes/host/directory/format.ts';
 import { unpackRelease } from '../releases/archives.ts';
+import { MAIN } from '../support/paths.ts';
+import { until } from '../support/until.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { Load } from './load.ts';
-import { until } from '../support/until.ts';
-import { MAIN } from '../support/paths.ts';
 
 TestNode.servesCalls = true;
 

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
 import { sample } from '../seeds.ts';
-import { KINDS, type Machine, threeMachines, untilOnlyVoters } from './machines.ts';
 import { PATIENCE_MS } from '../support/until.ts';
+import { KINDS, type Machine, threeMachines, untilOnlyVoters } from './machines.ts';
 
 const clientOf = ({ client }: Machine) => connect(client, { discover: false, timeoutMs: PATIENCE_MS });
 

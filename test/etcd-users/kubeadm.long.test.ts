@@ -11,9 +11,9 @@ import { parse, stringify } from 'yaml';
 import { coterie, execute } from '../e2e/command.ts';
 import { freePorts } from '../e2e/ports.ts';
 import { Program } from '../e2e/program.ts';
+import { MAIN } from '../support/paths.ts';
 import { until } from '../support/until.ts';
 import { skipWithout, tool } from '../tools.ts';
-import { MAIN } from '../support/paths.ts';
 
 /** kubeadm refuses to advertise a loopback address. This one is reserved for documentation, and is never dialed. */
 const PLACEHOLDER = '192.0.2.1';

@@ -7,10 +7,10 @@ import { coterie, execute } from '../e2e/command.ts';
 import { Etcd } from '../e2e/etcd.ts';
 import { freePorts } from '../e2e/ports.ts';
 import { Program } from '../e2e/program.ts';
+import { MAIN } from '../support/paths.ts';
 import { until } from '../support/until.ts';
 import { skipWithout } from '../tools.ts';
 import { ApiServer, CONFIG_MAPS, namesOf } from './api-server.ts';
-import { MAIN } from '../support/paths.ts';
 
 /**
  * Follows the ConfigMaps from an earlier list, as an informer does: it resumes its watch from the last revision that it

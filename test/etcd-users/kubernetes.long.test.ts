@@ -3,8 +3,8 @@ import { after, before, describe, test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
 import { TestCluster } from '../e2e/cluster.ts';
 import { coterie } from '../e2e/command.ts';
-import { until } from '../support/until.ts';
 import { IS_WIDE } from '../seeds.ts';
+import { until } from '../support/until.ts';
 import { skipWithout } from '../tools.ts';
 import { ApiServer, CONFIG_MAPS, namesOf } from './api-server.ts';
 

@@ -7,8 +7,8 @@ import { connect } from '../../src/exports/coterie.ts';
 import { base64, post } from '../../src/store/server/transport/gateway/client.fixture.ts';
 import { TestCluster } from '../e2e/cluster.ts';
 import { coterie } from '../e2e/command.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
 import { sample } from '../seeds.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 import { skipWithout } from '../tools.ts';
 import { PATRONI_PREFIX, PATRONI_TOOLS, Patroni } from './patroni.ts';
 

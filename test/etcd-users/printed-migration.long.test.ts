@@ -8,9 +8,9 @@ import { test } from 'node:test';
 import { coterie, execute } from '../e2e/command.ts';
 import { freePorts } from '../e2e/ports.ts';
 import { Program } from '../e2e/program.ts';
+import { MAIN } from '../support/paths.ts';
 import { until } from '../support/until.ts';
 import { skipWithout, tool } from '../tools.ts';
-import { MAIN } from '../support/paths.ts';
 
 function hashFiles(directory) {
   return readdirSync(directory, { recursive: true, withFileTypes: true }).map((entry) => {

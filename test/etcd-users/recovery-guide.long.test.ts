@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { execute } from '../e2e/command.ts';
+import { etcdctl } from '../e2e/etcd.ts';
 import { freePorts } from '../e2e/ports.ts';
 import { etcdctlKeys, fixture } from '../etcd-snapshots/snapshots.ts';
 import { unpackRelease } from '../releases/archives.ts';
-import { skipWithout } from '../tools.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { etcdctl } from '../e2e/etcd.ts';
+import { skipWithout } from '../tools.ts';
 
 const root = temporaryDirectory();
 const SNAPSHOT = join(root, 'snapshot.db');

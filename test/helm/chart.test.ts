@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { parseAllDocuments } from 'yaml';
 import { execute } from '../e2e/command.ts';
-import { skipWithout, tool } from '../tools.ts';
 import { ROOT } from '../support/paths.ts';
+import { skipWithout, tool } from '../tools.ts';
 
 const HEADER = `# Three members with mutual TLS: see "Without Helm" in docs/operations/helm.md.
 # Generated from deploy/helm/coterie by: npx node --test --test-update-snapshots test/helm/chart.test.ts

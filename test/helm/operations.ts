@@ -11,14 +11,14 @@ import { VERSION } from '../../src/kernel/version.ts';
 import { type CommandResult, execute } from '../e2e/command.ts';
 import { Etcd } from '../e2e/etcd.ts';
 import { Program } from '../e2e/program.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
 import { ApiServer } from '../etcd-users/api-server.ts';
 import { blocksOf } from '../page.ts';
 import { Network } from '../real-nodes/network.ts';
 import { unpackImage } from '../release/sandbox.ts';
+import { ROOT } from '../support/paths.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 import { tool } from '../tools.ts';
 import { Kubelet, REPOSITORY } from './kubelet.ts';
-import { ROOT } from '../support/paths.ts';
 
 const SECTIONS = ['docs/operations/helm.md', 'docs/operations/helm-members.md'].flatMap((page) =>
   readFileSync(join(ROOT, page), 'utf8').split(/^## /m),

@@ -10,10 +10,10 @@ import { parse } from 'yaml';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { VERSION } from '../../src/kernel/version.ts';
 import { freePorts } from '../e2e/ports.ts';
-import { until } from '../support/until.ts';
 import { patternOf } from '../page.ts';
-import { codeOf, read, stepsOf } from './pages.ts';
 import { MAIN } from '../support/paths.ts';
+import { until } from '../support/until.ts';
+import { codeOf, read, stepsOf } from './pages.ts';
 
 const PAGE = 'docs/operations/compose.md';
 const CONTAINER_PORTS = ['2379', '2380', '2381'];

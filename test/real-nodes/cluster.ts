@@ -3,10 +3,10 @@ import { promisify } from 'node:util';
 import { assert } from '../../src/kernel/assert.ts';
 import { Shards } from '../../src/store/admin/shards.ts';
 import type { Overview } from '../../src/store/sharding/placement/messages.ts';
+import { MAIN } from '../support/paths.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { Network } from './network.ts';
 import { peerAddress, RealNode } from './node.ts';
-import { MAIN } from '../support/paths.ts';
 
 const NODE_COUNT = 5;
 

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Machine } from './network.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import type { Machine } from './network.ts';
 
 const DISK_MEGABYTES = 256;
 

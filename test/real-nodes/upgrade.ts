@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { FORMAT } from '../../src/kernel/version.ts';
 import { RELEASE_0_6 } from '../e2e/released-data.ts';
-import { until } from '../support/until.ts';
 import { unpackRelease } from '../releases/archives.ts';
-import type { RealCluster } from './cluster.ts';
 import { MAIN } from '../support/paths.ts';
+import { until } from '../support/until.ts';
+import type { RealCluster } from './cluster.ts';
 
 const PREVIOUS = RELEASE_0_6;
 

@@ -14,10 +14,10 @@ import { ARCHITECTURE, install, VERSION } from '../../scripts/release/shared.ts'
 import { REUSE_BUILD } from '../built.ts';
 import { execute } from '../e2e/command.ts';
 import { Program } from '../e2e/program.ts';
+import { ROOT } from '../support/paths.ts';
 import { until } from '../support/until.ts';
 import { skipUnless, skipWithout, tool } from '../tools.ts';
 import { inSandbox, privateNetwork, type Sandbox, signalSandbox, succeed, unpackImage } from './sandbox.ts';
-import { ROOT } from '../support/paths.ts';
 
 const NAME = `coterie-${VERSION}-linux-${ARCHITECTURE}`;
 const FILES = {

@@ -17,8 +17,8 @@ import { SimulatedEndpoint } from '../../src/store/simulated/grpc-transport.ts';
 import type { Incarnation } from '../../src/store/simulated/incarnation.ts';
 import { IO } from '../../src/store/simulated/machine.ts';
 import { clientAddress } from '../../src/store/simulated/member.ts';
-import { Meter } from './meter.ts';
 import { SimulatedStore } from '../support/simulated-store.ts';
+import { Meter } from './meter.ts';
 
 export const TOPOLOGIES = ['single group', 'sharded'] as const;
 export type Topology = (typeof TOPOLOGIES)[number];

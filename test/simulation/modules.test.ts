@@ -9,8 +9,8 @@ import { promisify } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { simulate } from '../../src/exports/testing.ts';
-import { PROGRAMS } from './modules.fixture.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PROGRAMS } from './modules.fixture.ts';
 
 const QUIET = { seed: 1, members: 0, faults: [] };
 const root = realpathSync(temporaryDirectory());

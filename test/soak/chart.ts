@@ -1,5 +1,5 @@
-import { type Sample, type Usage } from './samples.ts';
 import { quantile } from '../support/quantile.ts';
+import type { Sample, Usage } from './samples.ts';
 
 const [LEFT, TOP, WIDTH, HEIGHT, GAP] = [60, 110, 760, 120, 50];
 const COLOURS = ['#0b62a4', '#12805c', '#b3600b'];

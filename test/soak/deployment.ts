@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { copyBuild } from '../built.ts';
 import { freePorts } from '../e2e/ports.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
 import { ROOT } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 
 export const NAMES = ['a', 'b', 'c'];
 

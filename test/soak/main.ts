@@ -2,10 +2,10 @@
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { quantile } from '../support/quantile.ts';
 import { chartOf } from './chart.ts';
 import { soak } from './run.ts';
 import { LEVEL_MINUTES_MIN, levels, type Sample } from './samples.ts';
-import { quantile } from '../support/quantile.ts';
 
 const USAGE = `Usage: npm run soak -- [flags]
 

@@ -1,8 +1,8 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Host } from './deployment.ts';
 import { mebibytesOf } from '../support/process-usage.ts';
 import { median } from '../support/quantile.ts';
+import type { Host } from './deployment.ts';
 
 const MIB = 1024 * 1024;
 /** A shorter run ends before caches and the write-ahead log have reached their size. */

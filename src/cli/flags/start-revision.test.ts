@@ -3,11 +3,11 @@ import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { pathsIn, temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { open } from '../../exports/coterie.ts';
 import { decode, encode } from '../../exports/kernel.ts';
 import { FORMAT_0_3 } from '../../runtimes/host/directory/format.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
-import { pathsIn, temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 const root = temporaryDirectory();
 const newPath = pathsIn(root);

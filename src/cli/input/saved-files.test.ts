@@ -3,10 +3,10 @@ import { readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { DirectoryError, open } from '../../exports/coterie.ts';
 import { collectWarnings } from '../../store/client/kv/warnings.fixture.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 async function storeWithBackup(t) {
   const root = temporaryDirectory(t);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { decode, encode } from '../../exports/kernel.ts';
 import { savedForms } from '../../runtimes/host/encodings.fixture.ts';
 import { authService } from '../../store/api/auth_pb.ts';
@@ -9,7 +10,6 @@ import { runRecorded } from '../recorded-terminal.fixture.ts';
 import { exactText, textOrLatin1 } from './text-input.ts';
 import { readTrace } from './trace-file.ts';
 import { parseTxn } from './txn-script.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 const directory = temporaryDirectory();
 const file = join(directory, 'input.json');

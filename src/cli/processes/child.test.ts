@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { isAlive } from '../../../test/support/process-usage.ts';
 import { pretendWindows } from '../../runtimes/host/windows.fixture.ts';
 import { CommandFailure } from '../command.ts';
 import { runChild } from './child.ts';
-import { isAlive } from '../../../test/support/process-usage.ts';
 
 /** A process that ignores SIGTERM, prints its pid and then closes its stdout. */
 const STUBBORN = `sh -c 'trap "" TERM; echo $$; exec sleep 60 >/dev/null'`;

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { type Address, address } from '../../kernel/address.ts';
 import { Process } from '../../kernel/process.ts';
 import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
@@ -10,7 +11,6 @@ import type { Storage } from '../../kernel/storage/storage.ts';
 import { MemoryDisk } from './memory-disk.fixture.ts';
 import { type Count, Counter, openHost, TEST_HOST } from './test-host.fixture.ts';
 import { WalWriteError } from './wal/errors.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 type Ping = { readonly type: 'ping'; readonly round: number };
 type Pong = { readonly type: 'pong'; readonly round: number };

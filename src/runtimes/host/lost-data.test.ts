@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { type Address, address, nodeOf } from '../../kernel/address.ts';
 import { Process } from '../../kernel/process.ts';
 import type { Host } from './host.ts';
 import { addIncarnations, type Count, Counter, openHost } from './test-host.fixture.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 const definition = () => new Map([['counter', new Counter()]]);
 

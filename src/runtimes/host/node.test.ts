@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
 import { setTimeout as passed } from 'node:timers/promises';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { PATIENCE_MS } from '../../../test/support/until.ts';
 import { nodeSuite, type Scenario } from '../../kernel/node.suite.ts';
 import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
@@ -8,7 +9,6 @@ import type { StorageEngine } from './durable-storage.ts';
 import type { Host } from './host.ts';
 import { MemoryDisk } from './memory-disk.fixture.ts';
 import { openHost } from './test-host.fixture.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 /** The node crashes after so many milliseconds, in different runs, or as soon as it has output something. */
 const CRASHES = [0, 1, 2, 4, 8, 16, 32, 'output'] as const;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { connect, open } from '../../exports/coterie.ts';
-import { damage, untilSucceeds, flush, replicasOf, startWithKeys } from '../server/damaged-rows.fixture.ts';
+import { damage, flush, replicasOf, startWithKeys, untilSucceeds } from '../server/damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from '../server/served.fixture.ts';
 import { STATE_ROW } from '../sharding/formats/state.ts';
 import { salvage } from './salvage.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 async function salvaged(t, directory) {
   const target = temporaryDirectory(t);

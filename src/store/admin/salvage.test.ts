@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { open } from '../../exports/coterie.ts';
 import { salvage } from './salvage.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 test('a salvage copies the latest keys without their leases, and overwrites and changes nothing', async (t) => {
   const root = temporaryDirectory(t);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { bytes as utf8 } from '../../../test/support/values.ts';
 import { WRAP_BYTES } from './codec.ts';
 import { StoreRequest } from './command_pb.ts';
 import { Empty, ResponseHeader } from './header_pb.ts';
@@ -8,7 +9,6 @@ import { HealthRequest } from './health_pb.ts';
 import { CompactRequest, PutRequest, RangeRequest, TxnRequest } from './kv_pb.ts';
 import { WatchCreate } from './watch_pb.ts';
 import { NESTING_MAX, WireError } from './wire.ts';
-import { bytes as utf8 } from '../../../test/support/values.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 

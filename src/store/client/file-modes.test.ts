@@ -3,10 +3,10 @@ import fs, { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync,
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { skipWithoutPosix } from '../../../test/tools.ts';
 import { open } from '../../exports/coterie.ts';
 import { collectWarnings } from './kv/warnings.fixture.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 const modeOf = (...path) => statSync(join(...path)).mode & 0o7777;
 const namesIn = (directory) => readdirSync(directory, { recursive: true }).filter((name) => !name.endsWith('.sock'));

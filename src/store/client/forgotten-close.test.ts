@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { promisify } from 'node:util';
 import { freePorts } from '../../../test/e2e/ports.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { open } from '../../exports/coterie.ts';
 import { serveEtcd } from '../server/etcd.ts';
 import { FakeMember } from '../server/member/fake-member.fixture.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 describe('a program that forgets to close its store', () => {
   const directory = temporaryDirectory();

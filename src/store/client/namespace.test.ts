@@ -3,11 +3,11 @@ import { after, before, describe, test } from 'node:test';
 import { compare, type Namespace, op, open, type Store } from '../../exports/coterie.ts';
 import { BackedStore } from './backed-store.ts';
 import { EmbeddedBackend } from './backends/embedded.ts';
+import { calm } from './calm.fixture.ts';
 import { collectWarnings } from './kv/warnings.fixture.ts';
 import { storeInNamespace } from './namespace.fixture.ts';
 import { outliving } from './recipes/embedded.fixture.ts';
 import { storeSuite } from './store.suite.ts';
-import { calm } from './calm.fixture.ts';
 
 const anyValue = { '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) } } as const;
 const keysOf = (store: Namespace) => Array.fromAsync(store.range({ prefix: '' }), ({ keyText }) => keyText);

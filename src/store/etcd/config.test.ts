@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { runRecorded } from '../../cli/recorded-terminal.fixture.ts';
 import { parseConfig } from './config.ts';
 import { FLAG_NAMES } from './flags.ts';
@@ -10,7 +11,6 @@ import { parseInitialCluster } from './initial-cluster.ts';
 import { readFlags } from './read-flags.ts';
 import { loadTls } from './tls.ts';
 import { formatUrl } from './urls.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 const directory = temporaryDirectory();
 

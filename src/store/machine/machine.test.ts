@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { bytes, text } from '../../../test/support/values.ts';
 import { MemoryStorage } from '../../kernel/storage/memory-storage.ts';
 import { StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import { Compare, type KeyValue, type RangeResponse, type TxnRequest } from '../api/kv_pb.ts';
@@ -9,7 +10,6 @@ import { AT, apply, executeCommand, read, execute as run } from './execute.fixtu
 import { LEASES_MAX } from './lease/leases.ts';
 import { StoreMachine } from './machine.ts';
 import { compact, EVERYTHING, put, range, remove, txn } from './requests.ts';
-import { bytes, text } from '../../../test/support/values.ts';
 
 const everything = { end: EVERYTHING.end };
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
+import { bytes as utf8 } from '../../../test/support/values.ts';
 import type { StoreRequest } from '../api/command_pb.ts';
 import { Compare, type Operation } from '../api/kv_pb.ts';
 import { LeaseGrantRequest, LeaseRevokeRequest } from '../api/lease_pb.ts';
 import { compact, increment, put, range, remove, txn } from './requests.ts';
-import { bytes as utf8 } from '../../../test/support/values.ts';
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 const A = 97;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { bytes } from '../../../test/support/values.ts';
 import type { StoreErrorCode, StoreRequest } from '../api/command_pb.ts';
 import { Compare, type Operation, type TxnRequest } from '../api/kv_pb.ts';
 import { compact, put, range, remove, txn } from './requests.ts';
 import { isReadOnly, toCommand } from './validate.ts';
-import { bytes } from '../../../test/support/values.ts';
 
 const set = (key: string) => put(bytes(key), bytes('1'));
 const drop = (key: string, end = '') => remove(bytes(key), { end: bytes(end) });

@@ -7,7 +7,7 @@ import { rowKey } from '../machine/mvcc/row.ts';
 import { lastRow } from '../machine/mvcc/versions.ts';
 import { REPLICA } from '../machine/process-names.ts';
 import { range } from '../machine/requests.ts';
-import { damage, untilSucceeds, flush, NAMES, replicasOf, startWithKeys } from './damaged-rows.fixture.ts';
+import { damage, flush, NAMES, replicasOf, startWithKeys, untilSucceeds } from './damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from './served.fixture.ts';
 
 const leaseRow = (id) => LEASE_PREFIX + leaseDigits(BigInt(id));

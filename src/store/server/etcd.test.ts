@@ -5,6 +5,7 @@ import { connect as connectSocket, createServer, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { until } from '../../../test/support/until.ts';
+import { bytes as utf8 } from '../../../test/support/values.ts';
 import { VERSION } from '../../kernel/version.ts';
 import { authService, Credentials } from '../api/auth_pb.ts';
 import { UnavailableError, UnknownOutcomeError } from '../api/calls/errors.ts';
@@ -28,7 +29,6 @@ import { isReadOnly, isStale } from '../machine/validate.ts';
 import { createMemberServer, type EtcdServer, serveEtcd } from './etcd.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';
 import { TestClient } from './transport/grpc/test-client.fixture.ts';
-import { bytes as utf8 } from '../../../test/support/values.ts';
 
 interface Fixture {
   readonly member: FakeMember;

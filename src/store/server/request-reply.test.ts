@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { bytes } from '../../../test/support/values.ts';
 import { RpcClient } from '../../compat/rpc/client.ts';
 import { serveRequestReply } from '../../compat/store/request-reply.ts';
 import {
@@ -19,8 +21,6 @@ import { put } from '../machine/requests.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';
 import type { RequestReplyOptions } from './request-reply.ts';
 import { advertisedHosts } from './transport/udp/advertised-hosts.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
-import { bytes } from '../../../test/support/values.ts';
 
 interface Served {
   readonly member: FakeMember;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { firstDifference } from './report/difference.ts';
 import { runReplaced, simulate } from './simulate.ts';
 import type { SimulatedCluster } from './types.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 export const CALM = { seed: 1, members: 0, faults: [] } as const;
 

@@ -5,9 +5,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { connect } from '../../exports/coterie.ts';
 import { type SimulatedCluster, simulate } from '../../exports/testing.ts';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 const CALM = { seed: 1, members: 0, faults: [] } as const;
 const CLIENT = JSON.stringify(new URL('../../exports/coterie.ts', import.meta.url).href);

@@ -6,12 +6,12 @@ import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { Etcd, isEtcdMissing } from '../../../../test/e2e/etcd.ts';
 import { plainKeys } from '../../../../test/etcd-snapshots/snapshots.ts';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { connect, open } from '../../../exports/coterie.ts';
 import { copyToNewDirectory } from '../../../store/admin/copy.ts';
 import { connectNatively } from '../../../store/client/connect.ts';
 import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
-import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const root = temporaryDirectory();
 const newPath = pathsIn(root);

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { etcdctlKeys, fixture, plainKeys } from '../../../../test/etcd-snapshots/snapshots.ts';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { checkRestoreFile } from '../../../store/admin/restore/restore-file.ts';
 import { EVERYTHING, range } from '../../../store/machine/requests.ts';
 import { restore } from '../../../store/server/maintenance/restore.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
-import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const root = temporaryDirectory();
 const newPath = pathsIn(root);

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { fromByteString as bytes } from '../../../store/api/byte-string.ts';
 import { AuthRequest } from '../../../store/api/command_pb.ts';
 import { EVERYTHING, put, range, remove } from '../../../store/machine/requests.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
 import { hashPassword } from '../../../store/server/services/auth/passwords.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 async function enableAuth({ member }, password) {
   const hash = await hashPassword(password, '');

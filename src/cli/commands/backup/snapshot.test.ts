@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { execute } from '../../../../test/e2e/command.ts';
 import { Etcd, etcdctl } from '../../../../test/e2e/etcd.ts';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { skipWithout } from '../../../../test/tools.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { fromByteString as bytes } from '../../../store/api/byte-string.ts';
@@ -15,7 +16,6 @@ import { Authenticator } from '../../../store/server/services/auth/authenticator
 import { hashPassword } from '../../../store/server/services/auth/passwords.ts';
 import { listen } from '../../../store/server/transport/listener.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
-import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const root = temporaryDirectory();
 const newPath = pathsIn(root);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { until } from '../../../../test/support/until.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import { CertificateAuthority } from '../../../store/admin/certificate-authority.ts';
@@ -15,7 +16,6 @@ import {
   serveMembers,
 } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 async function statusOf({ address }: Served, ...flags: string[]): Promise<string> {
   return (await runRecorded(['status', '--endpoints', address, ...flags])).stdout;

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import type { StoreStatus } from '../../../exports/coterie.ts';
 import { checkCluster } from '../../../store/admin/findings.ts';
 import type { MemberReport } from '../../../store/admin/status.ts';
@@ -12,7 +13,6 @@ import { Arguments } from '../../arguments.ts';
 import { describeFindings } from '../../output/findings.ts';
 import { SuggestedCommands } from '../../output/suggestions.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 type State = (Partial<StoreStatus> & Partial<Pick<MemberReport, 'lag' | 'learner'>>) | null;
 

@@ -7,12 +7,12 @@ import { test } from 'node:test';
 import { coterie } from '../../../../test/e2e/command.ts';
 import { Etcd, isEtcdMissing, runEtcdctl } from '../../../../test/e2e/etcd.ts';
 import { freePorts } from '../../../../test/e2e/ports.ts';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { until } from '../../../../test/support/until.ts';
 import { connect, type KeyValue, open, type Store } from '../../../exports/coterie.ts';
 import { saveBackup, streamBackup } from '../../../store/server/maintenance/backup-file.ts';
 import { serveMember } from '../../../store/server/served.fixture.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
-import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const root = temporaryDirectory();
 const newPath = pathsIn(root);

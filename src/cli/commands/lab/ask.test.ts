@@ -3,8 +3,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { before, describe, it, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { type Printed, runRecorded } from '../../recorded-terminal.fixture.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { type Printed, runRecorded } from '../../recorded-terminal.fixture.ts';
 
 function ask(...typed: readonly string[]): Promise<Printed> {
   return runRecorded(['ask', ...typed]);

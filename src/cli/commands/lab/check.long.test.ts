@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { parseTrace } from '../../../exports/kernel.ts';
 import { openLink } from '../../../studio/open.ts';
 import { NO_LINK, parseEdits } from '../../../studio/run-link.ts';
 import { importModule } from '../../modules/import-module.ts';
 import { type Printed, runRecorded } from '../../recorded-terminal.fixture.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const NAIVE = 'examples/lock/naive.ts';
 const LOCK = 'examples/lock/lock.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { runRecorded } from '../../recorded-terminal.fixture.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const directory = temporaryDirectory();
 

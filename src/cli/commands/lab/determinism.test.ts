@@ -3,13 +3,13 @@ import { randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { explore, processModel } from '../../../exports/check.ts';
 import { NondeterminismError, Process } from '../../../exports/kernel.ts';
 import { Simulation } from '../../../exports/sim.ts';
 import { searchWhole } from '../../../studio/lessons/lesson.ts';
 import { startRun } from '../../../studio/open.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const KERNEL = new URL('../../../exports/kernel.ts', import.meta.url);
 const directory = temporaryDirectory();

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { skipWithout } from '../../../../test/tools.ts';
 import { parseTrace } from '../../../exports/kernel.ts';
 import { openTrace } from '../../../studio/open.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const skip = skipWithout('sh');
 const LOCK = 'examples/external/lock.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
-import { runRecorded } from '../../recorded-terminal.fixture.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const FORGETFUL = 'src/cli/forgetful-lock.fixture.ts';
 const EXAMPLE = 'examples/lock-service.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { runRecorded } from '../../recorded-terminal.fixture.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const run = (line: string) => runRecorded(line.split(' '));
 

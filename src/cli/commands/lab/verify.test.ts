@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { describe, it } from 'node:test';
-import { type Printed, runRecorded } from '../../recorded-terminal.fixture.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { type Printed, runRecorded } from '../../recorded-terminal.fixture.ts';
 
 const STALE = 'examples/histories/stale-read.edn';
 

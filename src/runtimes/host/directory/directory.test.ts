@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { TEST_HOST } from '../test-host.fixture.ts';
 import { DataDirectory, DirectoryError, ownerOf } from './directory.ts';
 import { DirectoryHeldError } from './lock.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const IDENTITY = { node: 'a', cluster: 'test' };
 

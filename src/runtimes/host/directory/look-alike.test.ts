@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { skipWithoutPosix } from '../../../../test/tools.ts';
 import { checkLookAlike } from './look-alike.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const root = temporaryDirectory();
 

@@ -4,10 +4,10 @@ import { mkdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { Random } from '../../../kernel/random.ts';
 import { DamagedRowError, MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { LmdbEngine, StorageOpenError } from './engine.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const ROWS = 300;
 const PAGE_FLAGS_AT = 18;

@@ -3,13 +3,13 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { sample, seedCount } from '../../../../test/seeds.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { Random } from '../../../kernel/random.ts';
 import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { loadLmdb } from '../installation.ts';
 import { LmdbEngine } from './engine.ts';
 import { emulatePageSize, readPageSize } from './large-pages.fixture.ts';
 import { STORAGE_KEY_BYTES_MAX } from './storage.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const SEEDS = seedCount(1, 25);
 const FLUSHES = 6;

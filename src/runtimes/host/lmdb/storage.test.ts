@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { seedCount } from '../../../../test/seeds.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import type { KeyOrder } from '../../../kernel/data/sorted-map.ts';
 import { storageSuite } from '../../../kernel/storage/storage.suite.ts';
 import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 import { currentEnvironment } from './compaction.ts';
 import { LmdbEngine } from './engine.ts';
 import { type LmdbStorage, STORAGE_KEY_BYTES_MAX } from './storage.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 /** Each run starts a writer thread, and another after each crash. */
 const MODEL_RUNS = seedCount(5, 60);

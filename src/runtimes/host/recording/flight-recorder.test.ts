@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { type Address, address } from '../../../kernel/address.ts';
 import { type AnyProcess, type Boot, type NodeDefinition, Process } from '../../../kernel/process.ts';
 import type { Storage } from '../../../kernel/storage/storage.ts';
@@ -10,7 +11,6 @@ import { replayTrace } from '../../../kernel/traces/replay.ts';
 import { formatTrace, parseTrace, type TraceStep } from '../../../kernel/traces/trace.ts';
 import { openHost } from '../test-host.fixture.ts';
 import { readRecording } from './recording-ring.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 type Add = { readonly type: 'add'; readonly amount: number };
 type Sum = { readonly type: 'sum'; readonly of: string; readonly sum: number };

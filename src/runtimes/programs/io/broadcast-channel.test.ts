@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { simulated } from '../platform.fixture.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { simulated } from '../platform.fixture.ts';
 
 const PROGRAM = `
   class Named extends BroadcastChannel {}

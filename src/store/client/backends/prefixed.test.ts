@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { bytes } from '../../../../test/support/values.ts';
 import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
 import { IncrementRequest } from '../../api/command_pb.ts';
 import { LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
@@ -10,7 +11,6 @@ import type { Backend } from './backend.ts';
 import { EmbeddedBackend } from './embedded.ts';
 import { PrefixedBackend } from './prefixed.ts';
 import { deserializeError, serializeError } from './thread-errors.ts';
-import { bytes } from '../../../../test/support/values.ts';
 
 const prefixed = (backend: Partial<Backend>) => new PrefixedBackend(backend as Backend, bytes('t/'));
 

@@ -3,9 +3,9 @@ import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 import { open } from '../open.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const skip = process.platform === 'win32' && 'Windows cannot rename a directory that is in use';
 

@@ -3,11 +3,11 @@ import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 import { open } from '../open.ts';
 import { warnOfDevelopmentTools } from './development-tools.ts';
 import { findNodemonProblem } from './nodemon.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const problemOf = (script: string, directory = 'data', project = resolve('/missing/app')) =>
   findNodemonProblem(resolve(project, directory), project, { npm_lifecycle_script: script });

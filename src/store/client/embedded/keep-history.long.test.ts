@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { freePorts } from '../../../../test/e2e/ports.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { until } from '../../../../test/support/until.ts';
 import { connect, open } from '../../../exports/coterie.ts';
 import { enableSharding, serveMember } from '../../server/served.fixture.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const LARGE = new Uint8Array(1_000_000);
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LEASES_MAX } from '../../machine/lease/leases.ts';
+import { calm } from '../calm.fixture.ts';
 import { op } from './operations.ts';
 import { SharedLeases, trustingClocks } from './ttl.ts';
-import { calm } from '../calm.fixture.ts';
 
 const HOUR_MS = 3_600_000;
 const puts = (length, ttlMs) => Array.from({ length }, (_, n) => op.put(`k/${n}`, '', { ttlMs }));

@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { BackedStore } from '../backed-store.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
@@ -12,7 +13,6 @@ import { localClock } from '../kv/clock.ts';
 import { open } from '../open.ts';
 import { openForCommand } from './open-shared.ts';
 import { OwnerLink } from './owner-link.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const SHARED = { shared: true };
 const POSIX = { skip: process.platform === 'win32' && 'needs file modes and links' };

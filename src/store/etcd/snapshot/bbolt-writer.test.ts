@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { Bbolt } from './bbolt.ts';
 import { writeBbolt } from './bbolt-writer.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const entriesOf = (count: number, keyBytes: number, valueBytes: number) =>
   Array.from({ length: count }, (_, index) => [

@@ -3,8 +3,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fixture } from '../../../../test/etcd-snapshots/snapshots.ts';
-import { checkEtcdSnapshot } from './snapshot.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { checkEtcdSnapshot } from './snapshot.ts';
 
 async function check(t, bytes) {
   const directory = temporaryDirectory(t);

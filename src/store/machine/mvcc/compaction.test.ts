@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
+import { bytes } from '../../../../test/support/values.ts';
 import { Random } from '../../../kernel/random.ts';
 import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 import { afterPrefix } from '../../../kernel/storage/storage.ts';
@@ -11,7 +12,6 @@ import { StoreMachine } from '../machine.ts';
 import { compact, put, range, remove, txn } from '../requests.ts';
 import { COMPACTION } from './compaction.ts';
 import { ROWS } from './row.ts';
-import { bytes } from '../../../../test/support/values.ts';
 
 const set = (key: string, value: string) => put(bytes(key), bytes(value));
 const drop = (key: string) => remove(bytes(key));

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { bytes } from '../../../../test/support/values.ts';
 import {
   type DeleteRequest,
   type PutRequest,
@@ -9,7 +10,6 @@ import {
   SortTarget,
 } from '../../api/kv_pb.ts';
 import { EVERYTHING, put, remove } from '../requests.ts';
-import { bytes } from '../../../../test/support/values.ts';
 
 /** An empty store gets these writes before it is asked: revisions 2 to 17. Some versions are equal, and some values. */
 export const HISTORY: readonly (PutRequest | DeleteRequest)[] = [

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { bytes, text } from '../../../../test/support/values.ts';
 import { Random } from '../../../kernel/random.ts';
 import { MemoryStorage } from '../../../kernel/storage/memory-storage.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
@@ -9,7 +10,6 @@ import { apply, read as ask, execute } from '../execute.fixture.ts';
 import { StoreMachine } from '../machine.ts';
 import { EVERYTHING, put, range, remove, txn } from '../requests.ts';
 import { etcdRanges, HISTORY, tableOfRanges } from './etcd-ranges.fixture.ts';
-import { bytes, text } from '../../../../test/support/values.ts';
 
 /** c=1 (created 2, written 2), a=3 (3, 6, twice), b=2 (4, 4), d=2 (5, 5). */
 const machine = new StoreMachine(new MemoryStorage());

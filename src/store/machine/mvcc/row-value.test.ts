@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { hex } from '../../../../test/support/values.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { encodeRowValue, readIndexInOperation } from './row-value.ts';
-import { hex } from '../../../../test/support/values.ts';
 
 const TOMBSTONE = KeyValue.of({ key: Buffer.from('k'), modRevision: 7 });
 

@@ -6,6 +6,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
 import { open } from '../../../exports/coterie.ts';
 import { MAX_KEY, Process } from '../../../exports/kernel.ts';
@@ -17,7 +18,6 @@ import { EVERYTHING, put, range } from '../../machine/requests.ts';
 import { startMember } from '../../server/index.ts';
 import { LONG_TIMEOUT } from '../../server/served.fixture.ts';
 import { migrateCluster, ownerAfterMigration } from '../index.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 /** Release 0.1 wrote these directories, and read `expected.json` from them: see scripts/make-format-2-fixtures.js. */
 const ARCHIVE = join(import.meta.dirname, 'directories.fixture.tgz');

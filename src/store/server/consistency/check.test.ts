@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { until } from '../../../../test/support/until.ts';
 import { DurableCluster } from '../../../../test/fuzz/admin/cluster.ts';
+import { until } from '../../../../test/support/until.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { nodeOf } from '../../../kernel/address.ts';
 import { checkCluster } from '../../admin/findings.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { connect } from '../../../exports/coterie.ts';
 import { Compare } from '../../api/kv_pb.ts';
 import { range, txn } from '../../machine/requests.ts';
-import { damage, untilSucceeds, startWithKeys } from '../damaged-rows.fixture.ts';
+import { damage, startWithKeys, untilSucceeds } from '../damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from '../served.fixture.ts';
 
 test('a get, a compare, a watch and a backup each start the repair of a row, and the replica serves on', async (t) => {

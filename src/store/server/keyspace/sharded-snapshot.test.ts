@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { until } from '../../../../test/support/until.ts';
 import { MemoryStorage } from '../../../exports/kernel.ts';
 import { unseenRevision } from '../../admin/start-revision.ts';
@@ -22,7 +23,6 @@ import { saveBackup, streamBackup } from '../maintenance/backup-file.ts';
 import { backupState } from '../maintenance/initial-state.ts';
 import { restore } from '../maintenance/restore.ts';
 import { enableSharding, serveMember } from '../served.fixture.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 const served = await serveMember();

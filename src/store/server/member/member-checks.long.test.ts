@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../../../test/support/until.ts';
 import { DurableCluster } from '../../../../test/fuzz/admin/cluster.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { until } from '../../../../test/support/until.ts';
 import { connect, InvalidArgumentError, open } from '../../../exports/coterie.ts';
 import { type MembershipChange, Reconfiguration } from '../../../exports/protocols.ts';
 import { formatEndpoint, parseEndpoint } from '../../../runtimes/host/net/endpoint.ts';
@@ -14,7 +15,6 @@ import { put } from '../../machine/requests.ts';
 import { CoreMembers } from '../../sharding/core/members.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from '../served.fixture.ts';
 import { TestClient } from '../transport/grpc/test-client.fixture.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 function startCluster(names: readonly string[] = ['a', 'b', 'c']): Promise<DurableCluster> {
   return DurableCluster.start(new Map(names.map((name) => [name, name])));

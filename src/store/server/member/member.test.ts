@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { StoreMachine } from '../../machine/machine.ts';
 import { put, range } from '../../machine/requests.ts';
 import { startMember } from './start-member.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 test('status touches the disk only when the storage size is read', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-member-'));

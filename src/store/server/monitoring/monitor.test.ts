@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { execute } from '../../../../test/e2e/command.ts';
 import { isEtcdMissing } from '../../../../test/e2e/etcd.ts';
 import { freePorts } from '../../../../test/e2e/ports.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { until } from '../../../../test/support/until.ts';
 import { BackedStore } from '../../client/backed-store.ts';
 import { connect, connectBackend } from '../../client/connect.ts';
@@ -11,7 +12,6 @@ import { open } from '../../client/open.ts';
 import { put } from '../../machine/requests.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember, serveMembers } from '../served.fixture.ts';
 import { pingTargets } from './monitor.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 /** Waits until the text of a page matches all patterns. */
 async function shows(url: string, ...wanted: readonly RegExp[]): Promise<void> {

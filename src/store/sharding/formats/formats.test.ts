@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { hex } from '../../../../test/support/values.ts';
 import { address, decode, encode, MemoryStorage } from '../../../exports/kernel.ts';
 import { isPeerMessage } from '../../../exports/protocols.ts';
 import { encodeStored, loadStored } from '../../../kernel/data/stored.ts';
@@ -15,7 +16,6 @@ import { managerRecordV6, seedV6 } from './replica-manager.ts';
 import { isReply } from './replies.ts';
 import { commandV6, queryV6 } from './requests.ts';
 import { STATE_ROW } from './state.ts';
-import { hex } from '../../../../test/support/values.ts';
 
 const GOLDEN = readFileSync(join(import.meta.dirname, 'golden-0.2.txt'), 'utf8')
   .trim()

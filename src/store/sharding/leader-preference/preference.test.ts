@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { median } from '../../../../test/support/quantile.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { simulatedDiskSpace } from '../../machine/node.ts';
 import { REPLICA } from '../../machine/process-names.ts';
@@ -8,7 +9,6 @@ import { CORE, REPLICA_MANAGER } from '../map.ts';
 import { GroupReplica } from '../shard/replica.ts';
 import { describeAbsentDomain } from './describe.ts';
 import { TwoRegions } from './two-regions.fixture.ts';
-import { median } from '../../../../test/support/quantile.ts';
 
 const PUT = put(bytes('a'), bytes(''));
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { formatTrace, parseTrace } from '../../../kernel/traces/trace.ts';
 import { shellWord } from '../../../runtimes/host/shell/words.ts';
 import { RecordedStatesRun } from '../../../studio/runs/recorded-states-run.ts';
@@ -11,7 +12,6 @@ import type { PlannedFault, RunRecord } from '../run-record.ts';
 import { type ExplainOptions, explainFailure } from './explain.ts';
 import { RunBuilder } from './run.fixture.ts';
 import { traceOf } from './trace.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const directory = temporaryDirectory();
 const tracePath = join(directory, 'new', 'run.trace');

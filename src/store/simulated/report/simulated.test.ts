@@ -4,10 +4,10 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import type { Fault } from '../../../runtimes/sim/faults.ts';
 import { simulate } from '../simulate.ts';
 import type { SimulatedCluster } from '../types.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const directory = temporaryDirectory();
 const trace = join(directory, 'run.trace');

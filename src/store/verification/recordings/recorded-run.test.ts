@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { address, type Boot, Process, replayTrace } from '../../../exports/kernel.ts';
 import { protocolOf } from '../../../lab/scenarios/index.ts';
 import { FlightRecorder } from '../../../runtimes/host/recording/flight-recorder.ts';
 import { recordingFiles } from '../../../runtimes/host/recording/recording-ring.ts';
 import { replayRecording } from './recorded-run.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 
 const BYTES_MAX = 32_768;
 

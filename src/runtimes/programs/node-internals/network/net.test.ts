@@ -5,8 +5,6 @@ import dns from 'node:dns';
 import { lookup, resolve4, reverse } from 'node:dns/promises';
 import { once } from 'node:events';
 import http2 from 'node:http2';
-import { temporaryDirectory } from '../../../../../test/support/temporary-directory.ts';
-
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,6 +13,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import tls from 'node:tls';
 import { promisify } from 'node:util';
+import { temporaryDirectory } from '../../../../../test/support/temporary-directory.ts';
 import { failureOf, listen, serve, simulateSeed, testLikeNode, timed } from './scenarios.fixture.ts';
 
 const capturedLookup = lookup;

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { op, open } from '../../../../exports/coterie.ts';
-import { collectWarnings } from '../warnings.fixture.ts';
-import { calmCluster } from '../../calm.fixture.ts';
 import { forever } from '../../../../../test/support/values.ts';
+import { op, open } from '../../../../exports/coterie.ts';
+import { calmCluster } from '../../calm.fixture.ts';
+import { collectWarnings } from '../warnings.fixture.ts';
 
 const times = (length, call) => Promise.all(Array.from({ length }, (_, index) => call(index)));
 const schema = { '~standard': { version: 1, vendor: 'test', validate: async (value) => ({ value }) } };

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { calm } from '../../calm.fixture.ts';
 import { ANY_JSON } from './indexes/catalog.ts';
 import { EntryImport } from './transfer/import.ts';
-import { calm } from '../../calm.fixture.ts';
 
 const indexOf = (store) => store.collection('c/', ANY_JSON, { indexes: { n: { fields: ['n'] } } }).index('n');
 

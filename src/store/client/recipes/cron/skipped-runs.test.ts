@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { forever } from '../../../../../test/support/values.ts';
 import { simulate } from '../../../../exports/testing.ts';
 import { latestTime, parsePattern } from './cron-pattern.ts';
-import { forever } from '../../../../../test/support/values.ts';
 
 const EVERY_TEN_SECONDS = '*/10 * * * * *';
 

@@ -1,10 +1,10 @@
 /** Workers that complete and claim jobs in batches. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { forever, numbersBelow } from '../../../../../test/support/values.ts';
 import { op, open, RefusedError, UnknownOutcomeError } from '../../../../exports/coterie.ts';
 import { DEFAULT_REQUEST_LIMITS, isReadOnly, validate } from '../../../machine/validate.ts';
 import { calmCluster } from '../../calm.fixture.ts';
-import { forever, numbersBelow } from '../../../../../test/support/values.ts';
 
 const fill = (queue, count) => queue.addMany(numbersBelow(count).map((value) => ({ value })));
 const isBatch = ({ success }) =>

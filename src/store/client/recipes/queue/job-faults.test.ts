@@ -1,11 +1,11 @@
 /** Queues on a full store, with crashing handlers, lost responses and clocks that differ. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { forever, numbersBelow } from '../../../../../test/support/values.ts';
 import { op, open, RefusedError, UnknownOutcomeError } from '../../../../exports/coterie.ts';
 import { needsSpace } from '../../../machine/validate.ts';
-import { bytesOf } from './batches.ts';
 import { calmCluster } from '../../calm.fixture.ts';
-import { forever, numbersBelow } from '../../../../../test/support/values.ts';
+import { bytesOf } from './batches.ts';
 
 const EMPTY = { waiting: 0, delayed: 0, active: 0, failed: 0 };
 

@@ -1,10 +1,10 @@
 /** The cases of job control that depend on time or on lost messages. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NonRetryableError, open, UnknownOutcomeError } from '../../../../../exports/coterie.ts';
-import { collectWarnings } from '../../../kv/warnings.fixture.ts';
-import { calmCluster } from '../../../calm.fixture.ts';
 import { forever } from '../../../../../../test/support/values.ts';
+import { NonRetryableError, open, UnknownOutcomeError } from '../../../../../exports/coterie.ts';
+import { calmCluster } from '../../../calm.fixture.ts';
+import { collectWarnings } from '../../../kv/warnings.fixture.ts';
 
 const QUIET = { onError: () => {} };
 

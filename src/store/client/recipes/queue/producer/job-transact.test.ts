@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { seedCount } from '../../../../../../test/seeds.ts';
 import { UnknownOutcomeError } from '../../../../../exports/coterie.ts';
 import { simulate } from '../../../../../exports/testing.ts';
+import { calmCluster } from '../../../calm.fixture.ts';
 import { collectWarnings } from '../../../kv/warnings.fixture.ts';
 import { retryTransient } from '../../retry.ts';
-import { calmCluster } from '../../../calm.fixture.ts';
 
 const SEEDS = seedCount(2, 10);
 /** The search for a planted bug ends at the first seed that catches it. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sample } from '../../../../../../../test/seeds.ts';
-import { Peers } from './peers.ts';
 import { calm } from '../../../../calm.fixture.ts';
+import { Peers } from './peers.ts';
 
 const JOBS = 100;
 const times = (length, make) => Array.from({ length }, (_, index) => make(index));
