@@ -111,7 +111,7 @@ test('three of five nodes recover with authentication on, and the lost two stop 
 
   await Promise.allSettled(lost.map((node) => node.start()));
   for (const node of lost) await node.complaint(/removed .* may hold writes that the cluster has lost/);
-  assert.deepEqual(await Promise.all(lost.map(({ exited }) => exited)), [1, 1]);
+  assert.deepEqual(await Promise.all(lost.map(({ ended }) => ended)), [1, 1]);
   await Promise.all(survivors.map((node) => node.kill()));
   await Promise.all(survivors.map((node) => node.start()));
   assert.equal(await succeed('get b'), 'before\n');

@@ -1,5 +1,4 @@
 /** Runs servers and instances of any release as real processes, each with its own directory and addresses. */
-import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
