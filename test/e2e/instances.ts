@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Store } from '../../src/exports/coterie.ts';
 import { BackedStore } from '../../src/store/client/backed-store.ts';
+import type { Backend } from '../../src/store/client/backends/backend.ts';
 import { ThreadedBackend } from '../../src/store/client/backends/threaded.ts';
 import { outliving } from '../../src/store/client/recipes/embedded.fixture.ts';
 import { freePorts } from './ports.ts';
