@@ -1,6 +1,5 @@
 import { type Advertised, isMember, type NodeAddresses } from '../../../replication/membership.ts';
 import { formatEndpoint, parseEndpoint, splitScheme } from '../../../runtimes/host/net/endpoint.ts';
-import { until } from '../../api/calls/retry.ts';
 import { storesUrls } from '../keyspace/cluster-format.ts';
 import type { RunningMember } from './member.ts';
 
@@ -23,12 +22,13 @@ export async function publish(
   onReady: () => void,
 ): Promise<void> {
   const isComplete = await publishOnce(member, wanted, signal);
-  const polling = { intervalMs: RETRY_MS, isCancelled: () => signal.aborted };
-  await until(member.environment, () => !isAwaitingPromotion(member), polling);
-  if (isAwaitingPromotion(member)) signal.throwIfAborted();
+  while (isAwaitingPromotion(member)) {
+    signal.throwIfAborted();
+    await member.environment.sleep(RETRY_MS);
+  }
   onReady();
   if (isComplete) return;
-  await until(member.environment, () => storesUrls(member.core.learner.membership), polling);
+  while (!signal.aborted && !storesUrls(member.core.learner.membership)) await member.environment.sleep(RETRY_MS);
   await publishOnce(member, wanted, signal);
 }
 

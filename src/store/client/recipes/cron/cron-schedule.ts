@@ -20,7 +20,6 @@
  *
  * Workers of version 0.2 write no claims, and delete any schedule other than their own when it is due.
  */
-import { until } from '../../../api/calls/retry.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
 import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
@@ -32,7 +31,7 @@ import { backoff, type JobKeys, type JobProgress, type StateKey } from '../queue
 import type { CompletionPolicy } from '../queue/worker/attempt/attempt-outcome.ts';
 import type { Job } from '../queue/worker/job.ts';
 import type { JobFailure } from '../queue/worker/job-failure.ts';
-import { abortable, retryTransient } from '../retry.ts';
+import { retryTransient } from '../retry.ts';
 import { CronKeys, isTrigger, type LastRun, parseSkipped } from './cron-keys.ts';
 import { isDue, latestTime, type NextTime, parsePattern, SECOND_MS, timesOf } from './cron-pattern.ts';
 import { includesTime, type SkippedRange, skippedRanges } from './skipped-runs.ts';
@@ -169,8 +168,9 @@ export class CronSchedule implements CompletionPolicy {
       };
       return false;
     }
-    const isOverlapping = () => retryTransient(clock, job.signal, () => this.#isEarlierRunActive(job));
-    await until(abortable(clock, job.signal), async () => !(await isOverlapping()), { intervalMs: OVERLAP_POLL_MS });
+    while (await retryTransient(clock, job.signal, () => this.#isEarlierRunActive(job))) {
+      await clock.wait(OVERLAP_POLL_MS, job.signal);
+    }
     if (isTrigger(job.id)) return true;
     this.#admission = await retryTransient(clock, job.signal, () => this.#claimRun(job, lateMs));
     return this.#admission.verdict === 'run';

@@ -104,7 +104,7 @@ export class Endings {
 
   async #share(ending: Ending, attemptsLeft: number): Promise<boolean> {
     const outcome = await this.#batcher.submit(ending, sharedPart(ending));
-    return this.#settle(ending, outcome, attemptsLeft - 1);
+    return this.#settleShared(ending, outcome, attemptsLeft - 1);
   }
 
   // 2. Send
@@ -119,7 +119,7 @@ export class Endings {
     return {
       ids: endings.map(({ id }) => id),
       txn: request.txn,
-      settle: (result) => void this.#settleAll(batch, request.commit(result)),
+      settle: (result) => void this.#settleWithClaim(batch, request.commit(result)),
     };
   }
 
@@ -138,21 +138,21 @@ export class Endings {
   // 3. Settle
 
   /** Settles the endings that were sent with a claim. A refusal may be due to any one of them, or to the claim. */
-  async #settleAll(batch: readonly Pending[], hasCommitted: Promise<boolean>): Promise<void> {
-    let outcome: BatchOutcome = { cause: 'other' };
+  async #settleWithClaim(batch: readonly Pending[], hasCommitted: Promise<boolean>): Promise<void> {
+    let isCommitted = false;
     try {
-      if (await hasCommitted) outcome = true;
+      isCommitted = await hasCommitted;
     } catch (error) {
       if (!(error instanceof RefusedError)) {
         for (const { resolve } of batch) resolve(Promise.reject(error));
         return;
       }
     }
-    for (const { ending, resolve } of batch) resolve(this.#settle(ending, outcome, 0));
+    for (const { ending, resolve } of batch) resolve(isCommitted || this.#sendAlone(ending));
   }
 
   /** @param attemptsLeft  the number of shared transactions that the ending may still join */
-  #settle(ending: Ending, outcome: BatchOutcome, attemptsLeft: number): boolean | Promise<boolean> {
+  #settleShared(ending: Ending, outcome: BatchOutcome, attemptsLeft: number): boolean | Promise<boolean> {
     if (typeof outcome === 'boolean') return outcome;
     if (outcome.cause === 'other') return this.#sendAlone(ending);
     return this.#isAnotherAtFault(ending, outcome).then((isAnother) =>

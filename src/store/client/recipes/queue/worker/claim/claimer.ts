@@ -64,7 +64,7 @@ export class Claimer {
   readonly #registration: Registration;
   readonly #contention: Contention;
   readonly #chooser: JobChooser;
-  /** Halves when the store refuses a batch, and grows by one when it accepts one. */
+  /** Halves after a batch that has failed, and grows by one after a batch that has committed. */
   readonly #batchSize: BatchSize = new BatchSize(LIMITS.batchJobs);
   /** The head of the queue as it was read during the last commit. */
   #hint: QueueHead | null = null;
