@@ -1,11 +1,9 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { copyBuild } from '../test/built.ts';
-import { MAIN } from '../test/support/paths.ts';
+import { MAIN, ROOT } from '../test/support/paths.ts';
 import { COTERIE, type System } from './etcd/cluster.ts';
 
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** Below the checkout, where the package finds its dependencies. */
 const DIRECTORY = join(ROOT, '.tmp/bench-package');
 const STAMP = join(DIRECTORY, 'sources-changed-at');

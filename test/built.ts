@@ -1,8 +1,7 @@
 /** Builds the package once for all tests that need its `dist`. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-
-const ROOT = join(import.meta.dirname, '..');
+import { ROOT } from './support/paths.ts';
 
 /** With these variables, `npm pack` and `npm run release` reuse that build too, also in a copy of the checkout. */
 export const REUSE_BUILD: Readonly<Record<string, string>> = { COTERIE_BUILD_CACHE: join(ROOT, '.tmp/builds') };

@@ -4,9 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { describe, it } from 'node:test';
-import { fileURLToPath } from 'node:url';
-
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
+import { ROOT } from './support/paths.ts';
 
 /** Returns what a program complains of on this Node when it says that it is another one. */
 function onNode(version: string, program: string, typed: readonly string[] = [], path = process.env['PATH']): string {

@@ -6,8 +6,8 @@ import fc from 'fast-check';
 import { readQuestion } from '../examples/questions/read.ts';
 import { importModule } from '../src/cli/modules/import-module.ts';
 import { promised } from './questions/contract.ts';
+import { ROOT } from './support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '..');
 const APPLICATION = join(ROOT, 'examples/questions');
 type Modules = typeof import('../examples/questions/index.ts') & typeof import('../examples/questions/search.ts');
 const { ask } = await importModule<Modules>(join(APPLICATION, 'index.ts'));

@@ -1,5 +1,6 @@
 /** The workloads of bench/jobs.ts. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { numbersBelow } from '../../test/support/values.ts';
 import type { BenchQueue } from './systems.ts';
 
 export interface Workload {
@@ -36,7 +37,7 @@ export const WORKLOADS: readonly Workload[] = [
 function adding(count: number, producers: number): Workload['prepare'] {
   return async (queue, { scale }) => {
     const jobs = Math.ceil(count * scale);
-    const rest = numbers(jobs).values();
+    const rest = numbersBelow(jobs).values();
     await queue.add(-1); // opens the connection
     const produce = async (): Promise<void> => {
       for (const value of rest) await queue.add(value);
@@ -48,7 +49,7 @@ function adding(count: number, producers: number): Workload['prepare'] {
 function draining(count: number, workers: number, concurrency: number, groups?: number): Workload['prepare'] {
   return async (queue, { scale }) => {
     const jobs = Math.ceil(count * scale);
-    await queue.addMany(numbers(jobs), groups);
+    await queue.addMany(numbersBelow(jobs), groups);
     return () => startWorkers(queue, workers, concurrency)(jobs).then(() => ({ jobs }));
   };
 }
@@ -77,7 +78,7 @@ function quiet(workers: number): Workload['prepare'] {
 function steady(concurrency: number): Workload['prepare'] {
   return async (queue, { isQuick }) => {
     const completed = startWorkers(queue, 1, concurrency);
-    const batch = numbers(concurrency);
+    const batch = numbersBelow(concurrency);
     let added = 0;
     const runFor = async (durationMs: number): ReturnType<Run> => {
       const [before, endMs] = [added, performance.now() + (isQuick ? 0 : durationMs)];
@@ -108,8 +109,4 @@ function startWorkers(queue: BenchQueue, workers: number, concurrency: number): 
       if (completed >= total) resolve();
       else awaited = { total, resolve };
     });
-}
-
-function numbers(length: number): number[] {
-  return Array.from({ length }, (_, value) => value);
 }

@@ -3,9 +3,9 @@ import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { copyBuild } from '../built.ts';
+import { ROOT } from '../support/paths.ts';
 import { skipWithoutClients } from '../tools.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 export const TOOLS = join(import.meta.dirname, 'node_modules');
 
 export const lacksPackages = skipWithoutClients();

@@ -17,7 +17,7 @@ import { failJob, send } from '../../src/store/client/console/console.fixture.ts
 import { FAILED_LIMITS } from '../../src/store/client/console/failed-jobs.ts';
 import { CronKeys } from '../../src/store/client/recipes/cron/cron-keys.ts';
 import { MAIN } from '../support/paths.ts';
-import { Subprocess } from '../support/subprocess.ts';
+import { SHOW_STDERR, Subprocess } from '../support/subprocess.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { freePorts } from './ports.ts';
@@ -337,7 +337,7 @@ test('coterie up passes --console to its members', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'coterie-console-'));
   const port = Math.min(...(await freePorts(2)));
   const flags = ['--nodes', '1', '--data', directory, '--client-port', String(port), '--console', 'write'];
-  const up = new Subprocess('up').spawn(process.execPath, [MAIN, 'up', ...flags]);
+  const up = new Subprocess('up').spawn(process.execPath, [MAIN, 'up', ...flags], SHOW_STDERR);
   t.after(async () => {
     await up.end('SIGINT');
     rmSync(directory, { recursive: true, force: true });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, afterEach, before, describe, it } from 'node:test';
+import { after, before, describe, it } from 'node:test';
 import { connect, type Store } from '../../src/exports/coterie.ts';
 import type { Codec, Method } from '../../src/store/api/codec.ts';
 import {
@@ -23,12 +23,12 @@ import { storeSuite } from '../../src/store/client/store.suite.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { IS_WIDE, sample } from '../seeds.ts';
 import { MAIN } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
 import { eventually, until } from '../support/until.ts';
 import { TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 import { Instances } from './instances.ts';
-import { Program } from './program.ts';
 
 const SUITES = [lockSuite, queueSuite, recipesSuite];
 /** The short tests run all suites on an embedded store in memory. */
@@ -86,7 +86,6 @@ for (const { name, skip, start } of SERVERS) {
       address = served.addresses.at(-1) ?? '';
     });
     after(() => served.stop());
-    afterEach(() => Program.killAll());
 
     const connectTo = (): Store => served.connect?.() ?? connect(served.addresses);
     for (const suite of SUITES) suite(name, async () => ({ connect: connectTo, tearDown: async () => {} }));
@@ -191,7 +190,7 @@ for (const { name, skip, start } of SERVERS) {
     it('coterie lock ends the command when the lock is lost', async () => {
       await using store = connect(served.addresses);
       const command = ['sh', '-c', 'echo up; exec sleep 60'];
-      const running = new Program(process.execPath, [
+      await using running = new Subprocess('running').spawn(process.execPath, [
         MAIN,
         'lock',
         'job',
@@ -211,7 +210,17 @@ for (const { name, skip, start } of SERVERS) {
       const at = ['--endpoints', address];
       const script = 'echo "$COTERIE_JOB_ID $COTERIE_JOB_ATTEMPT $(cat)"; [ $COTERIE_JOB_ATTEMPT = 2 ]';
       await coterie(['queue', 'add', 'mail', '{"to":"ada"}', '--id', 'a', ...at]);
-      const working = new Program(process.execPath, [MAIN, 'queue', 'work', 'mail', ...at, '--', 'sh', '-c', script]);
+      await using working = new Subprocess('working').spawn(process.execPath, [
+        MAIN,
+        'queue',
+        'work',
+        'mail',
+        ...at,
+        '--',
+        'sh',
+        '-c',
+        script,
+      ]);
       await working.printed(/^a 1 \{"to":"ada"\}\na 2 \{"to":"ada"\}\n$/);
       const idle = 'waiting\t0\ndelayed\t0\nactive\t0\nfailed\t0\n';
       while ((await coterie(['queue', 'counts', 'mail', ...at])).stdout !== idle);
@@ -219,15 +228,42 @@ for (const { name, skip, start } of SERVERS) {
     });
 
     it('coterie elect and etcdctl elect campaign in the same election', { skip: isEtcdMissing }, async () => {
-      const listening = new Program(process.execPath, [MAIN, 'elect', 'chair', '--listen', '--endpoints', address]);
+      await using listening = new Subprocess('listening').spawn(process.execPath, [
+        MAIN,
+        'elect',
+        'chair',
+        '--listen',
+        '--endpoints',
+        address,
+      ]);
       await listening.printed(/^\n$/);
-      const ours = new Program(process.execPath, [MAIN, 'elect', 'chair', '--value', 'we', '--endpoints', address]);
+      await using ours = new Subprocess('ours').spawn(process.execPath, [
+        MAIN,
+        'elect',
+        'chair',
+        '--value',
+        'we',
+        '--endpoints',
+        address,
+      ]);
       await ours.printed(/^chair\/[0-9a-f]+\twe\n$/);
       await listening.printed(/\twe\n$/);
-      const theirs = new Program('etcdctl', ['elect', 'chair', 'they', '--endpoints', address]);
+      await using theirs = new Subprocess('theirs').spawn('etcdctl', [
+        'elect',
+        'chair',
+        'they',
+        '--endpoints',
+        address,
+      ]);
       assert.equal(await ours.end('SIGINT'), 0);
       await theirs.printed(/^chair\/[0-9a-f]+\nthey\n$/);
-      const watching = new Program('etcdctl', ['elect', '-l', 'chair', '--endpoints', address]);
+      await using watching = new Subprocess('watching').spawn('etcdctl', [
+        'elect',
+        '-l',
+        'chair',
+        '--endpoints',
+        address,
+      ]);
       await watching.printed(/^chair\/[0-9a-f]+\nthey\n$/);
       await listening.printed(/\tthey\n$/);
       await theirs.end('SIGINT');
@@ -238,7 +274,7 @@ for (const { name, skip, start } of SERVERS) {
 
     it('etcdctl lock and ours exclude each other', { skip: isEtcdMissing }, async () => {
       await using store = connect(served.addresses);
-      const theirs = new Program('etcdctl', ['lock', 'shared', '--endpoints', address]);
+      await using theirs = new Subprocess('theirs').spawn('etcdctl', ['lock', 'shared', '--endpoints', address]);
       await theirs.printed(/^shared\/[0-9a-f]+\n\n$/);
       const data = ['shared/1', 'shared/2', 'shared/3'];
       for (const key of data) await store.put(key, 'created between the waiters');
@@ -248,7 +284,14 @@ for (const { name, skip, start } of SERVERS) {
       await using _held = await ours;
       // etcdctl would wait for the data keys too.
       for (const key of data) await store.delete(key);
-      const next = new Program('etcdctl', ['lock', 'shared', '--endpoints', address, 'echo', 'mine']);
+      await using next = new Subprocess('next').spawn('etcdctl', [
+        'lock',
+        'shared',
+        '--endpoints',
+        address,
+        'echo',
+        'mine',
+      ]);
       await eventually(async () => (await store.count({ prefix: 'shared/' })) >= 2);
       await _held.release();
       await next.printed(/^mine\n$/);

@@ -13,13 +13,13 @@ import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import { REUSE_BUILD } from '../built.ts';
 import { IS_WIDE } from '../seeds.ts';
+import { ROOT } from '../support/paths.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 import { NODES } from './nodes.ts';
 import { freePorts } from './ports.ts';
 import { readmeExample } from './readme-example.ts';
 import { CHROMIUM, skip as skipBrowser, startStudio } from './studio-process.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 const { version } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'));
 /** About twice the package, so that only an accident fails: a packed `node_modules`, data directory or build cache. */
 const FILES_MAX = 5_000;
@@ -60,6 +60,7 @@ before(async () => {
   await shell(`git init -q && git add . && ${commit}`, checkout);
   // npm installs from git by packing a clone, so outside the hunt one tarball serves as both sources.
   const [source, cwd] = IS_WIDE ? ['.', checkout] : [`git+${pathToFileURL(checkout)}`, directory];
+  // The clone installs the build's tools and starts its script, which finds the build of these same sources.
   const env = { ...environment(), ...REUSE_BUILD, NODE_ENV: 'production' };
   const pack = ['pack', '--silent', '--json', source];
   [packed] = JSON.parse((await promisify(execFile)('npm', pack, { cwd, env, maxBuffer: 1e7 })).stdout);

@@ -8,10 +8,10 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { copyBuild } from '../built.ts';
 import { sample } from '../seeds.ts';
+import { ROOT } from '../support/paths.ts';
 import { TestCluster } from './cluster.ts';
 import { testMemberModules } from './member-modules.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc');
 const run = promisify(execFile);
 

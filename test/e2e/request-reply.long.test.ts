@@ -16,7 +16,7 @@ import {
 } from '../../src/exports/rpc.ts';
 import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
 import { MAIN } from '../support/paths.ts';
-import { Subprocess } from '../support/subprocess.ts';
+import { SHOW_STDERR, Subprocess } from '../support/subprocess.ts';
 import { until } from '../support/until.ts';
 import { coterie } from './command.ts';
 import { freePorts } from './ports.ts';
@@ -30,7 +30,7 @@ interface Server {
 }
 
 async function serveWith(...flags: readonly string[]): Promise<Server> {
-  const server = new Subprocess('the server').spawn(process.execPath, [MAIN, 'serve', ...flags, '--json']);
+  const server = new Subprocess('the server').spawn(process.execPath, [MAIN, 'serve', ...flags, '--json'], SHOW_STDERR);
   return { process: server, told: JSON.parse(await server.line(/./)) };
 }
 

@@ -1,6 +1,6 @@
 import type { TestContext } from 'node:test';
 import { MAIN } from '../support/paths.ts';
-import { Subprocess } from '../support/subprocess.ts';
+import { SHOW_STDERR, Subprocess } from '../support/subprocess.ts';
 import { findTool, skipWithout } from '../tools.ts';
 
 export const CHROMIUM: string = findTool('chromium') ?? findTool('chromium-browser') ?? '';
@@ -17,7 +17,7 @@ export async function startStudio(
   }: { readonly cwd?: string; readonly env?: Readonly<Record<string, string>>; readonly main?: string } = {},
 ): Promise<string> {
   const studio = new Subprocess('the studio');
-  studio.spawn(process.execPath, [main, 'studio', ...typed], { cwd, env: { ...process.env, ...env } });
+  studio.spawn(process.execPath, [main, 'studio', ...typed], { ...SHOW_STDERR, cwd, env: { ...process.env, ...env } });
   t.after(() => studio.end('SIGINT'));
   return await studio.printed(/http:\S+(?=\s)/);
 }

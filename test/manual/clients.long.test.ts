@@ -12,9 +12,10 @@ import { connect } from '../../src/exports/coterie.ts';
 import { GO_FLAGS } from '../conformance/suites.ts';
 import { TestCluster } from '../e2e/cluster.ts';
 import { freePorts } from '../e2e/ports.ts';
+import { ROOT } from '../support/paths.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 import { skipUnless, skipWithout } from '../tools.ts';
-import { codeOf, promisedOutput, ROOT, read, stepsOf } from './pages.ts';
+import { codeOf, promisedOutput, read, stepsOf } from './pages.ts';
 
 const run = promisify(execFile);
 /** Has the pinned Go and Java clients. */

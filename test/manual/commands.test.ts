@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { COMMON_FLAGS } from '../../src/cli/arguments.ts';
 import { allCommands } from '../../src/cli/commands/index.ts';
 import { globPaths } from '../glob.ts';
-import { ROOT, read } from './pages.ts';
+import { ROOT } from '../support/paths.ts';
+import { read } from './pages.ts';
 
 const COMMANDS = await allCommands();
 /** The ways to write the program's name: after a quote, a prompt or a launcher, or as the sources compute it. */

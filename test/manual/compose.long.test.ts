@@ -1,7 +1,5 @@
 /** Runs the Compose file's members as processes, without Docker. Only paths, hosts and ports are replaced. */
 import assert from 'node:assert/strict';
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +10,7 @@ import { VERSION } from '../../src/kernel/version.ts';
 import { freePorts } from '../e2e/ports.ts';
 import { patternOf } from '../page.ts';
 import { MAIN } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
 import { until } from '../support/until.ts';
 import { codeOf, read, stepsOf } from './pages.ts';
 
@@ -57,26 +56,20 @@ test("the Compose file's members form a cluster, and the page's commands print w
 
   async function start(name) {
     const env = { ...process.env, ...environmentOf(name) };
-    const child = fork(MAIN, ['serve'], { env, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
-    running.set(name, { child, exited: once(child, 'exit') });
-    let log = '';
-    child.stderr.on('data', (chunk) => {
-      log += chunk;
-    });
+    const member = new Subprocess(name).fork(MAIN, ['serve'], { env });
+    running.set(name, member);
     await until(
       async () => {
-        assert.equal(child.exitCode, null, log);
+        assert.ok(member.isRunning, member.complaints);
         const response = await fetch(`http://${env.COTERIE_METRICS}/readyz`).catch(() => null);
         return response?.ok || undefined;
       },
-      () => `${name} did not become healthy: ${log}`,
+      () => `${name} did not become healthy: ${member.complaints}`,
     );
   }
 
-  async function stop(name, signal) {
-    const { child, exited } = running.get(name);
-    child.kill(signal);
-    await exited;
+  function stop(name, signal) {
+    return running.get(name).end(signal);
   }
 
   await Promise.all(names.map(start));

@@ -5,8 +5,8 @@ import { stripTypeScriptTypes } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { ROOT } from '../support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 /** These pages have their own tests, because their examples need a server, other packages or several files. */
 const exclude = ['docs/guide/adapters.md', 'docs/guide/connect.md', 'docs/guide/testing*.md'];
 const pages = [

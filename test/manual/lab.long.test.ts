@@ -9,8 +9,8 @@ import { promisify } from 'node:util';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { TestCluster, TestNode } from '../e2e/cluster.ts';
 import { blocksOf, patternOf } from '../page.ts';
+import { ROOT } from '../support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 const temporary = mkdtempSync(join(tmpdir(), 'coterie-lab-'));
 after(() => {
   process.chdir(ROOT);

@@ -2,8 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { blocksOf } from '../page.ts';
-
-export const ROOT: string = join(import.meta.dirname, '../..');
+import { ROOT } from '../support/paths.ts';
 
 export function read(path: string): string {
   return readFileSync(join(ROOT, path), 'utf8');

@@ -9,8 +9,9 @@ import { promisify } from 'node:util';
 import express from 'express';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { CHROMIUM, skip as skipBrowser } from '../e2e/studio-process.ts';
+import { ROOT } from '../support/paths.ts';
 import { skipUnless } from '../tools.ts';
-import { codeOf, ROOT } from './pages.ts';
+import { codeOf } from './pages.ts';
 
 const OUT = join(ROOT, 'website/dist');
 const BASE = '/some/manual/';

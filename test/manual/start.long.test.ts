@@ -9,9 +9,7 @@ import { promisify } from 'node:util';
 import { open } from '../../src/exports/coterie.ts';
 import { TestCluster } from '../e2e/cluster.ts';
 import { blocksOf, patternOf } from '../page.ts';
-import { MAIN } from '../support/paths.ts';
-
-const ROOT = join(import.meta.dirname, '../..');
+import { MAIN, ROOT } from '../support/paths.ts';
 
 test('the programs of the start for Node print what it shows, embedded and with a server', async (t) => {
   const cwd = await mkdtemp(join(tmpdir(), 'coterie-start-'));

@@ -9,8 +9,8 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { blocksOf } from '../page.ts';
+import { ROOT } from '../support/paths.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 const CHECKS = `
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';

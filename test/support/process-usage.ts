@@ -1,4 +1,4 @@
-/** Measures processes. The functions that take a pid read /proc, so they need Linux. */
+/** Measures processes. The CPU time and memory of another process come from /proc, so they need Linux. */
 import { readFileSync } from 'node:fs';
 
 /** The same on every Linux that Node runs on. */
@@ -24,8 +24,8 @@ export function mebibytesOf(pid: number, field: 'RssAnon' | 'VmRSS' = 'RssAnon')
 /** A zombie counts as dead: an orphan stays one where nothing reaps it, as in some containers. */
 export function isAlive(pid: number): boolean {
   try {
-    const [state] = statOf(pid);
-    return state !== 'Z';
+    process.kill(pid, 0);
+    return process.platform !== 'linux' || statOf(pid)[0] !== 'Z';
   } catch {
     return false;
   }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, type ForkOptions, fork, type SpawnOptions, spawn } from 'node:child_process';
-import { until } from './until.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { PATIENCE_MS, until } from './until.ts';
 
 /** One run of a process, from its start to its exit. */
 interface Run {
@@ -12,6 +13,9 @@ interface Run {
 
 type Stream = 'stdout' | 'stderr';
 
+/** For a server whose later errors nothing else would report. */
+export const SHOW_STDERR: SpawnOptions = { stdio: ['ignore', 'pipe', 'inherit'] };
+
 /** The runs that may still print. */
 const openRuns = new Set<Run>();
 
@@ -21,7 +25,7 @@ process.on('exit', () => {
 
 /**
  * A member or another server that a test or a benchmark runs. It can start again after it has exited, and is killed
- * when this process exits. Its properties describe the latest run.
+ * when this process exits, unless by a signal. Its properties describe the latest run.
  */
 export class Subprocess implements AsyncDisposable {
   readonly name: string;
@@ -87,12 +91,15 @@ export class Subprocess implements AsyncDisposable {
     return this.#run?.output.stderr ?? '';
   }
 
-  /** Waits for the next IPC message. A member sends its first when it serves clients. Rejects if the process ends. */
+  /** Waits for the next IPC message. A member sends its first when it serves clients. Rejects if none comes. */
   async ready(): Promise<void> {
     const failed = this.ended.then((code) => {
       throw new Error(`${this.name} ended with code ${code} before it served: ${this.complaints}`);
     });
-    await Promise.race([new Promise((resolve) => this.child.once('message', resolve)), failed]);
+    const overdue = sleep(PATIENCE_MS, undefined, { ref: false }).then(() => {
+      throw new Error(`${this.name} has not become ready: ${this.complaints}`);
+    });
+    await Promise.race([new Promise((resolve) => this.child.once('message', resolve)), failed, overdue]);
   }
 
   /** Waits for work that needs the process. If the work fails or the process ends, rejects with the output. */
