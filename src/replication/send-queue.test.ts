@@ -66,6 +66,19 @@ test('requests that a later one has overtaken leave the window', () => {
   assert.equal(queue.writeBytes, 0);
 });
 
+test('a read that just catches a batch of slow replies does not inflate the window', () => {
+  const queue = new SendQueue();
+  const add = (id: number, nowMs: number) => queue.add(id, 'read', SMALL, nowMs + TIMEOUT_MS, nowMs);
+  const batch = every(1, 100).map((id) => add(id, 0));
+  for (let id = 100; id < 1_000; id += 1) add(id, 1_950);
+  batch.push(queue.takeNext(1_950));
+  for (const request of batch) queue.onReply(request, 0, 2_000);
+  let admitted = 0;
+  for (let next = queue.takeNext(2_000); next !== null; next = queue.takeNext(2_000))
+    if (next.flight !== null) admitted += 1;
+  assert(admitted > 0 && admitted <= batch.length, `${admitted} reads were admitted`);
+});
+
 test("handles still work in a copy of their process's state", () => {
   const original = new SendQueue();
   const handles = [0, 300].map((nowMs, id) => original.add(id, 'write', LARGE, TIMEOUT_MS, nowMs));

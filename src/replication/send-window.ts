@@ -7,6 +7,9 @@
  * The rule does not ask whether links, disks or CPUs are slow, or how many senders share them. A reply within the target
  * shows only a lower bound of the capacity, so it can raise the limit but not lower it.
  *
+ * Replies come in batches, so a request that just catches a batch is answered quickly, however much was ahead of it.
+ * The rate is therefore never raised above that at which those requests were sent.
+ *
  * A request that a later one has overtaken waits for something of its own, such as a lock or another shard. It leaves
  * the window and is not measured.
  */
@@ -40,6 +43,8 @@ interface Flight {
   readonly bytes: number;
   /** Size of the requests in flight when it was sent, including itself. */
   readonly loadBytes: number;
+  /** Time over which those requests were sent. */
+  readonly loadSpanMs: number;
   readonly sentAtMs: number;
   readonly timeoutMs: number;
   /** Limit on its sample of the response time. The delay may be an outage, so one round can at most double the average. */
@@ -90,7 +95,11 @@ export class SendWindow {
 
   /** Whether nothing suggests a congestion, so that the capacity may be far above the limit. */
   allowsBurst(nowMs: number): boolean {
-    return nowMs - this.congestedAtMs >= MEMORY_MS && nowMs - (this.flights.oldest?.sentAtMs ?? nowMs) < BURST_MS;
+    return nowMs - this.congestedAtMs >= MEMORY_MS && this.oldestAgeMs(nowMs) < BURST_MS;
+  }
+
+  private oldestAgeMs(nowMs: number): number {
+    return nowMs - (this.flights.oldest?.sentAtMs ?? nowMs);
   }
 
   /** Returns the time until the requests in flight and further ones of this size are answered. */
@@ -109,7 +118,8 @@ export class SendWindow {
     this.bytes += bytes;
     const countedMs = Math.min(SAMPLE_MIN.ms, SAMPLE_MIN.share * timeoutMs);
     const sampleMsMax = Math.max(countedMs, 2 * (this.responseMs ?? slowestTransferMs(bytes)));
-    const flight = { bytes, loadBytes: this.bytes, sentAtMs: nowMs, timeoutMs, sampleMsMax };
+    const loadSpanMs = this.oldestAgeMs(nowMs);
+    const flight = { bytes, loadBytes: this.bytes, loadSpanMs, sentAtMs: nowMs, timeoutMs, sampleMsMax };
     return this.flights.push(flight);
   }
 
@@ -154,8 +164,8 @@ export class SendWindow {
     this.stall = null;
   }
 
-  private updateRate({ loadBytes, timeoutMs }: Flight, ms: number, nowMs: number): void {
-    this.bytesPerMs = Math.max(this.bytesPerMs, loadBytes / ms);
+  private updateRate({ loadBytes, loadSpanMs, timeoutMs }: Flight, ms: number, nowMs: number): void {
+    this.bytesPerMs = Math.max(this.bytesPerMs, loadBytes / Math.max(ms, loadSpanMs));
     if (ms <= this.targetMs(timeoutMs)) return;
     // The first request of a batch takes as long as the last, so those behind it count too.
     this.bytesPerMs = Math.min(this.bytesPerMs, Math.max(loadBytes, this.bytes) / ms);
