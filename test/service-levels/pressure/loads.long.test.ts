@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sample } from '../../seeds.ts';
 import { TOPOLOGIES } from '../deployment.ts';
-import { LOADS, measure, type PressureLoad } from './loads.ts';
+import { LINK_RATE, LOADS, measure, type PressureLoad } from './loads.ts';
 import type { Setting } from './regions.ts';
 
 const NETWORKS = {
@@ -17,6 +17,26 @@ const COST_FACTORS = { withinCapacity: { bytes: 2, writes: 2 }, overload: { byte
 const CAPACITY_SHARE = 0.9;
 /** A small write after the pressure may wake an idle group, which takes this many more round trips. */
 const WAKE_ROUND_TRIPS = 4;
+
+/**
+ * In these cases the values cross the link on which their revisions are fetched from the sequencer, whose round trip is
+ * given. A fetch queues behind the values, so the link can idle for a round trip after each value.
+ */
+const SEQUENCER_ROUND_TRIPS_MS = new Map([
+  // The router and the sequencer are on a, and the shard's leader is on c.
+  ['puts at three times the capacity: sharded, native, two sites', 70],
+  // The router is on b, and the sequencer and the shard's leader are on c.
+  ['gets at three times the capacity: sharded, grpc, three continents', 220],
+]);
+
+/** Allows for the idle link, and requires the usual share once the sequencer is on b, which takes fetches off that link. */
+async function checkSharedLink(successes: number, roundTripMs: number, setting: Setting, load: PressureLoad) {
+  const transferMs = 1_000 / LINK_RATE;
+  const busyShare = transferMs / (transferMs + roundTripMs);
+  assert(successes >= busyShare * load.capacity, `too few successes on the sequencer's link: ${successes}`);
+  const control = await measure({ ...setting, leader: 'b' }, load);
+  assert(control.successes >= CAPACITY_SHARE * load.capacity, `too few successes in the control: ${control.successes}`);
+}
 
 const CASES = TOPOLOGIES.flatMap((topology) =>
   (['native', 'grpc'] as const).flatMap((protocol) =>
@@ -33,7 +53,8 @@ function isUsual({ protocol, network, load }: (typeof CASES)[number]): boolean {
 }
 
 for (const { topology, protocol, network, load: name } of sample(CASES, isUsual)) {
-  test(`${name}: ${topology}, ${protocol}, ${network}`, async () => {
+  const title = `${name}: ${topology}, ${protocol}, ${network}`;
+  test(title, async () => {
     const load: PressureLoad = LOADS[name];
     const setting: Setting = { topology, protocol, seed: 1, ...NETWORKS[network] };
     const calm = await measure({ ...setting, links: null }, load);
@@ -45,6 +66,8 @@ for (const { topology, protocol, network, load: name } of sample(CASES, isUsual)
     if (load.capacity === undefined) {
       assert.deepEqual(pressed.errors, []);
       assert.equal(pressed.elections, 0);
+    } else if (SEQUENCER_ROUND_TRIPS_MS.has(title)) {
+      await checkSharedLink(pressed.successes, SEQUENCER_ROUND_TRIPS_MS.get(title), setting, load);
     } else {
       assert(pressed.successes >= CAPACITY_SHARE * load.capacity, `too few successes: ${figures}`);
     }

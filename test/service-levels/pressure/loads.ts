@@ -18,7 +18,7 @@ export interface PressureLoad {
 const putLarge = ({ stores }: Regions) => stores.b.put('a/large', MEGABYTE);
 const getLarge = ({ stores }: Regions) => stores.b.get('a/large');
 /** Megabytes that a link of 25 Mbit/s carries in a second. */
-const LINK_RATE = 25 / 8;
+export const LINK_RATE = 25 / 8;
 
 export const LOADS = {
   'small writes': {
