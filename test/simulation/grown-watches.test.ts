@@ -80,9 +80,14 @@ function recordRows(): () => Truth {
     Versions.prototype.append = append;
     const truth = new Truth();
     for (const [, kvs] of [...revisions].sort(([a], [b]) => a - b))
-      truth.note(kvs.map((kv) => ({ type: kv.version === 0 ? 'delete' : 'put', kv })));
+      truth.note(inEventOrder(kvs).map((kv) => ({ type: kv.version === 0 ? 'delete' : 'put', kv })));
     return truth;
   };
+}
+
+/** Here a revision with deletes is one range delete. Its events are in key order, but its rows in that of the hash partitions. */
+function inEventOrder(rows: KeyValue[]): KeyValue[] {
+  return rows.every(({ version }) => version === 0) ? rows.toSorted((a, b) => Buffer.compare(a.key, b.key)) : rows;
 }
 
 /** Writes at some node, and now and then compacts, moves, splits or merges. */
