@@ -48,6 +48,8 @@ const ROLLED_BACK_MS = 700;
 const OVERLAP_MS = 1_000;
 const LAST_FAULTS_MS = 1_500;
 const BUILD_ATTEMPTS_MAX = 40;
+/** A run with less of any counted work has tested too little. */
+const COUNT_MIN = 5;
 /** The only team whose entries `deleteMany` deletes. Nothing else deletes an entry with an even key. */
 const LEAVING = 'leaving';
 
@@ -84,7 +86,7 @@ class Rollout {
       this.#watchBulkCalls(end.signal),
     ]);
     await retryTransient(observer.clock, undefined, () => this.#check());
-    for (const [what, count] of Object.entries(this.#counts)) assert.ok(count >= 5, `only ${count} ${what}`);
+    for (const [what, count] of Object.entries(this.#counts)) assert.ok(count >= COUNT_MIN, `only ${count} ${what}`);
   }
 
   async #rollOut(): Promise<void> {
@@ -108,6 +110,8 @@ class Rollout {
       const lastBuilds = this.#buildAll(newVersion.signal, (name) => this.#complete.add(name));
       await Promise.all([workload.injectFaults(LAST_FAULTS_MS), lastBuilds]);
       await deployment.sleep(1_000);
+      // Faults and interruptions may have stopped most bulk calls so far.
+      await deployment.until('bulk calls have changed entries', () => this.#counts.bulkChanges >= COUNT_MIN);
       newVersion.abort();
     };
     await Promise.all([oldInstances, faults, deploy()]);
