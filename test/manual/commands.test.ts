@@ -1,4 +1,7 @@
-/** Checks the `coterie` commands that the manual, the help and the messages tell a user to run. */
+/**
+ * Checks the `coterie` commands that the manual, the help and the messages tell a user to run. It reads their text, so
+ * words that a program computes are left to that program's tests.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { COMMON_FLAGS } from '../../src/cli/arguments.ts';
@@ -10,9 +13,9 @@ import { read } from './pages.ts';
 const COMMANDS = await allCommands();
 /** The ways to write the program's name: after a quote, a prompt or a launcher, or as the sources compute it. */
 const PROGRAM = [
-  /(?<=^\s*|[`'"(]|[$|;&:#] +|<code>|\b(?:npx|exec|sudo|coterie|run) | -- |\w=\S+ |bin\/)coterie (?!-- |coterie )/,
+  /(?<=^\s*|[`'"(]|[$|;&:#)] +|<code>|\b(?:npx|exec|exec \S+|sudo|env|do|run|use|or) | -- |\w=\S+ |bin\/)coterie (?!-- |coterie )/,
   /\bnpm run (?:-s )?coterie -- /,
-  /(?:\$0|\$\{programName\(\)\}) /,
+  /(?<!\/)(?:\$0|\$\{program(?:Name\(\))?\}) /,
   /\.(?:client|onStore|inNamespace|help)\([`']/,
 ];
 const COMMAND_START = new RegExp(`(?:${PROGRAM.map(({ source }) => source).join('|')})(?=[a-z])`, 'g');
@@ -33,7 +36,7 @@ function commandsIn(text: string): string[] {
 
 /** Returns whether the command and its flags exist. Its arguments may be placeholders, or be left out. */
 function exists(typed: string): boolean {
-  const [first, second = ''] = typed.split(' ');
+  const [first, second = ''] = typed.split(/ |(?<! )\$\{/);
   const group = COMMANDS.filter(({ name }) => name.split(' ')[0] === first);
   const namesSubcommand = group.some(({ name }) => name !== first) && /^[a-z]/.test(second);
   const candidates = namesSubcommand ? group.filter(({ name }) => name === `${first} ${second}`) : group;
@@ -49,7 +52,8 @@ test('every printed command exists, and has the flags that are printed with it',
       '*.md',
       '{docs,course,examples,deploy,website}/**/*.md',
       '{src,bin,examples,scripts}/**/*.{ts,js,cjs,html}',
-      'deploy/**/*.{yaml,yml,service,txt}',
+      'course/**/*.{ts,py,go,java}',
+      'deploy/{etcd,**/*.{yaml,yml,service,conf,txt}}',
     ],
     { cwd: ROOT, exclude: ['**/node_modules', '**/*.{test,suite,fixture}.ts'] },
   );
@@ -66,7 +70,7 @@ test('a wrong command, subcommand or flag is found, however it is printed', () =
     'Run `coterie shards drain` first.',
     '$ npx coterie statuss',
     'npm run -s coterie -- lease extend 1',
-    'docker exec coterie coterie members',
+    'docker exec coterie-a coterie members',
     `coterie put greeting '{"a": 1}' \\\n  --expires 5s`,
     "throw new Error(`the disk is full: run 'coterie alarm clear'`);",
     "suggest.client('shards set --speed 8')",
