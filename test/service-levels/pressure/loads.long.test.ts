@@ -35,6 +35,7 @@ async function checkSharedLink(successes: number, roundTripMs: number, setting: 
   const busyShare = transferMs / (transferMs + roundTripMs);
   assert(successes >= busyShare * load.capacity, `too few successes on the sequencer's link: ${successes}`);
   const control = await measure({ ...setting, leader: 'b' }, load);
+  assert.deepEqual(control.bystanderErrors, []);
   assert(control.successes >= CAPACITY_SHARE * load.capacity, `too few successes in the control: ${control.successes}`);
 }
 
