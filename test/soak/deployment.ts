@@ -9,6 +9,8 @@ import { Subprocess } from '../support/subprocess.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 
 export const NAMES = ['a', 'b', 'c'];
+/** V8 doubles a thread's young generation at ever longer intervals, and a late step would look like a leak. */
+const SMALL_YOUNG_GENERATION = '--max-semi-space-size=4';
 
 export interface Host {
   readonly address: string;
@@ -56,7 +58,7 @@ export class Deployment {
     };
     const logPath = join(this.#directory, `${name}.log`);
     const log = openSync(logPath, 'a');
-    const instance = new Subprocess(name).spawn(process.execPath, ['examples/shop/shop.js'], {
+    const instance = new Subprocess(name).spawn(process.execPath, [SMALL_YOUNG_GENERATION, 'examples/shop/shop.js'], {
       cwd: this.#directory,
       env,
       stdio: ['ignore', log, log],
