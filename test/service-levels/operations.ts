@@ -7,8 +7,6 @@ import type { Load } from './load.ts';
 
 export const LARGE_VALUE = new Uint8Array(MIB / 2);
 export const LEASE_TTL_SECONDS = 3;
-/** Each instance adds keys. A range that took more pages could not be compared with that of the control run. */
-const ONE_PAGE = { pageSize: 1_000 };
 
 export interface Operation {
   /** Rate at each instance. */
@@ -25,7 +23,8 @@ export const OPERATIONS = {
   'small put': { perSecond: 4, run: ({ store, name }) => store.put(`a/${name}/small`, 'x') },
   'large put': { perSecond: 8, run: ({ store, name }, turn) => store.put(`a/${name}/large/${turn % 64}`, LARGE_VALUE) },
   get: { perSecond: 4, run: ({ store, name }) => store.get(`k/${name}/account`) },
-  range: { perSecond: 1, run: ({ store }) => Array.fromAsync(store.range({ from: 'k/', to: 'u/' }, ONE_PAGE)) },
+  // One request. Each instance adds keys, so `store.range` would take more pages than in the control run.
+  range: { perSecond: 1, run: ({ store }) => store.commit({ success: [op.get({ from: 'k/', to: 'u/' })] }) },
   transaction: { perSecond: 2, run: ({ store, name }) => transfer(store, name) },
   'leased put': {
     perSecond: 1,
