@@ -17,6 +17,18 @@ function completions(worker, count) {
   );
 }
 
+/** Lowers the store's limit of operations. Returns the list to which refused transactions are added. */
+function limitOperations(t, store, txnOperationsMax) {
+  const commit = store.commit.bind(store);
+  const refused = [];
+  t.mock.method(store, 'commit', (txn) => {
+    if (validate(op.txn(txn), { ...DEFAULT_REQUEST_LIMITS, txnOperationsMax }) === null) return commit(txn);
+    refused.push(txn);
+    return Promise.reject(new RefusedError('tooManyOperations', 'too many'));
+  });
+  return refused;
+}
+
 /** Returns a function that resolves once it has been called `count` times. */
 function barrier(count) {
   const { promise, resolve } = Promise.withResolvers();
@@ -160,18 +172,24 @@ test('a worker shrinks its batches to a store that allows few operations in a tr
   calmCluster(async ({ store }) => {
     const queue = store.queue('q');
     await fill(queue, 200);
-    const commit = store.commit.bind(store);
-    const limits = { ...DEFAULT_REQUEST_LIMITS, txnOperationsMax: 20 };
-    let refusals = 0;
-    t.mock.method(store, 'commit', (txn) => {
-      if (validate(op.txn(txn), limits) === null) return commit(txn);
-      refusals += 1;
-      return Promise.reject(new RefusedError('tooManyOperations', 'too many'));
-    });
+    const refused = limitOperations(t, store, 20);
     const errors = [];
     await using worker = queue.work(async () => {}, { concurrency: 32, onError: (error) => errors.push(error) });
     await Promise.race([completions(worker, 200), store.clock.wait(30_000)]);
     assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 0 });
     assert.deepEqual(errors, []);
-    assert.ok(refusals > 0 && refusals < 20, `${refusals} refusals`);
+    assert.ok(refused.length > 0 && refused.length < 20, `${refused.length} refusals`);
+  }));
+
+test('a drain shrinks its batches too, and fails if one job is too much', (t) =>
+  calmCluster(async ({ store }) => {
+    const queue = store.queue('q');
+    await fill(queue, 201);
+    limitOperations(t, store, 2);
+    await assert.rejects(queue.drain(), { code: 'tooManyOperations' });
+    t.mock.restoreAll();
+    const refused = limitOperations(t, store, 20);
+    assert.equal(await queue.drain(), 201);
+    assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 0 });
+    assert.ok(refused.length > 0);
   }));

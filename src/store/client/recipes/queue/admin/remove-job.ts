@@ -55,25 +55,40 @@ export async function cancelUnclaimed(
   sharesOutcome: boolean,
   options: CallOptions,
 ): Promise<number> {
-  if (jobs.length === 0) return 0;
+  const size = new BatchSize(jobs.length);
+  let cancelled = 0;
+  for (let first = 0; first < jobs.length; ) {
+    const batch = jobs.slice(first, first + size.items);
+    try {
+      cancelled += await cancelTogether(store, keys, outcomes, batch, sharesOutcome, options);
+      first += batch.length;
+    } catch (error) {
+      if (!size.halveIfTooLarge(error, batch.length)) throw error;
+    }
+  }
+  return cancelled;
+}
+
+/** Like `cancelUnclaimed`, in one transaction. */
+async function cancelTogether(
+  store: KeyValueStore,
+  keys: JobKeys,
+  outcomes: JobOutcomes,
+  jobs: readonly StateKey[],
+  sharesOutcome: boolean,
+  options: CallOptions,
+): Promise<number> {
   const commit = (writesOf: (job: StateKey) => Operation[] | null, ...shared: Operation[]) =>
     store.commit({ success: [...jobs.map((job) => op.txn(removal(keys, job, writesOf(job)))), ...shared] }, options);
   const withOutcome = (job: StateKey) => [outcomes.put(job, { state: 'cancelled' }), ...leaveGroup(keys, job)];
-  try {
-    // Release 0.3 stores no `addedMicros`, and takes a job of its own that leaves no outcome for completed.
-    const recorded = sharesOutcome
-      ? commit((job) => (job.progress.addedMicros === undefined ? withOutcome(job) : null), outcomes.cancelBatch())
-      : commit(withOutcome);
-    const { results } = await recorded.catch((error) =>
-      isStoreFull(error) ? commit(() => null) : Promise.reject(error),
-    );
-    return results.filter((result) => result.type === 'txn' && result.succeeded).length;
-  } catch (error) {
-    const size = new BatchSize(jobs.length);
-    if (!size.halveIfTooLarge(error, jobs.length)) throw error;
-    const first = await cancelUnclaimed(store, keys, outcomes, jobs.slice(0, size.items), sharesOutcome, options);
-    return first + (await cancelUnclaimed(store, keys, outcomes, jobs.slice(size.items), sharesOutcome, options));
-  }
+  // Release 0.3 stores no `addedMicros`, and takes a job of its own that leaves no outcome for completed.
+  const recorded = sharesOutcome
+    ? commit((job) => (job.progress.addedMicros === undefined ? withOutcome(job) : null), outcomes.cancelBatch())
+    : commit(withOutcome);
+  const { results } = await recorded.catch((error) =>
+    isStoreFull(error) ? commit(() => null) : Promise.reject(error),
+  );
+  return results.filter((result) => result.type === 'txn' && result.succeeded).length;
 }
 
 async function remove(
