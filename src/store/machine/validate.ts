@@ -93,7 +93,11 @@ export function needsSpace(request: StoreRequest): boolean {
 export function isStale(request: RangeRequest | TxnRequest): boolean {
   if (request.type === 'range') return request.stale;
   const operations = [...request.success, ...request.failure];
-  return operations.length > 0 && operations.every((operation) => isReadOnly(operation) && isStale(operation));
+  return operations.length > 0 && operations.every(isStaleRead);
+}
+
+export function isStaleRead(request: StoreRequest): boolean {
+  return isReadOnly(request) && isStale(request);
 }
 
 /** Returns the error for a request that is invalid regardless of the store's content, or null if it is valid. */

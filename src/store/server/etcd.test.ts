@@ -25,7 +25,7 @@ import {
 import { AlarmRequest, DowngradeRequest, HashKVRequest, maintenanceService } from '../api/maintenance_pb.ts';
 import { refuse } from '../api/refusal.ts';
 import { describeMember } from '../client/backends/remote.ts';
-import { isReadOnly, isStale } from '../machine/validate.ts';
+import { isStaleRead } from '../machine/validate.ts';
 import { createMemberServer, type EtcdServer, serveEtcd } from './etcd.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';
 import { TestClient } from './transport/grpc/test-client.fixture.ts';
@@ -92,7 +92,7 @@ test('reads are stale only if all of them may be', async (t) => {
   const wasStale = async (call: Promise<unknown>): Promise<boolean> => {
     await call;
     const request = member.calls.at(-1)?.request;
-    return request !== undefined && isReadOnly(request) && isStale(request);
+    return request !== undefined && isStaleRead(request);
   };
   const txn = (...success: Operation[]): Promise<unknown> => client.call(kvService.txn, TxnRequest.of({ success }));
   const stale = (key: string): RangeRequest => get(key, { stale: true });

@@ -3,7 +3,7 @@ import { blocks } from '../../api/calls/blocker.ts';
 import { ShardUnavailableError } from '../../api/calls/errors.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { Blocker } from '../../api/shard.ts';
-import { isReadOnly, isStale } from '../../machine/validate.ts';
+import { isStaleRead } from '../../machine/validate.ts';
 import type { Clock } from '../kv/clock.ts';
 
 /** Interval at which one waiting call is sent, to find out whether its group is back. */
@@ -118,8 +118,4 @@ export class BlockedCalls {
     }
     this.#schedule(outage);
   }
-}
-
-function isStaleRead(request: StoreRequest): boolean {
-  return isReadOnly(request) && isStale(request);
 }

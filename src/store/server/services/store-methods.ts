@@ -2,7 +2,7 @@ import type { Method } from '../../api/codec.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { isRefused } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
-import { isReadOnly, isStale } from '../../machine/validate.ts';
+import { isStaleRead } from '../../machine/validate.ts';
 import type { Member } from '../api.ts';
 import { TimeSlicer } from '../keyspace/time-slicer.ts';
 import { countAuthRefusal } from './auth/authenticator.ts';
@@ -23,7 +23,7 @@ export function storeMethodRegistrar(registry: ServiceRegistry, member: Member):
   return (method) => {
     registry.unary(method, async (request, caller) => {
       const { signal, timeoutMs, encoded, ended, principal } = caller;
-      caller.waitsForLeader = !(isReadOnly(request) && isStale(request));
+      caller.waitsForLeader = !isStaleRead(request);
       const options = { signal, encoded, ended, principal, ...(timeoutMs === undefined ? {} : { timeoutMs }) };
       const response = await member.call(request, options);
       if (isRefused(response)) return refusalFailure(countAuthRefusal('grpc', response));

@@ -4,7 +4,7 @@ import { toByteString } from '../../../api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
 import type { KeyValue } from '../../../api/kv_pb.ts';
 import type { StoreResult } from '../../../machine/outcome.ts';
-import { isLeaseQuery, isReadOnly, isStale } from '../../../machine/validate.ts';
+import { isLeaseQuery, isStaleRead } from '../../../machine/validate.ts';
 import { leasesOf } from '../../../sharding/txn/read-write-set.ts';
 import { type Content, StoreSpecification } from './specification.ts';
 
@@ -247,7 +247,7 @@ function precedes(one: Exchange, other: Exchange): boolean {
 }
 
 function mayBeStale({ request }: Exchange): boolean {
-  return isReadOnly(request) && isStale(request);
+  return isStaleRead(request);
 }
 
 function revisionOf({ response }: Exchange): number | null {
