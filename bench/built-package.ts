@@ -1,23 +1,24 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { digestOfInputs } from '../scripts/build-cache.js';
 import { copyBuild } from '../test/built.ts';
 import { MAIN, ROOT } from '../test/support/paths.ts';
 import { COTERIE, type System } from './etcd/cluster.ts';
 
 /** Below the checkout, where the package finds its dependencies. */
 const DIRECTORY = join(ROOT, '.tmp/bench-package');
-const STAMP = join(DIRECTORY, 'sources-changed-at');
+const STAMP = join(DIRECTORY, 'sources-digest');
 
 /** Returns the directory of the built package, after building it if the sources have changed. */
 export function builtPackage(): string {
-  const changedAt = String(lastChangeMs());
-  if (existsSync(STAMP) && readFileSync(STAMP, 'utf8') === changedAt) return DIRECTORY;
+  const digest = digestOfInputs();
+  if (existsSync(STAMP) && readFileSync(STAMP, 'utf8') === digest) return DIRECTORY;
   console.error('building the package ...');
   rmSync(DIRECTORY, { recursive: true, force: true });
   mkdirSync(DIRECTORY, { recursive: true });
   copyBuild(join(DIRECTORY, 'dist'));
   for (const file of ['bin', 'package.json']) cpSync(join(ROOT, file), join(DIRECTORY, file), { recursive: true });
-  writeFileSync(STAMP, changedAt);
+  writeFileSync(STAMP, digest);
   return DIRECTORY;
 }
 
@@ -35,11 +36,4 @@ export function coterieIn(
       ...serveFlags,
     ],
   };
-}
-
-function lastChangeMs(): number {
-  const files = ['src', 'bin', 'scripts'].flatMap((folder) =>
-    readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((file) => join(ROOT, folder, file)),
-  );
-  return Math.max(...files.map((file) => statSync(file).mtimeMs));
 }

@@ -27,7 +27,7 @@ export function cachedBuild(cache) {
   return build;
 }
 
-function digestOfInputs() {
+export function digestOfInputs() {
   const inputs = [...INPUT_FOLDERS.flatMap(filesIn), ...readdirSync(ROOT).filter((name) => INPUT_FILES.test(name))];
   const digest = createHash('sha1');
   for (const file of inputs.sort()) digest.update(`${file}\0`).update(readFileSync(join(ROOT, file)));

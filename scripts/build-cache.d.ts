@@ -1,0 +1,2 @@
+/** Returns a digest of all files that a build reads. */
+export function digestOfInputs(): string;
