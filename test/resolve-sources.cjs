@@ -5,11 +5,13 @@ const { registerHooks } = require('node:module');
 const { join } = require('node:path');
 const { pathToFileURL } = require('node:url');
 
-const SOURCES = pathToFileURL(join(__dirname, '../src/')).href;
+/** The sources of this checkout, and those of the earlier releases that tests unpack. */
+const SOURCES = ['../src/', '../.tmp/releases/'].map((folder) => pathToFileURL(join(__dirname, folder)).href);
 
 registerHooks?.({
   resolve(specifier, context, next) {
-    if (!context.parentURL?.startsWith(SOURCES) || !/^\..*\.ts$/.test(specifier)) return next(specifier, context);
+    const isFromSource = SOURCES.some((folder) => context.parentURL?.startsWith(folder));
+    if (!isFromSource || !/^\..*\.ts$/.test(specifier)) return next(specifier, context);
     return { url: new URL(specifier, context.parentURL).href, format: 'module-typescript', shortCircuit: true };
   },
 });
