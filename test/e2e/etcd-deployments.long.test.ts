@@ -15,6 +15,7 @@ import { serveMetrics } from '../../src/store/server/etcd.ts';
 import { loadSecurity } from '../../src/store/server/security.ts';
 import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { until } from '../support/until.ts';
 import { at, call, clusterOf, launch, start } from './etcd-command.ts';
 import { freePorts } from './ports.ts';
 
@@ -106,6 +107,17 @@ describe('coterie etcd', () => {
     assert.equal(await serve(), first);
     await createSelfSigned({ cert, key }, ['127.0.0.1'], -0.5);
     await serve();
+  });
+
+  it('lists peer URLs with their own scheme before any member has published its URLs', async (t) => {
+    const [client, ...peers] = await freePorts(3);
+    const [a, b] = peers.map((port, index) => flagsOf(`m${index}`, at(client), at(port, 'https')));
+    launch(t, { ...a, 'peer-auto-tls': true, 'initial-cluster': clusterOf(a, b) }); // no quorum without b
+    const { members } = await until(() => call(at(client), 'cluster/member/list').catch(() => undefined));
+    assert.deepEqual(
+      members.map(({ peerURLs }) => peerURLs),
+      peers.map((port) => [at(port, 'https')]),
+    );
   });
 
   it('shows a member that is added as a voter as etcd does, and lets it join with --peer-auto-tls', async (t) => {

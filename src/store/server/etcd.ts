@@ -40,7 +40,7 @@ export type EtcdServer = TcpListener;
 
 interface MemberServerOptions
   extends Pick<EtcdServerOptions, 'console'>,
-    Pick<ServiceOptions, 'writeSnapshot' | 'passwordScheme'> {
+    Pick<ServiceOptions, 'peerScheme' | 'writeSnapshot' | 'passwordScheme'> {
   readonly servesGateway?: boolean;
 }
 
@@ -50,10 +50,11 @@ export function createMemberServer(
   tls?: ServerTls,
   checkHost: HostCheck = hostCheck([], ALLOWED_HOSTS_SETTING),
   monitor?: Monitoring,
-  { servesGateway = true, console, writeSnapshot, passwordScheme }: MemberServerOptions = {},
+  { servesGateway = true, console, peerScheme, writeSnapshot, passwordScheme }: MemberServerOptions = {},
 ): ConnectionServer {
   const services = createServices(member, {
     scheme: tls === undefined ? 'http' : 'https',
+    peerScheme,
     calls: monitor?.calls,
     writeSnapshot,
     passwordScheme,

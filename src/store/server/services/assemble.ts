@@ -42,8 +42,10 @@ export interface Services {
 }
 
 export interface ServiceOptions {
-  /** The URL scheme that MemberList reports. Default: `'http'`. */
+  /** The scheme of the client URLs that MemberList reports. Default: `'http'`. */
   readonly scheme?: 'http' | 'https';
+  /** The scheme of the peer URLs. Default: `scheme`. */
+  readonly peerScheme?: 'http' | 'https' | undefined;
   /** Where calls are counted for `/metrics`. Default: counters that nothing reads. */
   readonly calls?: CallCounts | undefined;
   /** Default: every caller of Snapshot gets a backup in Coterie's format. */
@@ -54,7 +56,13 @@ export interface ServiceOptions {
 
 export function createServices(
   member: Member,
-  { scheme = 'http', calls = new CallCounts(member.environment), writeSnapshot, passwordScheme }: ServiceOptions = {},
+  {
+    scheme = 'http',
+    peerScheme = scheme,
+    calls = new CallCounts(member.environment),
+    writeSnapshot,
+    passwordScheme,
+  }: ServiceOptions = {},
 ): Services {
   const authenticator = new Authenticator(member, passwordScheme);
   const methods = new MethodTable(
@@ -72,7 +80,7 @@ export function createServices(
   serveMaintenance(registry, member, writeSnapshot);
   serveShards(registry, member);
   serveAdminSteps(registry, member);
-  serveCluster(registry, member, scheme);
+  serveCluster(registry, member, { client: scheme, peer: peerScheme });
   serveAuth(registry, member, authenticator);
   serveLargeResponses(registry, member);
   const stopWatches = serveWatch(registry, member, authenticator);

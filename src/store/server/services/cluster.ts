@@ -41,11 +41,14 @@ const REFUSAL_TEXTS: { readonly [Type in Change['type']]: string } = {
   move: 'unhealthy cluster',
 };
 
+/** The URL schemes with which a member is listed if it has stored only its addresses. */
+type Schemes = Readonly<Record<'client' | 'peer', 'http' | 'https'>>;
+
 /**
  * Serves etcd's Cluster service. A new member starts as a learner. Unless it was explicitly added as one, it is
  * promoted automatically once it has caught up: see joining.ts.
  */
-export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 'http' | 'https'): void {
+export function serveCluster(registry: ServiceRegistry, member: Member, schemes: Schemes): void {
   const find = (id: bigint): MemberDescription | undefined =>
     member.status().members.find((listed) => listed.id === id);
   const isTaken = (urls: readonly string[], except: MemberDescription | null): boolean =>
@@ -59,12 +62,12 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
     const addresses = { peer, client: known?.clientAddress ?? '' };
     const storesUrls = known === null ? runsAsEtcd(member.status()) : known.advertised !== undefined;
     if (!storesUrls && urls.length === 1) return addresses;
-    const peerUrls = urls.map((url) => withScheme(url, peerScheme(member.status(), scheme)));
+    const peerUrls = urls.map((url) => withScheme(url, schemes.peer));
     return { ...addresses, advertised: { name: '', clientUrls: [], ...known?.advertised, peerUrls } };
   };
   const change = async (what: Change): Promise<MemberListResponse | Failure> => {
     const refused = await member.changeMembers(what);
-    if (refused === null) return listResponse(member.status(), scheme);
+    if (refused === null) return listResponse(member.status(), schemes);
     const text = `etcdserver: ${REFUSAL_TEXTS[what.type]}`;
     // Clients match the promotion error by its exact text, so no reason is appended to it.
     const details = what.type === 'promote' ? text : `${text}: ${refused}`;
@@ -74,7 +77,7 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
   registry.unary(clusterService.memberList, async ({ linearizable }, { signal }) => {
     // After a linearizable read, this member has applied all earlier membership changes.
     if (linearizable) await member.call(range(Buffer.from('\0'), { keysOnly: true }), { isForCore: true, signal });
-    return listResponse(member.status(), scheme);
+    return listResponse(member.status(), schemes);
   });
   registry.unary(clusterService.memberAdd, async (request) => {
     const { peerUrls, learner, name, replaces, instance, isSuccessor } = request;
@@ -140,13 +143,7 @@ function withScheme(url: string, fallback: string): string {
   return splitScheme(url).scheme === null ? `${fallback}://${url}` : url;
 }
 
-/** All members of a cluster use one scheme among themselves. It is that of the client port, unless URLs say otherwise. */
-function peerScheme({ name, members }: MemberStatus, clientScheme: string): string {
-  const own = members.find((listed) => listed.name === name)?.advertised?.peerUrls[0];
-  return splitScheme(own ?? '').scheme ?? clientScheme;
-}
-
-function listResponse(of: MemberStatus, scheme: string): MemberListResponse {
+function listResponse(of: MemberStatus, schemes: Schemes): MemberListResponse {
   const urls = (address: string, prefix: string): string[] => (address === '' ? [] : [`${prefix}://${address}`]);
   const members = of.members.map((listed): ListedMember => {
     const { id, name, peerAddress, clientAddress, isJoining, advertised, instance = '', predecessor = '' } = listed;
@@ -162,9 +159,9 @@ function listResponse(of: MemberStatus, scheme: string): MemberListResponse {
       id,
       name: shown,
       reserved: shown === name ? '' : name,
-      peerUrls: [...(advertised?.peerUrls ?? urls(listedAddress, peerScheme(of, scheme)))],
+      peerUrls: [...(advertised?.peerUrls ?? urls(listedAddress, schemes.peer))],
       hasNoPeerPort,
-      clientUrls: advertised?.clientUrls.length ? [...advertised.clientUrls] : urls(clientAddress, scheme),
+      clientUrls: advertised?.clientUrls.length ? [...advertised.clientUrls] : urls(clientAddress, schemes.client),
       learner,
       isHiddenLearner,
       instance,
