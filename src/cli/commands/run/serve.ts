@@ -61,7 +61,10 @@ export const serve: Command = {
   arguments: [],
   flags: settings({
     name: { value: 'NAME', help: 'Member name, which cannot change once it has data (default: a)' },
-    data: { value: 'DIR', help: 'Data directory, created if missing (default: ./coterie-data/NAME)' },
+    data: {
+      value: 'DIR',
+      help: 'Data directory, created if missing (default: ./coterie-data/NAME, or ./coterie-data/joined with --join and no --name)',
+    },
     client: { value: 'HOST:PORT', help: `Address to listen on for clients (default: ${DEFAULT_ENDPOINT})` },
     peer: {
       value: 'HOST:PORT',

@@ -70,7 +70,10 @@ export interface Queue<T, Result = unknown> {
    * @throws JobError with the code `jobFailed`, `jobCancelled`, `jobNotFound` or `resultNotStored`
    */
   result(id: string, options?: ResultOptions): Promise<Result>;
-  /** Returns a job's state, or null if the job does not exist or ended longer than `keepResultsMs` ago. */
+  /**
+   * Returns a job's state, or null if the job does not exist, was discarded, or ended longer than `keepResultsMs` ago.
+   * A completed job is also found for as long as its `id` is deduplicated.
+   */
   get(id: string, options?: CallOptions): Promise<JobDetails<T, Result> | null>;
   /**
    * Removes a waiting, delayed or active job, and frees its id. An active job's signal aborts, and its `done()` writes
