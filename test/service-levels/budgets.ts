@@ -14,8 +14,6 @@ const HANDOVER = 2 * UNNOTICED;
 export const RECOVERY = 2_000;
 /** reference/placement.md, "Writes during a split, merge or move": keys "pause for well under a second". */
 const HANDOFF = 500;
-/** The same section: watches at the node that a replica leaves "pause for a few heartbeat intervals". */
-const WATCH_PAUSE = 4 * UNNOTICED;
 /** The same section: the clients of a node whose link a copy fills are slow, but within their timeout. */
 const TIMEOUT = 5_000;
 
@@ -27,8 +25,6 @@ export interface Budget {
   readonly mayFail: readonly string[];
   /** How much longer an operation may take than the slowest of its kind in the control run. */
   readonly extraMs: number;
-  /** The same for the delivery of a watch's event. Default: `extraMs`. */
-  readonly watchExtraMs?: number;
   /** Time after the event from which on delays and costs are as in the control run, and no safeguard fires. */
   readonly settlesMs: number;
   /** The safeguards whose cause is part of the event. */
@@ -46,7 +42,7 @@ export const BUDGETS: readonly (readonly [EventName, Topology | 'both', Budget])
   ['replaced member',         'sharded',      { mayFail: [],             extraMs: FAILOVER + RECOVERY,      settlesMs: FAILOVER, mayFire: ['transaction recovery'] }],
   // reference/placement.md: a balancing move never throttles writes, and no other copy does while it gains.
   ['slower node',             'single group', NO_EFFECT],
-  ['slower node',             'sharded',      { mayFail: [],             extraMs: HANDOVER,                 settlesMs: FAILOVER, mayFire: [], watchExtraMs: WATCH_PAUSE }],
+  ['slower node',             'sharded',      { mayFail: [],             extraMs: HANDOVER,                 settlesMs: FAILOVER, mayFire: [] }],
   ['slower node with clients','sharded',      { mayFail: [],             extraMs: TIMEOUT,                  settlesMs: FAILOVER, mayFire: [] }],
   ['split',                   'sharded',      { mayFail: [],             extraMs: HANDOFF,                  settlesMs: HANDOFF,  mayFire: [] }],
   // concepts/leases.md: a holder is told when its lease may have expired. Requests wait within their timeout.

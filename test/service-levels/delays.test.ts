@@ -55,3 +55,35 @@ test('after its leader has moved away, a group is led by an old voter, and answe
   assertTakesUnder(UNNOTICED, store, () => store.put('b'));
   assert.equal(store.replica('d', GROUP)?.isLeader, false);
 });
+
+test('a move delays no watch, at the node that loses a replica or at the one that gains it', () =>
+  Deployment.run('sharded', 1, async (deployment) => {
+    const { simulation } = deployment;
+    const { store, connectOverGrpc } = deployment.addInstance();
+    const keys = ['a', 'k', 'w']; // one in each shard
+    const isMoving = () => deployment.map.groups.values().some(({ move }) => move !== null);
+    await deployment.sleep(6_000); // the placer leaves a group alone after it has moved the group's leader
+    await deployment.join({ isAdvertised: false });
+    await deployment.until('a replica moves', isMoving);
+
+    const { revision } = await store.put('start', '');
+    const writtenAtMs = new Map<number, number>();
+    const watch = async (member, key) => {
+      await using client = connectOverGrpc(5_000, member);
+      const delaysMs = [];
+      for await (const change of client.watch(key, { revision })) {
+        if (change.type === 'delete') return delaysMs;
+        delaysMs.push(simulation.nowMs - (writtenAtMs.get(change.revision) ?? simulation.nowMs));
+      }
+    };
+    const watches = deployment.members.flatMap(({ name }) => keys.map((key) => watch(name, key)));
+    while (isMoving()) {
+      for (const key of keys) writtenAtMs.set((await store.put(key, '')).revision, simulation.nowMs);
+    }
+    for (const key of keys) await store.delete(key);
+
+    for (const delaysMs of await Promise.all(watches)) {
+      assert.equal(delaysMs.length, writtenAtMs.size / keys.length);
+      assert(Math.max(...delaysMs) < UNNOTICED, `an event came ${Math.max(...delaysMs)} ms after the put had ended`);
+    }
+  }));

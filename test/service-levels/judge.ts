@@ -91,7 +91,7 @@ function beginPeriod({ meter }: Deployment, { samples }: Load): (title: string, 
 }
 
 function judge(period: Period, controlMs: Control['slowestMs']): string[] {
-  const { mayFail, mayFire, extraMs, watchExtraMs = extraMs } = period.budget;
+  const { mayFail, mayFire, extraMs } = period.budget;
   const violations = period.fired.filter((name) => !mayFire.includes(name)).map((name) => `${name} without its cause`);
   for (const [operation, samples] of byOperation(period)) {
     const failed = samples.filter(({ error }) => error !== null);
@@ -100,7 +100,7 @@ function judge(period: Period, controlMs: Control['slowestMs']): string[] {
         `${operation} failed ${failed.length} of ${samples.length} times, first at ${failed[0].startMs} ms: ${failed[0].error}`,
       );
     const { startMs, tookMs } = slowest(samples);
-    const allowedMs = (controlMs.get(operation) ?? 0) + (operation === 'watch' ? watchExtraMs : extraMs);
+    const allowedMs = (controlMs.get(operation) ?? 0) + extraMs;
     if (tookMs > allowedMs)
       violations.push(`${operation} at ${startMs} ms took ${Math.round(tookMs)} ms, over ${Math.round(allowedMs)}`);
   }
