@@ -6,6 +6,8 @@ import { pathToFileURL } from 'node:url';
 /** The directory that the CLI uses too. */
 export const COMPILE_CACHE: string = process.env['NODE_COMPILE_CACHE'] ?? join(tmpdir(), 'node-compile-cache');
 
+/** Tests also pass without the cache. */
+const TIMEOUT_MS = 180_000;
 /**
  * `process.exit()` can deadlock just after much compiling (seen on Node 24.21): it waits for V8's background compiler,
  * which waits for the main thread to collect garbage.
@@ -21,5 +23,5 @@ export function fillCompileCache(modules: readonly string[]): void {
   const input = urls.map((url) => `import ${JSON.stringify(url)};`).join('\n');
   const env = { ...process.env, NODE_COMPILE_CACHE: COMPILE_CACHE };
   // Errors are ignored here: a file that does not compile fails its own test.
-  spawnSync(process.execPath, ['--input-type=module'], { input, env });
+  spawnSync(process.execPath, ['--input-type=module'], { input, env, timeout: TIMEOUT_MS, killSignal: 'SIGKILL' });
 }
