@@ -166,7 +166,14 @@ async function serveClients(
   open: Listen,
   onLog: Log,
 ): Promise<Listener> {
-  const options = { ...config, console, writeSnapshot: etcdSnapshotWriter(onLog), passwordScheme: 'bcrypt' } as const;
+  const { peerScheme, servesGateway } = config;
+  const options = {
+    peerScheme,
+    servesGateway,
+    console,
+    writeSnapshot: etcdSnapshotWriter(onLog),
+    passwordScheme: 'bcrypt',
+  } as const;
   const opened: Listener[] = [];
   const close = async (): Promise<void> => void (await Promise.all(opened.map((listener) => listener.close())));
   try {
