@@ -71,8 +71,8 @@ export interface Queue<T, Result = unknown> {
    */
   result(id: string, options?: ResultOptions): Promise<Result>;
   /**
-   * Returns a job's state, or null if the job does not exist, was discarded, or ended longer than `keepResultsMs` ago.
-   * A completed job is also found for as long as its `id` is deduplicated.
+   * Returns a job's state, or null if the job does not exist, was discarded, or completed or was cancelled longer than
+   * `keepResultsMs` ago. A completed job is also found for as long as its `id` is deduplicated.
    */
   get(id: string, options?: CallOptions): Promise<JobDetails<T, Result> | null>;
   /**
