@@ -57,8 +57,8 @@ named a, b, c, and so on. Member i (counting from 0) listens for clients on PORT
 the next port. The --request-reply port is offset in the same way.
 
 Ctrl-C stops all members. Run the command again to restart the cluster with its data. A member that exits is
-reported but not restarted. After you have removed the last member, lower --nodes. After any other
-removal or a replacement, start each member with '$0 serve' and its --name, --data, --client and --peer.
+reported but not restarted. After you have removed the member with the last letter, lower --nodes. After any
+other removal or a replacement, start each member with '$0 serve' and its --name, --data, --client and --peer.
 
 Example:
 
