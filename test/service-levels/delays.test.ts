@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { put, txn } from '../../src/store/machine/requests.ts';
 import { ByHand } from '../../src/store/sharding/by-hand.fixture.ts';
 import { PlacedCluster } from '../../src/store/sharding/placement/placed.fixture.ts';
-import { UNNOTICED } from './budgets.ts';
+import { FAILOVER, UNNOTICED } from './budgets.ts';
 import { Deployment } from './deployment.ts';
 import { LARGE_VALUE } from './operations.ts';
 
@@ -56,34 +56,55 @@ test('after its leader has moved away, a group is led by an old voter, and answe
   assert.equal(store.replica('d', GROUP)?.isLeader, false);
 });
 
+/** Writes the keys for as long as `goesOn` holds, and checks that watches at the members get each event at once. */
+async function assertPromptWatches(deployment, members, keys, goesOn) {
+  const { simulation } = deployment;
+  const { connectOverGrpc } = deployment.addInstance();
+  await using store = connectOverGrpc(5_000, members[0]);
+  const { revision } = await store.put('start', '');
+  const writtenAtMs = new Map();
+  const watch = async (member, key) => {
+    await using client = connectOverGrpc(5_000, member);
+    const delaysMs = [];
+    for await (const change of client.watch(key, { revision })) {
+      if (change.type === 'delete') return delaysMs;
+      delaysMs.push(simulation.nowMs - (writtenAtMs.get(change.revision) ?? simulation.nowMs));
+    }
+  };
+  const watches = members.flatMap((member) => keys.map((key) => watch(member, key)));
+  do {
+    for (const key of keys) writtenAtMs.set((await store.put(key, '')).revision, simulation.nowMs);
+  } while (goesOn());
+  for (const key of keys) await store.delete(key);
+
+  for (const delaysMs of await Promise.all(watches)) {
+    assert.equal(delaysMs.length, writtenAtMs.size / keys.length);
+    assert(Math.max(...delaysMs) < UNNOTICED, `an event came ${Math.max(...delaysMs)} ms after the put had ended`);
+  }
+}
+
 test('a move delays no watch, at the node that loses a replica or at the one that gains it', () =>
   Deployment.run('sharded', 1, async (deployment) => {
-    const { simulation } = deployment;
-    const { store, connectOverGrpc } = deployment.addInstance();
-    const keys = ['a', 'k', 'w']; // one in each shard
     const isMoving = () => deployment.map.groups.values().some(({ move }) => move !== null);
     await deployment.sleep(6_000); // the placer leaves a group alone after it has moved the group's leader
     await deployment.join({ isAdvertised: false });
     await deployment.until('a replica moves', isMoving);
+    await assertPromptWatches(deployment, [...'abcd'], ['a', 'k', 'w'], isMoving);
+  }));
 
-    const { revision } = await store.put('start', '');
-    const writtenAtMs = new Map<number, number>();
-    const watch = async (member, key) => {
-      await using client = connectOverGrpc(5_000, member);
-      const delaysMs = [];
-      for await (const change of client.watch(key, { revision })) {
-        if (change.type === 'delete') return delaysMs;
-        delaysMs.push(simulation.nowMs - (writtenAtMs.get(change.revision) ?? simulation.nowMs));
-      }
-    };
-    const watches = deployment.members.flatMap(({ name }) => keys.map((key) => watch(name, key)));
-    while (isMoving()) {
-      for (const key of keys) writtenAtMs.set((await store.put(key, '')).revision, simulation.nowMs);
-    }
-    for (const key of keys) await store.delete(key);
-
-    for (const delaysMs of await Promise.all(watches)) {
-      assert.equal(delaysMs.length, writtenAtMs.size / keys.length);
-      assert(Math.max(...delaysMs) < UNNOTICED, `an event came ${Math.max(...delaysMs)} ms after the put had ended`);
-    }
+test('while a move is stuck, the leaving replica serves its watches, although one that stays is dead', () =>
+  Deployment.run('sharded', 1, async (deployment) => {
+    const { simulation } = deployment;
+    const move = () => deployment.map.groups.get(GROUP).move;
+    await deployment.request({ type: 'grow', settings: { movesMax: 0 } });
+    await deployment.join({ isAdvertised: false });
+    await deployment.sleep(2_500);
+    simulation.partition([...'abc'].map((node) => [node, 'd']));
+    await deployment.request({ type: 'move', group: GROUP, to: [...'abd'] });
+    await deployment.until('the move has begun', () => move() !== null);
+    await deployment.kill(deployment.members.find(({ name }) => name === 'a'));
+    await deployment.sleep(FAILOVER);
+    const endMs = simulation.nowMs + 500;
+    await assertPromptWatches(deployment, ['c'], ['a'], () => simulation.nowMs < endMs);
+    assert.notEqual(move(), null);
   }));
