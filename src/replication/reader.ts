@@ -35,7 +35,7 @@ import { isAcceptQuorum, isVoter } from './membership.ts';
 import type { Consult, Read, ReadIndex, ReadIndexReply } from './messages.ts';
 import { leaseGapMs, type ReadMode } from './options.ts';
 import type { Replica, ReplicaOptions } from './replica.ts';
-import { EARLY, Role } from './role.ts';
+import { EARLY, Role, refusalOfQuery } from './role.ts';
 
 /** A read that waits for a reply: a client's query, a leader-only query, or a follower's read index request. */
 export type PendingRead =
@@ -225,7 +225,7 @@ export class Reader extends Role {
   private refuseRead(reading: PendingRead): void {
     if (reading.type === 'index') return; // the follower's clients will retry
     const { client, id } = reading;
-    this.send(client, { type: 'refused', of: id, session: 0, reason: 'noLeader', definite: true }, EARLY);
+    this.send(client, refusalOfQuery(id), EARLY);
   }
 
   // ----------------------------------------------------------------------------------------- reads at a follower

@@ -31,3 +31,8 @@ export abstract class Role extends Part<PaxosMessage, ReplicaTimer, ReplicaRecor
     this.send(command.client, { type: 'refused', of, session, reason, definite }, EARLY);
   }
 }
+
+/** Returns the message that tells a client to send a query to another replica. */
+export function refusalOfQuery(id: number): PaxosMessage {
+  return { type: 'refused', of: id, session: 0, reason: 'noLeader', definite: true };
+}

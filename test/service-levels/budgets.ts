@@ -9,7 +9,7 @@ export const UNNOTICED = 50;
 /** reference/performance.md, "Failover": a leader is replaced within 375 ms, and its lease lasts at most a second. */
 export const FAILOVER = 1_375;
 /** reference/clocks.md: placement transfers leadership. A router looks for the successor at its next heartbeat. */
-const HANDOVER = 2 * UNNOTICED;
+export const HANDOVER = 2 * UNNOTICED;
 /** reference/shards.md, "Transactions": if a coordinator dies, its keys stay locked for "one or two seconds". */
 export const RECOVERY = 2_000;
 /** reference/placement.md, "Writes during a split, merge or move": keys "pause for well under a second". */

@@ -14,7 +14,7 @@ import type { Address } from '../../kernel/address.ts';
 import { Part } from '../../kernel/process.ts';
 import type { PaxosMessage, ReplicaTimer } from '../../replication/messages.ts';
 import type { Replica } from '../../replication/replica.ts';
-import { EARLY } from '../../replication/role.ts';
+import { EARLY, refusalOfQuery } from '../../replication/role.ts';
 import type { PreferenceMessage } from './leader-preference/messages.ts';
 import type { ManagerCommand } from './placement/replica-agent.ts';
 
@@ -49,7 +49,7 @@ export class Quarantine extends Part<PaxosMessage, 'flush', never, QuarantineCha
     if (message.type === 'request') leader.refuse(message.command, 'noLeader', true);
     if (message.type === 'read' || message.type === 'consult') {
       const client = message.type === 'read' ? from : message.client;
-      this.send(client, { type: 'refused', of: message.id, session: 0, reason: 'noLeader', definite: true }, EARLY);
+      this.send(client, refusalOfQuery(message.id), EARLY);
     }
     return false;
   }

@@ -6,7 +6,7 @@ import type { Address } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { Part } from '../../../kernel/process.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
-import { EARLY } from '../../../replication/role.ts';
+import { EARLY, refusalOfQuery } from '../../../replication/role.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { overlap, type Span } from '../../api/span.ts';
@@ -104,6 +104,12 @@ export class LongPolls extends Part<PaxosMessage> {
       if (this.now() - poll.renewedAtMs > POLL_TIMEOUT_MS) this.held.delete(client);
       else this.tryAnswer(client, poll, machine);
     }
+  }
+
+  /** Makes the routers poll another replica at their next tick. */
+  refuseHeld(): void {
+    for (const [client, { id }] of this.held) this.send(client, refusalOfQuery(id), EARLY);
+    this.held.clear();
   }
 
   private tryAnswer(client: Address, poll: HeldPoll, machine: GroupMachine): void {
