@@ -92,7 +92,7 @@ test('watches leave a replica that a move has removed, without waiting for the m
     await assertPromptWatches(deployment, [...'abc'], ['a', 'k', 'w'], isMoving);
   }));
 
-test('while a move is stuck, the leaving replica serves its watches, although one that stays is dead', () =>
+test('while a move is stuck, the leaving replica serves its watches, although a replica that stays is dead', () =>
   Deployment.run('sharded', 1, async (deployment) => {
     const { simulation } = deployment;
     const move = () => deployment.map.groups.get(GROUP).move;
