@@ -27,13 +27,12 @@ function gatesOutsideTable(source) {
 
 test('every format gate reads the table', () => {
   const found = code.flatMap(([path, source]) => gatesOutsideTable(source).map((gate) => `${path}: ${gate}`));
-  // These turn nothing on. They recognize a file that this version cannot open as it is, or a finished upgrade.
+  // These turn nothing on. They recognize a file that this version cannot open as it is.
   assert.deepEqual(found, [
     'runtimes/host/directory/directory.ts: format > FORMAT;',
     'runtimes/host/wal/format.ts: (version !== FORMAT_VERSION)',
     'store/migrations/format-2/files.ts: format === 2',
     'store/server/maintenance/backup-file.ts: (head.format <= FORMAT)',
-    'store/server/member/upgrade.ts: (clusterFormat(membership) >= FORMAT',
   ]);
 });
 

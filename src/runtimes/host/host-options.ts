@@ -23,6 +23,8 @@ export interface HostOptions extends PeerOptions {
   readonly directory: string | null;
   /** Whether the caller holds the directory's lock, and will release it. Default: false. @internal */
   readonly isLocked?: boolean | undefined;
+  /** The format of a new directory, until `Host.upgrade` raises it. Default: `BASE_FORMAT`. @internal */
+  readonly initialFormat?: number;
   /** Creates the processes that this node runs. */
   readonly definition: NodeDefinition;
   /** The address on which to accept peers. If null, the node does not listen until `Host.listen` is called. */

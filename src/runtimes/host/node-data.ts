@@ -43,7 +43,7 @@ export async function openNodeData(
   options: HostOptions,
   walCallbacks: Pick<WalOptions, 'onDurable' | 'onFailed' | 'onWritten'>,
 ): Promise<{ data: NodeData; records: RecoveredRecords }> {
-  const { node, cluster, clusterId = '', onLog } = options;
+  const { node, cluster, clusterId = '', initialFormat: format, onLog } = options;
   const onFull = (): void =>
     onLog?.(`the disk of "${path}" is full: writes are blocked until you free some space`, {
       level: 'error',
@@ -63,7 +63,7 @@ export async function openNodeData(
 
   const misspelling = await checkLookAlike(path);
   if (misspelling !== null) warn(misspelling, { level: 'warn', event: 'lookAlikeDirectory' }, options);
-  const directory = await DataDirectory.open(path, { node, cluster, clusterId }, options.isLocked);
+  const directory = await DataDirectory.open(path, { node, cluster, clusterId, format }, options.isLocked);
   const opened: { close(): Promise<void> }[] = [directory];
   try {
     closeOwnEntries(directory, options);

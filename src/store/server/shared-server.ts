@@ -35,7 +35,7 @@ async function serveSocket(
   const needsUpgrade = !acceptsNativeClients(member.core.learner.membership);
   const server = createMemberServer(member, undefined, undefined, monitor, { servesGateway: false });
   const stopListening = await listenPrivately(directory, isCommand, (socket) => server.accept(trust(socket)));
-  if (raisesFormat || needsUpgrade) member.subscribe({ onClose: upgradeClusterWhenReady(member) });
+  if (raisesFormat || needsUpgrade) member.subscribe(upgradeClusterWhenReady(member));
   return {
     close: async () => {
       await stopListening();

@@ -18,7 +18,7 @@ test('a directory is created, remembers whose it is, and can be opened again', a
     await directory.close();
   }
   assert.deepEqual(JSON.parse(await readFile(join(path, 'identity.json'), 'utf8')), {
-    format: 11,
+    format: 10,
     ...IDENTITY,
     clusterId: '',
     lineage: { starts: 0, lives: [] },

@@ -7,7 +7,7 @@ import { isRecord } from '../../../kernel/is-object.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { withoutByteOrderMark } from '../../../kernel/text/text-file.ts';
 import { copyOwner, isMissing, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
-import { FORMAT, OPENED_FORMATS } from './format.ts';
+import { BASE_FORMAT, FORMAT, OPENED_FORMATS } from './format.ts';
 import { archiveIncarnation, INCARNATION_ARCHIVE_FILE, readArchivedIncarnation } from './incarnation-archive.ts';
 import {
   droppedStarts,
@@ -41,8 +41,11 @@ export interface Identity {
   readonly clusterId: string;
 }
 
-/** The identity that the caller of `open` expects. Only a node that joins an existing cluster knows `clusterId`. */
-type RequestedIdentity = Omit<Identity, 'clusterId'> & Partial<Identity>;
+/**
+ * The identity that the caller of `open` expects. Only a node that joins an existing cluster knows `clusterId`.
+ * `format` applies only to a new directory.
+ */
+type RequestedIdentity = Omit<Identity, 'clusterId'> & Partial<Identity> & { readonly format?: number | undefined };
 
 /** The contents of identity.json. */
 export interface IdentityFile extends Identity {
@@ -200,7 +203,7 @@ export function writeInitialIdentity(
   identity: Identity,
   history: IncarnationHistory = EMPTY_HISTORY,
 ): Promise<void> {
-  return writeIdentityFile(path, { ...identity, format: FORMAT, history });
+  return writeIdentityFile(path, { ...identity, format: BASE_FORMAT, history });
 }
 
 export async function ensureWritable(path: string): Promise<void> {
@@ -237,7 +240,8 @@ async function loadOrCreateIdentity(path: string, requested: RequestedIdentity):
   const found = await readIdentityFile(path);
   if (found === null) {
     await mustBeEmpty(path);
-    const contents = { clusterId: '', ...requested, format: FORMAT, history: EMPTY_HISTORY };
+    const { format = BASE_FORMAT } = requested;
+    const contents = { clusterId: '', ...requested, format, history: EMPTY_HISTORY };
     await writeIdentityFile(path, contents);
     return contents;
   }

@@ -1,12 +1,13 @@
 /**
- * The format number defines what a cluster's stored data and messages may contain. A cluster uses the format of its
- * oldest member, and moves to a newer one once all members are upgraded. docs/reference/mixed-releases.md lists
- * the formats and their releases, and `kernel/format-gates.ts` what each turns on.
+ * The format number defines what a cluster's stored data and messages may contain. A cluster moves to a newer
+ * format only when it needs one of that format's features, and once all members read it. It never moves back.
+ * docs/reference/mixed-releases.md lists the formats and their releases, and `kernel/format-gates.ts` what each turns on.
  */
 
 import { FORMAT } from '../../../kernel/version.ts';
 
 export { FORMAT };
+export const FORMAT_0_7 = 11;
 export const FORMAT_0_6 = 10;
 export const FORMAT_0_5 = 9;
 export const FORMAT_0_4 = 8;
@@ -14,6 +15,9 @@ export const FORMAT_0_3 = 7;
 export const FORMAT_0_2 = 6;
 /** The format assumed for a handshake or a membership that has no format field. */
 export const FORMAT_UNNAMED = 4;
+
+/** The format that every store needs, and with which a new one starts. Later formats serve only shards. */
+export const BASE_FORMAT: number = FORMAT_0_6;
 
 /** Data in these formats opens without a migration. Format 5 was never released. */
 export const OPENED_FORMATS: readonly number[] = [

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { isError } from '../../../kernel/realms.ts';
 import { type Membership, membershipOf } from '../../../replication/membership.ts';
 import { DirectoryError, ownerOf, writeInitialIdentity } from '../../../runtimes/host/directory/directory.ts';
-import { FORMAT } from '../../../runtimes/host/directory/format.ts';
+import { BASE_FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
 import { isFullDisk, makeDirectory } from '../../../runtimes/host/disk.ts';
 import { withNewStorages } from '../../../runtimes/host/new-storage.ts';
@@ -110,7 +110,12 @@ async function migrate(sources: readonly Source[], log: MergedLog): Promise<Migr
   const { voters, learners, quorums } = log.membership;
   const members = [...voters, ...learners];
   const clusterId = clusterIdOf(sources);
-  const membership: Membership = { ...membershipOf(voters, quorums), learners, cluster: clusterId, format: FORMAT };
+  const membership: Membership = {
+    ...membershipOf(voters, quorums),
+    learners,
+    cluster: clusterId,
+    format: BASE_FORMAT,
+  };
   for (const { directory, isMigrated } of sources) {
     if (!isMigrated || (await ownerOf(directory))?.clusterId === clusterId) continue;
     throw new DirectoryError(

@@ -10,7 +10,7 @@ import {
   RESTORE_INCOMPLETE_FILE,
   writeInitialIdentity,
 } from '../../../runtimes/host/directory/directory.ts';
-import { FORMAT } from '../../../runtimes/host/directory/format.ts';
+import { BASE_FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { DirectoryHeldError, DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
 import { isLockFile } from '../../../runtimes/host/directory/lock-claim.ts';
 import { checkLookAlike } from '../../../runtimes/host/directory/look-alike.ts';
@@ -91,7 +91,7 @@ async function restoreLocked(state: InitialState, options: RestoreOptions): Prom
     .replace(/^0+/, '')
     .slice(0, ID_DIGITS);
   const addresses = new Map(voters.map((node) => [node, { peer: members.get(node) ?? null, client: '' }]));
-  const membership = { ...membershipOf(voters, null, addresses), cluster, format: FORMAT };
+  const membership = { ...membershipOf(voters, null, addresses), cluster, format: BASE_FORMAT };
   const inEachDirectory = async (step: (directory: string, node: NodeId) => Promise<void>): Promise<void> => {
     for (const [node, directory] of directories) {
       await step(directory, node).catch((error) => {

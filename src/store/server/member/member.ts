@@ -111,7 +111,6 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly #thriftyQuorum = new ThriftyQuorum();
   readonly #clients = new Map<string, ClientListener>();
   readonly #observers: Partial<MemberObserver>[] = [];
-  readonly #stopUpgrade: () => void;
   isOpening: boolean;
   leaderLostAtMs: number = Number.NEGATIVE_INFINITY;
   #isAuthLoaded = false;
@@ -168,7 +167,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.#firstCatchUp = new FirstCatchUp({ ...context, member: this, listeners: this.#clients });
     this.#peers = new Peers(context, options, holdsPeers);
     this.#membershipChanges = new MembershipChanges(context);
-    this.#stopUpgrade = options.isOffline ? () => {} : upgradeClusterWhenReady(context);
+    if (!options.isOffline) this.subscribe(upgradeClusterWhenReady(context));
     this.#maintenance = new Maintenance({ ...context, member: this, keyspace, replicas, disk }, options);
     this.diskSpace =
       disk?.monitorSpace({
@@ -370,7 +369,6 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
 
   async #close(): Promise<void> {
     this.#context.lifecycle.isClosing = true;
-    this.#stopUpgrade();
     this.diskSpace?.close();
     this.#maintenance.close();
     for (const observer of this.#observers) observer.onClose?.();
@@ -393,7 +391,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     if (process === GATEWAY || process === ROUTER) this.#dispatcher.onOutcome(output as RouterOutput);
     else if (process === MEMBERSHIP_CLIENT) this.#membershipChanges.onResult(output as ChangeResult);
     else if (process === REPLICA) this.#onCoreEvent(output as ReplicaOutput | QuarantineChange);
-    else if (process === REPLICA_MANAGER) logTransferEvent(output as TransferEvent, this.#options);
+    else if (process === REPLICA_MANAGER) this.#onTransferEvent(output as TransferEvent);
     else if (isReplica(process)) logGroupEvent(process, output as ReplicaOutput, this.#options);
   }
 
@@ -443,6 +441,11 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.#dispatcher.failAll(describeQuarantine(this.name));
     this.core.machine.wakeWatches();
     for (const client of this.#clients.values()) client.onChange();
+  }
+
+  #onTransferEvent(event: TransferEvent): void {
+    for (const observer of this.#observers) observer.onTransferEvent?.(event);
+    logTransferEvent(event, this.#options);
   }
 
   #onCoreEvent(event: ReplicaOutput | QuarantineChange): void {

@@ -1,5 +1,6 @@
 /** Runs a member on this machine: opens a `Host`, with real sockets and a real disk, and connects it to a `RunningMember`. */
 import { errorMessage, isError } from '../../../kernel/realms.ts';
+import { FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
 import { Host } from '../../../runtimes/host/host.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { clusterLabel } from '../../../runtimes/host/net/handshake.ts';
@@ -118,7 +119,8 @@ function openHost(options: MemberOptions, clusterExists: boolean, lifecycle: Lif
     onLogWritten: () => parts.idleTrim?.onActivity(),
     onDisconnected: (peer) => parts.member?.onDisconnected(peer),
     onFatal: (error) => lifecycle.fail(error),
-    ...(options.joins === undefined ? {} : { clusterId: options.joins }),
+    // A format is never lowered, so a joining member starts with the oldest, and then learns its cluster's.
+    ...(options.joins === undefined ? {} : { clusterId: options.joins, initialFormat: FORMAT_UNNAMED }),
     ...(options.clientAddress === undefined ? {} : { door: options.clientAddress }),
     ...(options.keepProcess === undefined ? {} : { keepProcess: options.keepProcess }),
     ...(options.onLog === undefined ? {} : { onLog: options.onLog }),
