@@ -51,6 +51,17 @@ export class TestNode extends Subprocess {
     return JSON.parse(await readFile(join(this.directory, 'identity.json'), 'utf8')).format;
   }
 
+  async untilFormat(format: number): Promise<void> {
+    let found = 0;
+    await until(
+      async () => {
+        found = await this.format();
+        return found === format || undefined;
+      },
+      () => `${this.name} must get format ${format}, but has ${found}`,
+    );
+  }
+
   /** Returns what the member says of itself; null if it does not answer. */
   async status(): Promise<StoreStatus | null> {
     await using store = connect(this.client, { timeoutMs: 1_000 });

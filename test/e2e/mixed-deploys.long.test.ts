@@ -1,5 +1,5 @@
 /**
- * Deploys and rolls back real processes beside 0.5 and 0.6, under load.
+ * Deploys and rolls back real processes beside 0.5 and later releases, under load.
  *
  * Member a runs the release, and b this version. Member c goes to this version and back, and a chosen member leads at
  * the start of each step. The hunt runs every combination, and then finishes each deploy.
@@ -15,7 +15,7 @@ import { ROOT } from '../support/paths.ts';
 import { Load } from './load.ts';
 import { type Machine, threeMachines, untilOnlyVoters } from './machines.ts';
 
-const RELEASES = { '0.5': '67963e5b', '0.6': '5aeba2db' } as const;
+const RELEASES = { '0.5': '67963e5b', '0.6': '5aeba2db', '0.7': 'efeaf377' } as const;
 /** The leader's position in the cluster. */
 const LEADERS = { 'the release': 0, 'this version': 1, 'the outgoing member': 2 };
 const DEPLOYS = [

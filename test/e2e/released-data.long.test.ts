@@ -16,6 +16,7 @@ import {
   RELEASE_0_3,
   RELEASE_0_4,
   RELEASE_0_5,
+  RELEASE_0_6,
   readJson,
   testBackup,
   testFixture,
@@ -25,11 +26,11 @@ import {
 } from './released-data.ts';
 
 for (const writer of WRITERS) testFixture(writer, 'three-members', 3);
-for (const release of [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5]) {
+for (const release of [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6]) {
   testShardedStore(release);
   testBackup(release);
 }
-for (const release of [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5]) testMergedAndRecoveredStores(release);
+for (const release of [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6]) testMergedAndRecoveredStores(release);
 
 test('after the upgrade, each lease of a sharded store of 0.3 needs only the shards that hold its keys', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'coterie-e2e-'));

@@ -6,12 +6,14 @@ import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect } from '../../src/exports/coterie.ts';
 import {
+  BASE_FORMAT,
   FORMAT,
   FORMAT_0_2,
   FORMAT_0_3,
   FORMAT_0_4,
   FORMAT_0_5,
   FORMAT_0_6,
+  FORMAT_0_7,
 } from '../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../src/store/client/connect.ts';
 import { type Commit, unpack } from '../releases/archives.ts';
@@ -27,6 +29,7 @@ import {
 import { verifyContents04 } from '../releases/contents-0.4.ts';
 import { verifyContents05 } from '../releases/contents-0.5.ts';
 import { verifyContents06 } from '../releases/contents-0.6.ts';
+import { verifyContents07 } from '../releases/contents-0.7.ts';
 import { verifyLaterContents } from '../releases/later-contents.ts';
 import { operatorOf } from '../releases/operator.ts';
 import { storedGroups } from '../releases/stored-groups.ts';
@@ -45,8 +48,17 @@ export async function serve(t: TestContext, count: number, data: string): Promis
   return cluster;
 }
 
-/** Checks all but the keys and their history, and that the cluster moves to this version's format. */
-export async function verifyFeatures({ endpoints, nodes }: TestCluster, format: number): Promise<void> {
+/** Returns the format at which a store of this format ends up, once all its members run this version. */
+export function formatAfterUpgrade(format: number, isSharded: boolean): number {
+  return Math.max(format, isSharded ? FORMAT : BASE_FORMAT);
+}
+
+/** Checks all but the keys and their history, and that the cluster moves to the format that it needs. */
+export async function verifyFeatures(
+  { endpoints, nodes }: TestCluster,
+  format: number,
+  finalFormat: number = formatAfterUpgrade(format, false),
+): Promise<void> {
   const options = { ...OPTIONS, ...(format >= FORMAT_0_2 && ROOT) };
   await using store = connect(endpoints, options);
   const leases = connectNatively(endpoints, options);
@@ -65,12 +77,7 @@ export async function verifyFeatures({ endpoints, nodes }: TestCluster, format: 
     async () => (await store.get(SHORT_LIVED)) === null || undefined,
     () => `${SHORT_LIVED} does not expire`,
   );
-  for (const node of nodes) {
-    await until(
-      async () => (await node.format()) === FORMAT || undefined,
-      () => `${node.name} keeps its old format`,
-    );
-  }
+  for (const node of nodes) await node.untilFormat(finalFormat);
 }
 
 /** Checks at which step each member's groups were stopped. */
@@ -105,6 +112,7 @@ export const RELEASE_0_3 = { version: '0.3', commit: '39c9ff22', format: FORMAT_
 export const RELEASE_0_4 = { version: '0.4', commit: '136f8113', format: FORMAT_0_4 } as const;
 export const RELEASE_0_5 = { version: '0.5', commit: '67963e5b', format: FORMAT_0_5 } as const;
 export const RELEASE_0_6 = { version: '0.6', commit: '5aeba2db', format: FORMAT_0_6 } as const;
+export const RELEASE_0_7 = { version: '0.7', commit: 'efeaf377', format: FORMAT_0_7 } as const;
 export const WRITERS: readonly Writer[] = [
   { commit: 'd408555', format: 4 },
   RELEASE_0_2,
@@ -112,6 +120,7 @@ export const WRITERS: readonly Writer[] = [
   RELEASE_0_4,
   RELEASE_0_5,
   RELEASE_0_6,
+  RELEASE_0_7,
 ];
 
 export function testFixture({ commit, format }: Writer, fixture: string, count: number): void {
@@ -124,6 +133,7 @@ export function testFixture({ commit, format }: Writer, fixture: string, count: 
       await using store = connect(endpoint, { ...OPTIONS, ...(format >= FORMAT_0_2 && ROOT) });
       assert.deepEqual(await describeKeys(store), expected.keys);
       await verifyHistory(store, expected);
+      if (format >= FORMAT_0_7) await verifyContents07(store);
     }
     await verifyFeatures(cluster, format);
   });
@@ -153,7 +163,8 @@ export function testShardedStore({ version, commit, format }: Writer & { readonl
     const isUntouched = ({ key }) => !(key in balances);
     assert.deepEqual((await describeKeys(store)).filter(isUntouched), expected.keys.filter(isUntouched));
     await verifyHistory(store, expected);
-    await verifyFeatures(cluster, format);
+    if (format >= FORMAT_0_7) await verifyContents07(store);
+    await verifyFeatures(cluster, format, FORMAT);
   });
 }
 
@@ -173,7 +184,8 @@ export function testMergedAndRecoveredStores({ version, commit, format }: Writer
     await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
     assert.deepEqual(await describeKeys(store), expected.keys);
     await verifyHistory(store, expected);
-    await verifyFeatures(cluster, format);
+    if (format >= FORMAT_0_7) await verifyContents07(store);
+    await verifyFeatures(cluster, format, FORMAT);
   });
 
   test(`a store that ${version} recovered opens with its keys, and continues above the revision to which it jumped`, async (t) => {
@@ -188,7 +200,7 @@ export function testMergedAndRecoveredStores({ version, commit, format }: Writer
     await assert.rejects(store.get('shop/apples', { revision: expected.compacted }), { code: 'compacted' });
     for (const key of ['bank/ann', 'orders/7', 'zoo/yak'])
       assert((await store.put(key, '1')).revision > recovery.revision);
-    await verifyFeatures(cluster, format);
+    await verifyFeatures(cluster, format, FORMAT);
   });
 }
 
@@ -201,6 +213,6 @@ export function testBackup({ version, commit, format }: Writer & { readonly vers
     const cluster = await serve(t, 1, data);
     await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
     assert.deepEqual(await describeKeys(store), (await readJson(data, 'expected.json')).keys);
-    await verifyFeatures(cluster, format);
+    await verifyFeatures(cluster, format, BASE_FORMAT);
   });
 }

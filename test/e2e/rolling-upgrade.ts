@@ -1,12 +1,17 @@
 /** The rolling upgrade from a release, in a long and a short form. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, op } from '../../src/exports/coterie.ts';
-import { FORMAT, FORMAT_0_3, FORMAT_0_4, FORMAT_0_5, FORMAT_0_6 } from '../../src/runtimes/host/directory/format.ts';
+import {
+  FORMAT,
+  FORMAT_0_3,
+  FORMAT_0_4,
+  FORMAT_0_5,
+  FORMAT_0_6,
+  FORMAT_0_7,
+} from '../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../src/store/client/connect.ts';
 import { CORE } from '../../src/store/sharding/map.ts';
 import { type Commit, unpackRelease } from '../releases/archives.ts';
@@ -14,16 +19,16 @@ import { ROOT, verifyJobs, verifyLease, verifyUsers, writeContents, writeUsers }
 import { verifyContents04, writeContents04 } from '../releases/contents-0.4.ts';
 import { verifyContents05, writeContents05 } from '../releases/contents-0.5.ts';
 import { verifyContents06, writeContents06 } from '../releases/contents-0.6.ts';
+import { verifyContents07, writeContents07 } from '../releases/contents-0.7.ts';
 import { verifyLaterContents, writeLaterContents } from '../releases/later-contents.ts';
 import { operatorOf } from '../releases/operator.ts';
 import { IS_WIDE } from '../seeds.ts';
-import { MAIN } from '../support/paths.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
-import { TestCluster, TestNode } from './cluster.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { TestCluster, type TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Load } from './load.ts';
 import { starting } from './pace.ts';
-import { freePorts } from './ports.ts';
+import { formatAfterUpgrade } from './released-data.ts';
 
 const AS_ROOT = { ...ROOT, timeoutMs: PATIENCE_MS };
 
@@ -49,8 +54,6 @@ export function testRollingUpgrades(old: OldRelease, { isLong = true } = {}): vo
     test(`${cluster} is upgraded under load${isLong ? ', and may go back until the last member' : ''}`, (t) =>
       upgrade(t, old, { isSharded, isLong }));
   }
-  if (old.format === FORMAT) return;
-  test(`a member of ${old.version} cannot join a cluster that has been upgraded`, (t) => joinAfterUpgrade(t, old));
 }
 
 export function testShortRollingUpgrade(old: OldRelease): void {
@@ -60,6 +63,7 @@ export function testShortRollingUpgrade(old: OldRelease): void {
 
 async function upgrade(t: TestContext, { commit, format }: OldRelease, { isSharded, isLong }: Variant): Promise<void> {
   const release = await unpackRelease(commit);
+  const finalFormat = formatAfterUpgrade(format, isSharded);
   const cluster = await TestCluster.start(3, [], release.main);
   t.after(() => cluster.close());
   const { endpoints, nodes } = cluster;
@@ -83,6 +87,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
   if (format >= FORMAT_0_4) await writeContents04(anonymous);
   if (format >= FORMAT_0_5) await writeContents05(anonymous);
   if (format >= FORMAT_0_6) await writeContents06(anonymous);
+  if (format >= FORMAT_0_7) await writeContents07(anonymous);
   await writeUsers(isLong ? runRelease : runInProcess);
 
   await using oldLoad = new Load(endpoints, 4, release.connect(endpoints, AS_ROOT));
@@ -127,10 +132,10 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
     await restart(a, CURRENT);
   } else await restart(c, CURRENT, 'kill');
   assert.deepEqual(await Promise.all(nodes.map((node) => node.format())), [format, format, format]);
-  if (format < FORMAT)
-    for (const node of [a, c]) assert.doesNotMatch(node.complaints, new RegExp(`has format ${FORMAT}$`, 'm'));
+  if (format < finalFormat)
+    for (const node of [a, c]) assert.doesNotMatch(node.complaints, new RegExp(`has format ${finalFormat}$`, 'm'));
   await restart(b, CURRENT);
-  for (const node of nodes) await untilUpgraded(node);
+  for (const node of nodes) await node.untilFormat(finalFormat);
   if (isLong) await restart(c, CURRENT, 'kill');
   if (isSharded) {
     const { groups } = JSON.parse(await operator('shards --json'));
@@ -147,6 +152,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
   if (format >= FORMAT_0_4) await verifyContents04(newClient);
   if (format >= FORMAT_0_5) await verifyContents05(newClient);
   if (format >= FORMAT_0_6) await verifyContents06(newClient);
+  if (format >= FORMAT_0_7) await verifyContents07(newClient);
   const leases = connectNatively(endpoints, AS_ROOT);
   try {
     await verifyLease(newClient, leases);
@@ -156,38 +162,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
   }
   await a.stop();
   a.program = release.main;
-  if (format < FORMAT) return assert.rejects(a.start(), /a later version of coterie wrote/);
+  if (format < finalFormat) return assert.rejects(a.start(), /a later version of coterie wrote/);
   await a.start();
   await newLoad.verify([a.client], AS_ROOT);
-}
-
-/** A new member has no data that it could refuse, so the cluster must refuse its connections. */
-async function joinAfterUpgrade(t: TestContext, { commit }: OldRelease): Promise<void> {
-  const { main } = await unpackRelease(commit);
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-upgrade-'));
-  const addresses = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
-  const [a, b] = ['a', 'b'].map((name, index) => {
-    const flags = ['--peer', addresses[2 + index], ...(index > 0 ? ['--join', addresses[0]] : [])];
-    const node = new TestNode({ name, client: addresses[index], calls: 0 }, join(directory, name), flags);
-    node.program = main;
-    return node;
-  });
-  t.after(async () => {
-    await Promise.all([a.kill(), b.kill()]);
-    await rm(directory, { recursive: true });
-  });
-  await a.start();
-  await a.stop();
-  a.program = MAIN;
-  await a.start();
-  await untilUpgraded(a);
-  b.start().catch(() => {}); // it is killed before it serves
-  await a.complaint(/node "b" runs an earlier version/);
-}
-
-function untilUpgraded(node: TestNode): Promise<true> {
-  return until(
-    async () => (await node.format()) === FORMAT || undefined,
-    () => `${node.name} keeps the old format`,
-  );
 }

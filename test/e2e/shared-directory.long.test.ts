@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { open } from '../../src/exports/coterie.ts';
-import { FORMAT } from '../../src/kernel/version.ts';
+import { BASE_FORMAT } from '../../src/runtimes/host/directory/format.ts';
 import { DirectoryLock } from '../../src/runtimes/host/directory/lock.ts';
 import { findPrivateSocket } from '../../src/runtimes/host/directory/private-socket.ts';
 import { CALL_TIMEOUT_MS } from '../../src/store/client/backends/native.ts';
@@ -250,7 +250,7 @@ for (const commit of sample(['bb9b3f3', '39c9ff22', '136f8113', '67963e5b'], (_,
 
     await using _first = await open(directory, SHARED);
     await until(
-      () => identityOf(directory).format === FORMAT || undefined,
+      () => identityOf(directory).format === BASE_FORMAT || undefined,
       () => 'the format was not raised',
     );
   });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
-import { FORMAT } from '../../src/runtimes/host/directory/format.ts';
+import { BASE_FORMAT } from '../../src/runtimes/host/directory/format.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { MAIN } from '../support/paths.ts';
 import { until } from '../support/until.ts';
@@ -42,12 +42,7 @@ test('a cluster of format 4 skips a release: it is upgraded under load, and may 
   await restart(c, MAIN);
   assert.deepEqual(await Promise.all(cluster.nodes.map((node) => node.format())), Array(3).fill(formatBefore));
   await restart(a, MAIN);
-  for (const node of cluster.nodes) {
-    await until(
-      async () => (await node.format()) === FORMAT || undefined,
-      () => `${node.name} keeps the old format`,
-    );
-  }
+  for (const node of cluster.nodes) await node.untilFormat(BASE_FORMAT);
   await load.stop();
 
   for (const { client } of cluster.nodes) {

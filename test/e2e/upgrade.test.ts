@@ -1,4 +1,4 @@
-import { FORMAT_0_6 } from '../../src/runtimes/host/directory/format.ts';
+import { FORMAT_0_7 } from '../../src/runtimes/host/directory/format.ts';
 import { testShortRollingUpgrade } from './rolling-upgrade.ts';
 
-testShortRollingUpgrade({ version: '0.6', commit: '5aeba2db', format: FORMAT_0_6 });
+testShortRollingUpgrade({ version: '0.7', commit: 'efeaf377', format: FORMAT_0_7 });

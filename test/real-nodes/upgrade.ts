@@ -1,13 +1,13 @@
 /** A rolling upgrade of the real nodes, from the previous release to this checkout. */
 import assert from 'node:assert/strict';
 import { FORMAT } from '../../src/kernel/version.ts';
-import { RELEASE_0_6 } from '../e2e/released-data.ts';
+import { RELEASE_0_7 } from '../e2e/released-data.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { MAIN } from '../support/paths.ts';
 import { until } from '../support/until.ts';
 import type { RealCluster } from './cluster.ts';
 
-const PREVIOUS = RELEASE_0_6;
+const PREVIOUS = RELEASE_0_7;
 
 /** Returns the file of the previous release's `coterie` command. */
 export async function previousProgram(): Promise<string> {
@@ -32,5 +32,5 @@ export async function awaitRaisedFormat({ nodes }: RealCluster, log: (text: stri
     () =>
       `every node must reach format ${FORMAT}: ${nodes.map(({ name, format }) => `${name} has ${format}`).join(', ')}`,
   );
-  log(`every node has raised its format from ${PREVIOUS.format} to ${FORMAT}`);
+  log(`every node is upgraded, and has format ${FORMAT}`);
 }

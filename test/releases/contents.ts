@@ -102,7 +102,7 @@ export async function verifyHistory(store: Store, { compacted }: Expected): Prom
   );
 }
 
-async function firstOf<T>(all: AsyncIterable<T>, count: number): Promise<T[]> {
+export async function firstOf<T>(all: AsyncIterable<T>, count: number): Promise<T[]> {
   const first: T[] = [];
   for await (const item of all) if (first.push(item) === count) break;
   return first;

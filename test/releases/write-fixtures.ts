@@ -20,6 +20,7 @@ import { describeKeys, ROOT, SHORT_LIVED, writeContents, writeUsers } from './co
 import { writeContents04 } from './contents-0.4.ts';
 import { writeContents05 } from './contents-0.5.ts';
 import { writeContents06 } from './contents-0.6.ts';
+import { writeContents07 } from './contents-0.7.ts';
 import { writeLaterContents } from './later-contents.ts';
 import { type StoredGroup, storedGroups } from './stored-groups.ts';
 
@@ -78,6 +79,7 @@ async function fill({ endpoints }: Members, out: string): Promise<void> {
   await writeContents04(store);
   await writeContents05(store);
   await writeContents06(store);
+  await writeContents07(store);
   await writeFile(join(out, 'expected.json'), JSON.stringify({ keys: await describeKeys(store), compacted }, null, 2));
   await writeUsers((line, input) => run(`${line} --endpoints ${endpoints}`, { input }));
 }
