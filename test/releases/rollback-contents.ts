@@ -1,0 +1,63 @@
+/**
+ * What each deploy of `test/e2e/rollback.test.ts` writes, and the next one checks. When this version stores something
+ * new, be it a record, a stamp or a file, add an entry to `CONTENTS`.
+ */
+import assert from 'node:assert/strict';
+import type { Namespace, Store } from '../../src/exports/coterie.ts';
+import { firstOf } from './contents.ts';
+import { verifyContents04, writeContents04 } from './contents-0.4.ts';
+import { verifyContents05, writeContents05 } from './contents-0.5.ts';
+import { verifyContents06, writeContents06 } from './contents-0.6.ts';
+import { verifyContents07, writeContents07 } from './contents-0.7.ts';
+import { MONTH_MS } from './later-contents.ts';
+
+/** A running deploy. Versions are minor versions, such as 7 for 0.7. */
+export interface Deploy {
+  readonly version: number;
+  readonly store: Store;
+  readonly directory: string;
+}
+
+interface Contents {
+  /** The first version that writes these contents. Default: all do. */
+  readonly writtenSince?: number;
+  /** The first version that checks them. The keys are compared in any case. Default: all do. */
+  readonly verifiedSince?: number;
+  /** Gets an empty namespace. The process may be killed as soon as the last entry has resolved. */
+  write(view: Namespace, deploy: Deploy): Promise<void>;
+  /** Runs once, in the first later deploy that can, and may change the contents. */
+  verify(view: Namespace, deploy: Deploy): Promise<void>;
+}
+
+/** Large enough for a member to move its log into the database file when it stops. */
+const LARGE = new Uint8Array(300_000).fill(7);
+
+export const CONTENTS: Readonly<Record<string, Contents>> = {
+  jobs: { write: writeContents04, verify: verifyContents04 },
+  indexes: { write: writeContents05, verify: verifyContents05 },
+  namespaces: { write: writeContents06, verify: verifyContents06 },
+  cursors: { writtenSince: 7, verifiedSince: 7, write: writeContents07, verify: verifyContents07 },
+  leases: {
+    async write(view) {
+      await view.put('expiring', '', { ttlMs: MONTH_MS });
+      await view.put('leased', '', { lease: await view.lease(MONTH_MS / 1_000, { keepAlive: false }) });
+    },
+    async verify(view) {
+      // A put to a lease that the store has lost is refused.
+      for (const key of ['expiring', 'leased']) await view.put(key, 'again', { lease: (await view.get(key)).lease });
+    },
+  },
+  history: {
+    async write(view) {
+      const { revision } = await view.put('large', LARGE);
+      await view.delete('large');
+      await view.put('revision', String(revision));
+    },
+    async verify(view) {
+      const revision = Number((await view.get('revision')).valueText);
+      assert.equal(Buffer.compare((await view.get('large', { revision })).value, LARGE), 0);
+      const changes = await firstOf(view.watch({ prefix: '' }, { revision }), 3);
+      assert.equal(changes.map(({ type }) => type).join(), 'put,delete,put');
+    },
+  },
+};
