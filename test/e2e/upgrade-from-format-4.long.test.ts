@@ -5,7 +5,6 @@ import { connect } from '../../src/exports/coterie.ts';
 import { BASE_FORMAT } from '../../src/runtimes/host/directory/format.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { MAIN } from '../support/paths.ts';
-import { until } from '../support/until.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { Load } from './load.ts';
 

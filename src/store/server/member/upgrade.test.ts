@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { until } from '../../../../test/support/until.ts';
 import { membershipOf } from '../../../replication/membership.ts';
+import { enableSharding, serveMember } from '../served.fixture.ts';
 import { upgradeClusterWhenReady } from './upgrade.ts';
 
 /** The leader `a`, whose peers announce these formats. 0 stands for a peer that is not connected. */
@@ -72,4 +74,16 @@ test('a member that is closing raises nothing', () => {
   observer.onClose();
   observer.onCoreEvent({ type: 'leaderless', why: 'handedOver', before: 'a' });
   assert.deepEqual(settle(), { format: 9, timers: 0 });
+});
+
+test('a new store has format 10, and gets 11 when it is sharded', async () => {
+  await using served = await serveMember();
+  const { member } = served;
+  await member.catchUp();
+  assert.equal(member.clusterFormat, 10);
+  await enableSharding([served], ['m']);
+  await until(
+    () => member.clusterFormat === 11 || undefined,
+    () => `the sharded store has format ${member.clusterFormat}`,
+  );
 });
