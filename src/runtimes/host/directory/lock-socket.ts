@@ -4,8 +4,7 @@
  * refuses them once it is gone. That works across pid, network and user namespaces.
  */
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { chmod, mkdtemp, open, rm, symlink } from 'node:fs/promises';
+import { chmodSync, closeSync, existsSync, mkdtempSync, openSync, rmSync, symlinkSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { isError } from '../disk.ts';
@@ -24,7 +23,7 @@ const SOCKET_PATH_BYTES_MAX = 103;
 
 /**
  * Listens on a Unix socket in the directory. Returns null if the file system or a sandbox does not allow sockets. The
- * socket does not keep the Node.js process alive.
+ * socket does not keep the Node.js process alive. Resolves within the current turn of the event loop.
  */
 export async function listenIn(directory: LockDirectory, name: string): Promise<Server | null> {
   const server = createServer((connection) => connection.destroy()).unref();
@@ -35,8 +34,12 @@ export async function listenIn(directory: LockDirectory, name: string): Promise<
     return null;
   }
   server.on('error', () => undefined); // a failed accept leaves the socket listening
-  // Connecting needs write permission, and the next process to start may belong to another user.
-  await chmod(join(directory.path, name), 0o666).catch(() => undefined);
+  try {
+    // Connecting needs write permission, and the next process to start may belong to another user.
+    chmodSync(join(directory.path, name), 0o666);
+  } catch {
+    // A named pipe has no file, and a socket's file may have been deleted already.
+  }
   return server;
 }
 
@@ -58,7 +61,7 @@ export async function probeSocket(directory: LockDirectory, name: string): Promi
 
 /**
  * Calls `use` with a path to the socket that fits the length limit of Unix socket paths (about 100 bytes), however long
- * the directory's own path is.
+ * the directory's own path is. It adds no turn of the event loop.
  */
 export async function withAddress<T>(
   directory: LockDirectory,
@@ -69,14 +72,18 @@ export async function withAddress<T>(
   const direct = join(directory.path, name);
   if (Buffer.byteLength(direct) <= SOCKET_PATH_BYTES_MAX) return use(direct);
   if (process.platform === 'linux' && existsSync('/proc/self/fd')) {
-    await using handle = await open(directory.path, 'r');
-    return await use(`/proc/self/fd/${handle.fd}/${name}`);
+    const descriptor = openSync(directory.path, 'r');
+    try {
+      return await use(`/proc/self/fd/${descriptor}/${name}`);
+    } finally {
+      closeSync(descriptor);
+    }
   }
-  const temporary = await mkdtemp('/tmp/coterie-'); // `os.tmpdir()` could itself be too long for a socket path
+  const temporary = mkdtempSync('/tmp/coterie-'); // `os.tmpdir()` could itself be too long for a socket path
   try {
-    await symlink(directory.path, join(temporary, 'link'));
+    symlinkSync(directory.path, join(temporary, 'link'));
     return await use(join(temporary, 'link', name));
   } finally {
-    await rm(temporary, { recursive: true, force: true });
+    rmSync(temporary, { recursive: true, force: true });
   }
 }

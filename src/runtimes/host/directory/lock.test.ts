@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { Server } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
@@ -209,6 +211,42 @@ function claimAt(here: Location, changes: Partial<Claim>): Claim {
     ...changes,
   };
 }
+
+test('of many contenders that move in step after a crash, only one announces itself', async (t) => {
+  const listen = t.mock.method(Server.prototype, 'listen');
+  for (const name of ['short', 'long'.repeat(50)]) {
+    const directory = join(temporaryDirectory(t), name);
+    await mkdir(directory);
+    await writeFile(join(directory, claimName(claimAt(await locate(directory), { start: 'earlier' }))), 'crashed');
+    listen.mock.resetCalls();
+    const outcomes = await Promise.allSettled(Array.from({ length: 24 }, () => DirectoryLock.take(directory, true)));
+    const locks = outcomes.flatMap(({ value }) => value ?? []);
+    for (const lock of locks) await lock.release();
+    assert.deepEqual({ holders: locks.length, announced: listen.mock.callCount() }, { holders: 1, announced: 1 });
+    for (const { reason } of outcomes) if (reason) assert.equal(reason.code, 'directoryHeld');
+  }
+});
+
+test('a contender yields to one that appears after its look, and stays away until that one has gone', async (t) => {
+  const directory = temporaryDirectory(t);
+  const rival = join(directory, claimName(claimAt(await locate(directory), { hasSocket: false })));
+  const { listen } = Server.prototype;
+  let announcements = 0;
+  t.mock.method(Server.prototype, 'listen', function (...args) {
+    announcements += 1;
+    if (announcements === 1) writeFileSync(rival, '');
+    return listen.apply(this, args);
+  });
+  const filesAtBackoff = [];
+  t.mock.method(Math, 'random', () => {
+    filesAtBackoff.push(readdirSync(directory).length);
+    if (filesAtBackoff.length === 5) rmSync(rival);
+    return 0;
+  });
+  await (await DirectoryLock.take(directory)).release();
+  assert.deepEqual(filesAtBackoff, [1, 1, 1, 1, 1]);
+  assert.equal(announcements, 2);
+});
 
 test('a lock that cannot be checked is refused, and deleting the file that the error names clears it', async (t) => {
   const directory = temporaryDirectory(t);

@@ -4,9 +4,10 @@
  *
  * Node has no flock, so the lock consists of a listening socket (lock-socket.ts), which the kernel closes when its
  * owner dies, and a claim file that identifies the owner (lock-claim.ts). To take the lock, a process:
- *   1. Listens on a socket with a unique name, and then creates an empty claim.
- *   2. Lists the directory, and checks whether the owner of every other claim and socket is alive.
- *   3. Holds the lock if all of them are dead. It deletes their files, and writes a description of itself into its
+ *   1. Looks for a live holder or contender, and goes on only if there is none.
+ *   2. Announces itself: it listens on a socket with a unique name, and then creates an empty claim.
+ *   3. Lists the directory, and checks whether the owner of every other claim and socket is alive.
+ *   4. Holds the lock if all of them are dead. It deletes their files, and writes a description of itself into its
  *      claim.
  * Otherwise it removes its own files. It fails if the other process holds the lock, and retries after a random backoff
  * if the other process is still acquiring it. An owner that cannot be checked, such as one on another machine, counts
@@ -18,10 +19,14 @@
  * Each process announces itself before it checks for others, so of two that start together at least one sees the other.
  * Names are never reused, so deleting a dead owner's files cannot delete those of its successor, as could happen with a
  * single lock file.
+ *
+ * Step 1 is needed only for progress, and releases up to 0.7 omit it. Contenders that see each other all withdraw, so
+ * they must rarely announce themselves together. The last listing of step 1 and the announcement therefore happen in one
+ * turn of the event loop, however long the application makes each turn.
  */
 
 import { randomBytes } from 'node:crypto';
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { readdir, readFile, unlink, writeFile } from 'node:fs/promises';
 import type { Server } from 'node:net';
 import { hostname } from 'node:os';
@@ -31,7 +36,16 @@ import { isMissing } from '../disk.ts';
 import { privateMode } from '../file-modes.ts';
 import { isStorageOpen, wasStorageOpenedSince } from '../lmdb/users.ts';
 import { realSleep } from '../time.ts';
-import { claimName, type Liveness, livenessOf, parseClaim, pidOfSocket, socketName } from './lock-claim.ts';
+import {
+  type Claim,
+  claimName,
+  isLockFile,
+  type Liveness,
+  livenessOf,
+  parseClaim,
+  pidOfSocket,
+  socketName,
+} from './lock-claim.ts';
 import { type LockDirectory, listenIn, probeSocket } from './lock-socket.ts';
 import { type Location, locate, processStartId } from './lock-system.ts';
 
@@ -122,37 +136,50 @@ export class DirectoryLock {
     const directory = { path: resolve(path), id: here.directoryId };
     const self = { ...here, pid: process.pid, start: processStartId(process.pid), isWorker: !isMainThread };
     for (let attempt = 1; ; attempt += 1) {
-      const token = randomBytes(8).toString('hex');
-      const socket = socketName({ pid: self.pid, token });
-      const server = await listenIn(directory, socket);
-      const claim = claimName({ ...self, token, hasSocket: server !== null });
-      const lock = new DirectoryLock(server, join(directory.path, claim), join(directory.path, socket));
-      try {
-        await writeFile(lock.#claimPath, '', { flag: 'wx', mode: privateMode(lock.#claimPath) });
-        const others = (await readdir(directory.path)).filter((name) => name !== claim && name !== socket);
-        const { contender, stale } = await inspect(directory, here, others);
-        if (contender === null && lock.#isIntact) {
-          if (isStorageOpen(directory.path))
-            throw new DirectoryHeldError(path, 0, 'it has the storage open, but its lock files are gone');
-          // The lock is now held. Deleting dead owners' files and writing this process's description are best effort:
-          // neither is needed for safety, and a full disk or another user's files must not prevent a start.
-          await Promise.allSettled(stale.map((name) => unlink(join(directory.path, name))));
-          await writeFile(lock.#claimPath, describeSelf() + (isShared ? SHARED_SUFFIX : '')).catch(() => undefined);
-          return lock;
-        }
-        if (contender !== null && (contender.description !== null || attempt >= ATTEMPTS_MAX)) {
-          throw new DirectoryHeldError(path, contender.pid, contender.description ?? NO_DESCRIPTION, contender);
-        }
-        if (attempt >= ATTEMPTS_MAX)
-          throw new Error(
-            `cannot lock "${path}": the lock files are deleted as soon as they are created. Check whether another program is cleaning this directory`,
-          );
-      } catch (error) {
-        await lock.release();
-        throw error;
+      const found = (await lookForContender(directory, here)) ?? (await DirectoryLock.#contend(path, directory, self));
+      if (found instanceof DirectoryLock) {
+        // Best effort: the description is not needed for safety, and a full disk must not prevent a start.
+        await writeFile(found.#claimPath, describeSelf() + (isShared ? SHARED_SUFFIX : '')).catch(() => undefined);
+        return found;
       }
-      await lock.release();
+      if (found !== null && (found.description !== null || attempt >= ATTEMPTS_MAX))
+        throw new DirectoryHeldError(path, found.pid, found.description ?? NO_DESCRIPTION, found);
+      if (attempt >= ATTEMPTS_MAX)
+        throw new Error(
+          `cannot lock "${path}": the lock files are deleted as soon as they are created. Check whether another program is cleaning this directory`,
+        );
       await realSleep(Math.random() * attempt * BACKOFF_STEP_MS);
+    }
+  }
+
+  /**
+   * Announces this process, and returns the lock if no other process is alive. Otherwise it withdraws, and returns the
+   * other process, or null if its own files were deleted.
+   */
+  static async #contend(
+    path: string,
+    directory: LockDirectory,
+    self: Omit<Claim, 'token' | 'hasSocket'>,
+  ): Promise<DirectoryLock | Contender | null> {
+    const token = randomBytes(8).toString('hex');
+    const socket = socketName({ pid: self.pid, token });
+    const server = await listenIn(directory, socket);
+    const claim = claimName({ ...self, token, hasSocket: server !== null });
+    const lock = new DirectoryLock(server, join(directory.path, claim), join(directory.path, socket));
+    let isHeld = false;
+    try {
+      writeFileSync(lock.#claimPath, '', { flag: 'wx', mode: privateMode(lock.#claimPath) });
+      const others = lockFilesIn(directory).filter((name) => name !== claim && name !== socket);
+      const { contender, stale } = await inspect(directory, self, others);
+      if (contender !== null || !lock.#isIntact) return contender;
+      if (isStorageOpen(directory.path))
+        throw new DirectoryHeldError(path, 0, 'it has the storage open, but its lock files are gone');
+      isHeld = true;
+      // Best effort: another user's files must not prevent a start.
+      await Promise.allSettled(stale.map((name) => unlink(join(directory.path, name))));
+      return lock;
+    } finally {
+      if (!isHeld) await lock.release();
     }
   }
 
@@ -181,6 +208,19 @@ export async function findHolder(path: string): Promise<DirectoryHeldError | nul
   const { contender } = await inspect({ path: resolve(path), id: here.directoryId }, here, await readdir(path));
   if (contender === null || contender.description === null || contender.unverifiedFile) return null;
   return new DirectoryHeldError(path, contender.pid, contender.description, contender);
+}
+
+/** Returns null only in a turn of the event loop in which it has listed no lock files but those of dead owners. */
+async function lookForContender(directory: LockDirectory, here: Location): Promise<Contender | null> {
+  for (;;) {
+    const names = lockFilesIn(directory);
+    const { contender } = await inspect(directory, here, names);
+    if (contender !== null || lockFilesIn(directory).every((name) => names.includes(name))) return contender;
+  }
+}
+
+function lockFilesIn(directory: LockDirectory): string[] {
+  return readdirSync(directory.path).filter(isLockFile);
 }
 
 /**
