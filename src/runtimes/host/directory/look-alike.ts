@@ -3,6 +3,7 @@
  * CRLF line ends adds a carriage return to a path, a config file in Latin-1 garbles its accents, `docker --env-file` keeps
  * its quotes, and editors add spaces, byte order marks and decomposed accents.
  */
+import { statSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join, normalize, parse, sep } from 'node:path';
 import { DirectoryError, IDENTITY_FILE } from './directory.ts';
@@ -20,7 +21,7 @@ const STORE_ENTRIES = [IDENTITY_FILE, join('member', 'snap')];
  * @throws DirectoryError  if `path` holds no store, and seems to be misspelled
  */
 export async function checkLookAlike(path: string): Promise<string | null> {
-  const isUsed = (await storeIdOf(path)) !== null;
+  const isUsed = await holdsStore(path);
   const cleaned = clean(path);
   if (isUsed && path === cleaned && /^[ -~]*$/.test(path)) return null; // spares an ordinary start the listings
   const other = await findLookAlike(path, cleaned);
@@ -47,7 +48,6 @@ function clean(path: string): string {
 
 /** Returns a path that looks like `path`, and holds another store. */
 async function findLookAlike(path: string, cleaned: string): Promise<string | null> {
-  const own = await storeIdOf(path);
   const { root } = parse(cleaned);
   let candidates = [root];
   for (const name of normalize(cleaned).slice(root.length).split(sep)) {
@@ -60,8 +60,7 @@ async function findLookAlike(path: string, cleaned: string): Promise<string | nu
   }
   // A setting that ends in a slash turns its carriage return into a subdirectory.
   for (const candidate of candidates.flatMap((each) => [each, join(each, '\r')])) {
-    const id = await storeIdOf(candidate);
-    if (id !== null && id !== own) return candidate;
+    if ((await holdsStore(candidate)) && !isSameDirectory(candidate, path)) return candidate;
   }
   return null;
 }
@@ -80,13 +79,26 @@ function appearanceOf(name: string): string {
   return clean(name).replace(/\s/g, ' ').normalize('NFC');
 }
 
-/** Identifies the store in a directory, under whichever path or link. Null if there is none. */
-async function storeIdOf(directory: string): Promise<string | null> {
-  for (const entry of STORE_ENTRIES) {
-    const found = await stat(join(directory, entry), { bigint: true }).catch(() => null);
-    if (found !== null) return `${found.dev}:${found.ino}`;
+async function holdsStore(directory: string): Promise<boolean> {
+  for (const entry of STORE_ENTRIES) if (await stat(join(directory, entry)).catch(() => null)) return true;
+  return false;
+}
+
+/**
+ * Whether two paths lead to one directory now. Another process may have created the store since an earlier look. The
+ * directories are compared, and not their identity files, because each start replaces that file.
+ */
+function isSameDirectory(one: string, other: string): boolean {
+  if (normalize(one) === normalize(other)) return true; // inodes are unstable on some mounts
+  const idOf = (path: string): string => {
+    const { dev, ino } = statSync(normalize(path), { bigint: true });
+    return `${dev}:${ino}`;
+  };
+  try {
+    return idOf(one) === idOf(other);
+  } catch {
+    return false;
   }
-  return null;
 }
 
 function describeCause(paths: string): string {
