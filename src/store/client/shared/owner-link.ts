@@ -9,6 +9,8 @@ import { OwnerConnection } from './owner-connection.ts';
 import type { Ownership } from './ownership.ts';
 
 export const REDIAL_MS = 50;
+/** Processes that wait for an owner back off to this interval, which leaves the CPU to the one that takes over. */
+export const REDIAL_MS_MAX = 200;
 /** How long a call waits for a takeover in progress. */
 export const TAKEOVER_MS_MAX = 60_000;
 /** The part of that time which a call does not get unless a takeover is in progress. */
@@ -33,6 +35,8 @@ export class OwnerLink {
   /** Time without a connection or a takeover. It is counted in checks, so that a pause of this process does not count. */
   #stalledMs = 0;
   #isRecovering = false;
+  /** Whether the last recovery since the owner responded has found an obstacle that waiting does not remove. */
+  #hasObstacle = false;
   #isClosed = false;
 
   constructor(options: LinkOptions) {
@@ -56,6 +60,7 @@ export class OwnerLink {
       onMessages: (messages) => {
         this.connection = connection;
         this.#stalledMs = 0;
+        this.#hasObstacle = false;
         listener.onMessages(messages);
       },
       onClosed: () => {
@@ -94,14 +99,16 @@ export class OwnerLink {
     const outage = await ownership.recover(takesOver);
     this.#isRecovering = false;
     if (this.connection !== null) return;
-    if (outage === null || outage.isTakeover) this.#stalledMs = 0;
+    this.#hasObstacle = outage !== null && !outage.isTakeover;
+    if (!this.#hasObstacle) this.#stalledMs = 0;
     if (outage === null) this.problem = `this process (${process.pid}) has only just taken over "${directory}"`;
     else this.problem = outage.error instanceof UnavailableError ? outage.error.why : outage.error.message;
   }
 
   #check(): void {
     const { directory, ownership, onStalled } = this.#options;
-    if (this.#isRecovering && ownership.isOwner) {
+    // Contending for the lock is part of a takeover. Looking again at a known obstacle is not.
+    if (this.#isRecovering && (ownership.isOwner || !this.#hasObstacle)) {
       this.problem = `this process (${process.pid}) is still taking over "${directory}"`;
       this.#stalledMs = 0;
       return;

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { CALL_TIMEOUT_MS } from '../backends/native.ts';
+import { OwnerLink } from './owner-link.ts';
+
+/** A link to a directory without an owner. The test runs its checks, and ends its recoveries. */
+function controlledLink(t) {
+  let check;
+  let onRecover;
+  let stalls = 0;
+  const { mock } = t.mock.method(globalThis, 'setInterval', (call) => {
+    check = call;
+    return { unref: () => undefined };
+  });
+  const ownership = { isOwner: false, recover: () => new Promise((resolve) => onRecover(resolve)) };
+  const onStalled = () => {
+    stalls += 1;
+  };
+  const link = new OwnerLink({ directory: temporaryDirectory(t), ownership, takesOver: true, onStalled });
+  mock.restore();
+  t.after(() => link.close());
+  return {
+    /** Resolves with the function that ends the recovery. */
+    beginRecovery: () =>
+      new Promise((resolve) => {
+        onRecover = resolve;
+        link.dial({ onMessages: () => {}, onClosed: () => {} });
+      }),
+    stallsWithinTimeout: () => {
+      const before = stalls;
+      for (let elapsedMs = 0; elapsedMs <= CALL_TIMEOUT_MS; elapsedMs += 1_000) check();
+      return stalls > before;
+    },
+  };
+}
+
+test('contending for the lock is no stall, unless the last attempt found that waiting does not help', async (t) => {
+  const link = controlledLink(t);
+  let endRecovery = await link.beginRecovery();
+  assert.equal(link.stallsWithinTimeout(), false);
+  for (const isTakeover of [true, false, true]) {
+    endRecovery({ isTakeover, error: new Error('no owner') });
+    endRecovery = await link.beginRecovery();
+    assert.equal(link.stallsWithinTimeout(), !isTakeover);
+  }
+});
