@@ -6,8 +6,8 @@ import { OwnerLink } from './owner-link.ts';
 
 /** A link to a directory without an owner. The test runs its checks, and ends its recoveries. */
 function controlledLink(t) {
-  let check;
-  let onRecover;
+  let check = () => {};
+  let onRecover = () => {};
   let stalls = 0;
   const { mock } = t.mock.method(globalThis, 'setInterval', (call) => {
     check = call;
