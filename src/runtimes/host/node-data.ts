@@ -1,4 +1,6 @@
-import { DataDirectory } from './directory/directory.ts';
+import { isError } from '../../kernel/realms.ts';
+import { describeDenial } from './directory/changed-user.ts';
+import { DataDirectory, IDENTITY_FILE } from './directory/directory.ts';
 import { KnownPeers } from './directory/known-peers.ts';
 import { checkLookAlike } from './directory/look-alike.ts';
 import { closeToOthers } from './file-modes.ts';
@@ -92,6 +94,8 @@ export async function openNodeData(
     return { data: { directory, knownPeers, wal, storage }, records };
   } catch (error) {
     for (const part of opened.reverse()) await part.close();
+    const denial = describeDenial(path, IDENTITY_FILE, error);
+    if (denial !== null && isError(error)) error.message += `. ${denial}`;
     throw error;
   }
 }

@@ -1,3 +1,5 @@
+import { describeDenial } from '../../runtimes/host/directory/changed-user.ts';
+import { IDENTITY_FILE, readIdentityFile } from '../../runtimes/host/directory/directory.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
 import type { Member } from '../server/index.ts';
 import { AdminError } from './errors.ts';
@@ -8,6 +10,10 @@ const USE_ADDRESS = 'use its client address instead of the directory';
 export async function withOfflineMember<T>(directory: string, use: (member: Member) => Promise<T>): Promise<T> {
   const owner = await ownerAfterMigration(directory);
   if (owner === null) {
+    await readIdentityFile(directory).catch((error) => {
+      const denial = describeDenial(directory, IDENTITY_FILE, error);
+      if (denial !== null) throw new AdminError(`cannot read the store in "${directory}": ${denial}`);
+    });
     throw new AdminError(`no store found in "${directory}": expected a data directory, or a server as HOST:PORT`);
   }
   // Imported lazily, so that callers that never open a directory do not load the storage engine.

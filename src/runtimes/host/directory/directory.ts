@@ -7,6 +7,7 @@ import { isRecord } from '../../../kernel/is-object.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { withoutByteOrderMark } from '../../../kernel/text/text-file.ts';
 import { copyOwner, isMissing, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
+import { describeDenial } from './changed-user.ts';
 import { BASE_FORMAT, FORMAT, OPENED_FORMATS } from './format.ts';
 import { archiveIncarnation, INCARNATION_ARCHIVE_FILE, readArchivedIncarnation } from './incarnation-archive.ts';
 import {
@@ -225,8 +226,8 @@ export async function lockDirectory(path: string, isShared: boolean): Promise<Di
 }
 
 function unusable(path: string, error: unknown): DirectoryError {
-  const reason = errorMessage(error);
-  const message = `cannot use "${path}" as the data directory: ${reason}. Choose a directory that this user can write to`;
+  const remedy = describeDenial(path, IDENTITY_FILE, error) ?? 'Choose a directory that this user can write to';
+  const message = `cannot use "${path}" as the data directory: ${errorMessage(error)}. ${remedy}`;
   return new DirectoryError('directoryUnusable', message, error);
 }
 

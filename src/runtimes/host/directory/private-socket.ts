@@ -13,6 +13,7 @@ import { chmod, lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { errorMessage } from '../../../kernel/realms.ts';
+import { adviseChown } from './changed-user.ts';
 import { DirectoryError } from './directory.ts';
 import { withAddress } from './lock-socket.ts';
 import { processState, UNKNOWN } from './lock-system.ts';
@@ -43,11 +44,12 @@ export async function listenPrivately(
   const file = join(folder, name);
   const server = createServer(onConnection);
   try {
-    await preparePrivateFolder(folder);
+    await preparePrivateFolder(directory, folder);
     await withSocketPath({ folder, name }, (path) => once(server.listen({ path, exclusive: true }), 'listening'));
     await (process.platform === 'win32' ? writeFile(file, '') : chmod(file, 0o600));
   } catch (error) {
     server.close();
+    if (error instanceof DirectoryError) throw error;
     const problem = `cannot share "${directory}", because it cannot hold a private socket: ${errorMessage(error)}`;
     const remedy = 'Move it to a local file system, or use it without sharing';
     throw new DirectoryError('directoryUnusable', `${problem}. ${remedy}`, error);
@@ -59,12 +61,17 @@ export async function listenPrivately(
   };
 }
 
-async function preparePrivateFolder(folder: string): Promise<void> {
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+async function preparePrivateFolder(directory: string, folder: string): Promise<void> {
+  const isNew = (await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined;
   if (process.platform !== 'win32') {
     const found = await lstat(folder);
-    if (!found.isDirectory() || found.uid !== process.geteuid?.())
-      throw new Error(`"${folder}" is not a folder of this user`);
+    const isOwn = found.uid === process.geteuid?.();
+    // If a new folder has another owner, the file system ignores owners, and `chown` would not help.
+    if (found.isDirectory() && !isOwn && !isNew) {
+      const problem = `cannot share "${directory}", because its folder "${FOLDER}" belongs to uid ${found.uid}`;
+      throw new DirectoryError('directoryUnusable', `${problem}. ${adviseChown(directory)}`);
+    }
+    if (!found.isDirectory() || !isOwn) throw new Error(`"${folder}" is not a folder of this user`);
     await chmod(folder, 0o700);
     if ((await lstat(folder)).mode & 0o077) throw new Error('its file system ignores permissions');
   }

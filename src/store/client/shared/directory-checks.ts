@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FIRST_FORMAT } from '../../../kernel/format-gates.ts';
+import { adviseChown, describeDenial } from '../../../runtimes/host/directory/changed-user.ts';
 import { IDENTITY_FILE, type Identity, ownerOf, readIdentityFile } from '../../../runtimes/host/directory/directory.ts';
 import { isError, isMissing } from '../../../runtimes/host/disk.ts';
 import { needsMigration } from '../../migrations/index.ts';
@@ -19,13 +20,15 @@ export async function findOtherUser(directory: string): Promise<number | null> {
   const ownUid = process.geteuid?.();
   const file = await stat(join(directory, IDENTITY_FILE)).catch((cause: Error) => {
     if (isMissing(cause) || isError(cause, 'ENOTDIR')) return null;
-    const message = `cannot use "${directory}": ${cause.message}. Run as the user who owns the store's files`;
+    const remedy = describeDenial(directory, IDENTITY_FILE, cause) ?? "Run as the user who owns the store's files";
+    const message = `cannot use "${directory}": ${cause.message}. ${remedy}`;
     throw new DirectoryError('directoryUnusable', message, { cause });
   });
   if (ownUid === undefined || file === null || file.uid === ownUid) return null;
   if (ownUid === ROOT_UID) return file.uid;
   const problem = `the store in "${directory}" belongs to uid ${file.uid}, but this process runs as uid ${ownUid}`;
-  throw new DirectoryError('directoryUnusable', `${problem}: run as the user who owns the store's files`);
+  const remedy = `run as the user who owns the store's files. ${adviseChown(directory)}`;
+  throw new DirectoryError('directoryUnusable', `${problem}: ${remedy}`);
 }
 
 /** Returns the identity of a store that this version can open without creating or migrating it. */

@@ -1,5 +1,6 @@
 /** Makes this process the owner of a shared directory that has none, if it may be. */
 import { asError } from '../../../kernel/realms.ts';
+import { adviseChown } from '../../../runtimes/host/directory/changed-user.ts';
 import { lockDirectory } from '../../../runtimes/host/directory/directory.ts';
 import { DirectoryHeldError, findHolder } from '../../../runtimes/host/directory/lock.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
@@ -87,7 +88,7 @@ export class Ownership {
       return { isTakeover: false, error: notExecuted(`${noOwner}, and this command needs one: start your service`) };
     const uid = await findOtherUser(directory);
     if (uid !== null) {
-      const message = `${noOwner}, and only the user who owns its files may open it: start your service, or run as uid ${uid}`;
+      const message = `${noOwner}, and only the user who owns its files may open it: start your service, or run as uid ${uid}. ${adviseChown(directory)}`;
       return { isTakeover: false, error: new DirectoryError('directoryUnusable', message) };
     }
     await this.#start(occasion, await this.#prepare(occasion));

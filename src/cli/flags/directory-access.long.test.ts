@@ -1,0 +1,71 @@
+// Needs its own process: it changes the process's user.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { chmodSync, existsSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { skipUnless } from '../../../test/tools.ts';
+import { open } from '../../exports/coterie.ts';
+import { runRecorded } from '../recorded-terminal.fixture.ts';
+
+const [OLD_UID, NEW_UID] = [54_321, 54_322];
+const skip = skipUnless(process.getuid?.() === 0, 'needs root');
+
+async function asNewUser(action) {
+  process.seteuid(NEW_UID);
+  try {
+    return await action();
+  } finally {
+    process.seteuid(0);
+  }
+}
+
+const openAndClose = (directory, options) =>
+  open(directory, options).then(
+    (store) => store.close().then(() => 'opened'),
+    ({ code, message }) => `${code}: ${message}`,
+  );
+
+test("when a store's user has changed, each way to open it gives the chown command", { skip }, async (t) => {
+  const parent = realpathSync(temporaryDirectory(t));
+  const [data, link] = [join(parent, 'my data'), join(parent, 'link')];
+  const shell = (line) => execFileSync('sh', ['-c', line], { cwd: data });
+  chmodSync(parent, 0o777);
+  mkdirSync(data);
+  symlinkSync(data, link);
+  const ways = {
+    shared: () => openAndClose(link, { shared: true }),
+    data: async () => (await runRecorded(['get', 'key', '--data', link])).stderr,
+    plain: () => openAndClose(link),
+    from: async () => (await runRecorded(['backup', join(parent, 'backup'), '--from', link])).stderr,
+  };
+  const assertAdvice = (message, uid) => assert.ok(message.includes(`chown -R ${uid} '${data}'`), message);
+  // The other user may be unable to read this checkout, so root loads the code.
+  for (const way of Object.values(ways)) await way();
+
+  shell(`chown ${OLD_UID} sockets`);
+  assertAdvice(await ways.shared(), 0);
+  shell(`chown -R ${OLD_UID} .`);
+  assertAdvice(await ways.shared(), 0);
+
+  for (const modes of ['chmod 700 .', 'chmod 777 . && chmod 644 identity.json', 'chmod -R a+rX .']) {
+    shell(modes);
+    for (const way of Object.values(ways)) assertAdvice(await asNewUser(way), NEW_UID);
+    shell(`chown -R ${OLD_UID} .`);
+  }
+
+  // As under an fsGroup, the files are accessible. Only sharing needs their owner.
+  shell('chmod -R a+rwX .');
+  for (const way of [ways.shared, ways.data]) assertAdvice(await asNewUser(way), NEW_UID);
+});
+
+test("another user's directory that visibly holds no store gets no chown command", { skip }, async (t) => {
+  const parent = temporaryDirectory(t);
+  chmodSync(parent, 0o755);
+  for (const shared of [false, true]) {
+    await openAndClose(join(parent, 'own'), { shared }); // loads the code
+    assert.match(await asNewUser(() => openAndClose(join(parent, 'new'), { shared })), /can write to$/);
+  }
+  assert.equal(existsSync(join(parent, 'new')), false);
+});
