@@ -20,9 +20,10 @@ import { openFailure } from '../backends/embedded.ts';
 import { toMemoryBytes } from '../embedded/memory-option.ts';
 import { rejectForCaller } from '../kv/caller-stack.ts';
 import { localClock } from '../kv/clock.ts';
+import { untilAborted } from '../kv/until-aborted.ts';
 import { findOtherUser, requireStore } from './directory-checks.ts';
 import type { Occasion } from './owner.ts';
-import { pause, REDIAL_MS, REDIAL_MS_MAX, TAKEOVER_MS_MAX } from './owner-link.ts';
+import { backoffMsSince, pause, REDIAL_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
 import { Ownership, type OwnershipOptions } from './ownership.ts';
 import { SharedBackend } from './shared-backend.ts';
 
@@ -83,20 +84,20 @@ async function waitForOwner(
   firstOccasion: Occasion | null,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const deadlineMs = localClock.now() + TAKEOVER_MS_MAX;
+  const startMs = localClock.now();
+  const deadlineMs = startMs + TAKEOVER_MS_MAX;
   let occasion = firstOccasion;
-  let obstacleMs = 0;
-  for (let delayMs = REDIAL_MS; ; delayMs = Math.min(2 * delayMs, REDIAL_MS_MAX)) {
+  for (let obstacleMs = 0; ; await pause()) {
     signal?.throwIfAborted();
     const at = await findPrivateSocket(directory);
     if (at !== null && (await canJoin(at, firstOccasion !== 'open'))) return;
     const outage = await ownership.claim(occasion);
     if (outage === null) return;
-    obstacleMs = outage.isTakeover ? 0 : obstacleMs + delayMs;
+    obstacleMs = outage.isTakeover ? 0 : obstacleMs + REDIAL_MS;
     if (obstacleMs >= OBSTACLE_MS_MIN || localClock.now() > deadlineMs) throw outage.error;
     // The clients of the owner that is leaving may be of an older version.
     if (occasion === 'open' && outage.isTakeover && (await ownerOf(directory).catch(() => null))) occasion = 'takeover';
-    await pause(delayMs);
+    if (outage.isTakeover) await untilAborted(pause(backoffMsSince(startMs)), signal);
   }
 }
 

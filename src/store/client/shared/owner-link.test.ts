@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { CALL_TIMEOUT_MS } from '../backends/native.ts';
+import { localClock } from '../kv/clock.ts';
 import { OwnerLink } from './owner-link.ts';
 
 /** A link to a directory without an owner. The test runs its checks, and ends its recoveries. */
@@ -34,6 +35,19 @@ function controlledLink(t) {
     },
   };
 }
+
+test('a process dials less often the longer it has waited for an owner, but about once a second at least', async (t) => {
+  const link = controlledLink(t);
+  let nowMs = 0;
+  t.mock.method(localClock, 'now', () => nowMs);
+  const timers = t.mock.method(globalThis, 'setInterval', () => ({ unref: () => undefined }));
+  for (nowMs of [0, 500, 2_000, 60_000])
+    (await link.beginRecovery())({ isTakeover: true, error: new Error('starting') });
+  assert.deepEqual(
+    timers.mock.calls.map((call) => call.arguments[1]),
+    [0, 100, 400, 1_000],
+  );
+});
 
 test('contending for the lock is no stall, unless the last attempt found that waiting does not help', async (t) => {
   const link = controlledLink(t);

@@ -9,13 +9,13 @@ import { OwnerConnection } from './owner-connection.ts';
 import type { Ownership } from './ownership.ts';
 
 export const REDIAL_MS = 50;
-/** Processes that wait for an owner back off to this interval, which leaves the CPU to the one that takes over. */
-export const REDIAL_MS_MAX = 200;
 /** How long a call waits for a takeover in progress. */
 export const TAKEOVER_MS_MAX = 60_000;
 /** The part of that time which a call does not get unless a takeover is in progress. */
 export const TAKEOVER_EXTRA_MS: number = TAKEOVER_MS_MAX - CALL_TIMEOUT_MS;
 const CHECK_INTERVAL_MS = 1_000;
+/** The share of its wait so far for which a process backs off. */
+const BACKOFF_SHARE = 0.2;
 
 interface LinkOptions {
   readonly directory: string;
@@ -34,6 +34,8 @@ export class OwnerLink {
   readonly #stopChecks: () => void;
   /** Time without a connection or a takeover. It is counted in checks, so that a pause of this process does not count. */
   #stalledMs = 0;
+  /** When a dial first failed since the owner responded, or null. */
+  #waitingSinceMs: number | null = null;
   #isRecovering = false;
   /** Whether the last recovery since the owner responded has found an obstacle that waiting does not remove. */
   #hasObstacle = false;
@@ -60,6 +62,7 @@ export class OwnerLink {
       onMessages: (messages) => {
         this.connection = connection;
         this.#stalledMs = 0;
+        this.#waitingSinceMs = null;
         this.#hasObstacle = false;
         listener.onMessages(messages);
       },
@@ -85,7 +88,9 @@ export class OwnerLink {
     const at = await findPrivateSocket(directory);
     const socket = at && (await dialPrivateSocket(at));
     if (at === null || socket === null) {
-      connection.close();
+      this.#waitingSinceMs ??= localClock.now();
+      // The client dials again soon after the connection has closed.
+      afterRealTime(backoffMsSince(this.#waitingSinceMs), () => connection.close());
       return this.#recover();
     }
     this.problem = `process ${at.pid} owns "${directory}", but does not respond: if it is stopped, resume or kill it`;
@@ -116,6 +121,14 @@ export class OwnerLink {
     this.#stalledMs += CHECK_INTERVAL_MS; // an owner sends a view every second, which resets this
     if (this.#isStalled && this.connection === null) onStalled();
   }
+}
+
+/**
+ * Returns how much longer than usual a process waits before it looks for an owner again. A short takeover is hardly
+ * delayed, and in a long one the waiting processes leave the CPU to the one that starts.
+ */
+export function backoffMsSince(startMs: number): number {
+  return Math.min(BACKOFF_SHARE * (localClock.now() - startMs), CHECK_INTERVAL_MS);
 }
 
 /** Waits in real time, without keeping the process alive. */

@@ -12,7 +12,7 @@ import { afterRealTime, type Clock, localClock } from '../kv/clock.ts';
 import { UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
 import { warnOnce } from '../kv/warnings.ts';
 import { OwnerEndpoint, SnapshotInterruptedError } from './owner-endpoint.ts';
-import { OwnerLink, pause, REDIAL_MS_MAX, TAKEOVER_EXTRA_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
+import { OwnerLink, pause, REDIAL_MS, TAKEOVER_EXTRA_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
 import type { Ownership } from './ownership.ts';
 
 const CONNECT_POLL_MS = 5;
@@ -43,7 +43,7 @@ export class SharedBackend implements Backend {
       {
         addresses: [directory],
         discover: false,
-        redialMsMax: REDIAL_MS_MAX,
+        redialMsMax: REDIAL_MS,
         transport: { ...socketTransport(null), afterInBackground: afterRealTime, dial: (_, to) => link.dial(to) },
       },
       new RemoteBackend([directory], () => this.#endpoint, TAKEOVER_MS_MAX, localClock),
