@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
+import { packedFiles } from '../scripts/release/packed-files.ts';
 import { ROOT } from './support/paths.ts';
 
 test('what the pages of the package link to is in the package, and no test or page for contributors is', () => {
-  const packed = execFileSync('npm', ['pack', '--dry-run', '--ignore-scripts', '--json'], { cwd: ROOT, stdio: 'pipe' });
-  const [{ files }] = JSON.parse(packed.toString()) as [{ readonly files: readonly { readonly path: string }[] }];
-  const shipped = files.map(({ path }) => path);
+  const shipped = packedFiles();
   const dead: string[] = [];
   for (const page of shipped.filter((path) => path.endsWith('.md'))) {
     for (const [, link = ''] of readFileSync(join(ROOT, page), 'utf8').matchAll(/\]\((?!https?:|#)([^)#\s]+)/g)) {

@@ -5,19 +5,17 @@
 import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { thirdPartyLicenses } from './licenses.ts';
+import { packedFiles } from './packed-files.ts';
 import { install, ROOT, run } from './shared.ts';
 
 /** The Node that package.json pins, on which the tests run. */
 const NODE = join(ROOT, `node_modules/node/node_modules/node-linux-${process.arch}`);
 
 export function assembleTree(tree: string): void {
-  if (!existsSync(NODE)) throw new Error(`${NODE} is missing: run 'npm ci' without --ignore-scripts`);
+  if (!existsSync(NODE)) throw new Error(`${NODE} is missing: run 'npm rebuild node --ignore-scripts=false'`);
 
   // `npm pack` itself would leave a `dist` in the checkout, which would then run in place of the sources.
-  const [{ files }]: [{ files: { path: string }[] }] = JSON.parse(
-    run('npm', ['pack', '--dry-run', '--ignore-scripts', '--json']),
-  );
-  for (const { path } of files) if (!path.startsWith('dist/')) cpSync(join(ROOT, path), join(tree, path));
+  for (const path of packedFiles()) cpSync(join(ROOT, path), join(tree, path));
   run(process.execPath, [join(ROOT, 'scripts/build.js'), join(tree, 'dist')]);
 
   cpSync(join(ROOT, 'package-lock.json'), join(tree, 'package-lock.json'));

@@ -12,6 +12,10 @@ test('the package, the manual and the deployment files state the same version', 
     VERSION,
   ]);
   for (const file of [
+    'README.md',
+    'docs/start/node.md',
+    'docs/start/lab.md',
+    'docs/guide/install.md',
     'docs/operations/install.md',
     'docs/reference/platforms.md',
     'docs/operations/kubernetes.md',

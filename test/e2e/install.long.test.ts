@@ -1,4 +1,7 @@
-/** Installs the package with npm as users do, from git and from the tarball, and runs it on each supported Node. */
+/**
+ * Installs the package as the README says, from a tarball and from git, and runs it on each supported Node. Also runs
+ * the scripts of a fresh clone. The suite does this with npm 12 on Node 22, and the hunt with every toolchain.
+ */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,13 +15,15 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import { REUSE_BUILD } from '../built.ts';
-import { IS_WIDE } from '../seeds.ts';
+import { blocksOf } from '../page.ts';
+import { IS_WIDE, sample, wideTest } from '../seeds.ts';
 import { ROOT } from '../support/paths.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 import { NODES } from './nodes.ts';
 import { freePorts } from './ports.ts';
 import { readmeExample } from './readme-example.ts';
 import { CHROMIUM, skip as skipBrowser, startStudio } from './studio-process.ts';
+import { MACHINE, STRICTEST, TOOLCHAINS, type Toolchain } from './toolchains.ts';
 
 const { version } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'));
 /** About twice the package, so that only an accident fails: a packed `node_modules`, data directory or build cache. */
@@ -28,26 +33,38 @@ const UNPACKED_BYTES_MAX = 20_000_000;
 const NON_ROOT = { uid: 54_321, gid: 54_321 };
 const NOT_COPIED = /^(?:\.git|\.tmp|\.data|dist|\.?coterie-data|node_modules)$/;
 
-/** Returns a user's environment: without what `npm test` has set, and with the machine's own Node unless one is given. */
-function environment(node?: string): NodeJS.ProcessEnv {
+/** Without npm 12, the tests of the package itself still run. */
+const USUAL = STRICTEST.skip ? MACHINE : STRICTEST;
+
+/** Returns a user's environment: without what `npm test` has set, and with `first` before the machine's own PATH. */
+function environment(first: readonly string[] = []): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) =>
       !/^(?:NODE_OPTIONS|NODE_TEST_CONTEXT|npm_(?:package|lifecycle|command|config_local_prefix).*)$/.test(name),
   );
   const path = (process.env['PATH'] ?? '').split(delimiter).filter((each) => !each.includes('node_modules'));
-  const PATH = [...(node === undefined ? [] : [dirname(node)]), ...path].join(delimiter);
+  const PATH = [...first, ...path].join(delimiter);
   return { ...Object.fromEntries(inherited), PATH, npm_config_prefer_offline: 'true' };
 }
 
-async function shell(line: string, cwd: string, node?: string): Promise<string> {
-  const { stdout } = await promisify(execFile)('sh', ['-c', line], { cwd, env: environment(node), maxBuffer: 1e7 });
-  return stdout;
+async function shell(line: string, cwd: string, path?: readonly string[], variables = {}): Promise<string> {
+  const env = { ...environment(path), ...variables };
+  return (await promisify(execFile)('sh', ['-c', line], { cwd, env, maxBuffer: 1e7 })).stdout;
+}
+
+/** Returns the first code block of a page that contains `text`. */
+async function blockWith(text: string, page: string): Promise<string> {
+  const block = blocksOf(await readFile(join(ROOT, page), 'utf8')).find((each) => each.text.includes(text));
+  return block?.text ?? assert.fail(`${page} must have a code block with "${text}"`);
 }
 
 let directory = '';
 let checkout = '';
+/** A project that has followed the README. The tests of the package share it. */
+let project = '';
 let tarball = '';
-let packed: { readonly files: readonly { readonly path: string }[]; readonly unpackedSize: number };
+/** The paths in the tarball. */
+let packed: readonly string[] = [];
 
 before(async () => {
   directory = await realpath(await mkdtemp(join(tmpdir(), 'coterie-install-')));
@@ -58,43 +75,112 @@ before(async () => {
   }
   const commit = 'git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm test';
   await shell(`git init -q && git add . && ${commit}`, checkout);
-  // npm installs from git by packing a clone, so outside the hunt one tarball serves as both sources.
-  const [source, cwd] = IS_WIDE ? ['.', checkout] : [`git+${pathToFileURL(checkout)}`, directory];
-  // The clone installs the build's tools and starts its script, which finds the build of these same sources.
-  const env = { ...environment(), ...REUSE_BUILD, NODE_ENV: 'production' };
-  const pack = ['pack', '--silent', '--json', source];
-  [packed] = JSON.parse((await promisify(execFile)('npm', pack, { cwd, env, maxBuffer: 1e7 })).stdout);
-  tarball = join(cwd, `coterie-${version}.tgz`);
+  ({ project } = await followReadme(USUAL));
+  tarball = join(project, `coterie-${version}.tgz`);
+  packed = (await shell(`tar -tzf '${tarball}'`, directory)).match(/(?<=^package\/).+/gm) ?? [];
 });
 after(() => rm(directory, { recursive: true }));
 
-const projects = new Map<string, Promise<string>>();
-
-/** Returns a project that has installed the package from `source`. All tests of one source share it. */
-function projectWith(source: string): Promise<string> {
-  const project = projects.get(source) ?? install(source);
-  projects.set(source, project);
-  return project;
+async function freshClone(): Promise<string> {
+  const clone = await mkdtemp(join(directory, 'clone-'));
+  await shell(`git clone -q '${checkout}' '${clone}'`, directory);
+  return clone;
 }
 
-async function install(source: string): Promise<string> {
-  const project = join(directory, `from ${source}`);
-  await mkdir(project);
-  await writeFile(join(project, 'package.json'), '{}');
-  // An install from git has to build, even where development dependencies are omitted.
-  const fromGit = `NODE_ENV=production npm install --omit=dev 'git+${pathToFileURL(checkout)}'`;
-  await shell(source === 'git' ? fromGit : `npm install '${tarball}'`, project);
-  return project;
+async function emptyProject(): Promise<string> {
+  const created = await mkdtemp(join(directory, 'a project '));
+  await writeFile(join(created, 'package.json'), '{}');
+  return created;
 }
+
+/** Installation has to build, even where development dependencies are omitted. Only the hunt compiles, and only once. */
+function buildVariables(toolchain: Toolchain) {
+  return { NODE_ENV: 'production', ...(!(IS_WIDE && toolchain === USUAL) && REUSE_BUILD) };
+}
+
+const followed = new Map<Toolchain, { readonly project: string; readonly clone: string }>();
+
+/** Runs the README's commands for a project, with a fresh clone. */
+async function followReadme(toolchain: Toolchain) {
+  const earlier = followed.get(toolchain);
+  if (earlier !== undefined) return earlier;
+  const made = { project: await emptyProject(), clone: await freshClone() };
+  const commands = (await blockWith('npm pack', 'README.md')).replaceAll('/path/to/checkout', made.clone);
+  await shell(`set -e\n${commands}`, made.project, toolchain.path, buildVariables(toolchain));
+  followed.set(toolchain, made);
+  return made;
+}
+
+async function assertExampleRuns(cwd: string, node: string): Promise<void> {
+  const { program, shown } = await readmeExample();
+  await writeFile(join(cwd, 'example.mjs'), program);
+  assert.equal(await shell('node example.mjs 2>&1', cwd, [dirname(node)]), shown);
+}
+
+function missingFiles(cwd: string): string[] {
+  return packed.filter((path) => !existsSync(join(cwd, 'node_modules/coterie', path)));
+}
+
+for (const toolchain of sample(TOOLCHAINS, (each) => each === STRICTEST)) {
+  const { name, path, skip } = toolchain;
+
+  describe(`on ${name}`, { skip }, () => {
+    test("the README's installation survives 'npm ci' in a copy of the project", async () => {
+      const original = (await followReadme(toolchain)).project;
+      const copy = await emptyProject();
+      await shell(`cp package.json package-lock.json coterie-${version}.tgz '${copy}'`, original);
+      assert.doesNotMatch(await readFile(join(copy, 'package-lock.json'), 'utf8'), /"file:(?!coterie-)/);
+      await shell('npm ci', copy, path);
+      await assertExampleRuns(copy, process.execPath);
+    });
+
+    test("an installation from git, with the manual's setting, survives 'npm ci'", async () => {
+      const cwd = await emptyProject();
+      await writeFile(join(cwd, '.npmrc'), await blockWith('allow-git', 'docs/guide/install.md'));
+      const command = await blockWith('git+file', 'docs/guide/install.md');
+      // Each installation from git installs the build's tools, so the suite does that only once.
+      const install = command.trim().replace('file:///path/to/checkout', `${pathToFileURL(checkout)}`);
+      await shell(`${install} ${IS_WIDE ? '' : '--package-lock-only'}`, cwd, path, buildVariables(toolchain));
+      await shell('npm ci --omit=dev', cwd, path, { ...buildVariables(toolchain), ...REUSE_BUILD });
+      assert.deepEqual(missingFiles(cwd), []);
+      await assertExampleRuns(cwd, process.execPath);
+    });
+
+    test("'npm test' works in the clone that was packed", async () => {
+      const { clone } = await followReadme(toolchain);
+      assert.match(await shell('npm test -- src/kernel/version.test.ts', clone, path), /\bpass [1-9]/);
+    });
+
+    test("a fresh clone runs 'npm start' and the studio, and builds nothing", async () => {
+      const clone = await freshClone();
+      assert.match(await shell('npm start -- --help', clone, path), /--client/);
+      await shell('npm run -s coterie -- studio --out site', clone, path);
+      assert.ok(existsSync(join(clone, 'site/src/kernel/library.bundle.js')));
+      assert.equal(existsSync(join(clone, 'dist')), false);
+      assert.equal(existsSync(join(clone, 'node_modules/typescript')), false);
+    });
+  });
+}
+
+// node-version.long.test.ts has the short form, with a stand-in for npm.
+wideTest("with ignore-scripts, the advice of 'npm start' works", { skip: STRICTEST.skip }, async () => {
+  const clone = await freshClone();
+  const run = (line: string) => shell(line, clone, STRICTEST.path, { npm_config_ignore_scripts: 'true' });
+  const { stderr } = await run('npm start -- --help').then(assert.fail, (failure) => failure);
+  assert.match(stderr, /needs Node 24\.3 or later, and this is Node 22\./);
+  await run(/^ {2}(npm .*)/m.exec(stderr)?.[1] ?? assert.fail(stderr));
+  assert.match(await run('npm start -- --help'), /--client/);
+});
 
 describe('the tarball', () => {
-  test('is small, and has neither sources nor source maps', () => {
+  test('is small, and has neither sources nor source maps', async () => {
     assert.deepEqual(
-      packed.files.filter(({ path }) => /^src\/|\.map$|^dist\/.*(?<!\.d)\.ts$/.test(path)),
+      packed.filter((path) => /^src\/|\.map$|^dist\/.*(?<!\.d)\.ts$/.test(path)),
       [],
     );
-    assert.ok(packed.files.length <= FILES_MAX, `${packed.files.length} files`);
-    assert.ok(packed.unpackedSize <= UNPACKED_BYTES_MAX, `${packed.unpackedSize} bytes`);
+    assert.ok(packed.length <= FILES_MAX, `${packed.length} files`);
+    const unpackedBytes = Number(await shell(`tar -xzOf '${tarball}' | wc -c`, directory));
+    assert.ok(unpackedBytes <= UNPACKED_BYTES_MAX, `${unpackedBytes} bytes`);
   });
 
   test('passes publint', async () => {
@@ -110,69 +196,65 @@ describe('the tarball', () => {
   test('passes arethetypeswrong', async () => {
     // The tool does not expand patterns, so one protocol stands for all.
     const flags = `--profile esm-only ${IS_WIDE ? '--include-entrypoints' : '--entrypoints .'} protocols/gossip`;
-    await shell(`node_modules/.bin/attw '${tarball}' ${flags}`, ROOT, process.execPath);
+    await shell(`node_modules/.bin/attw '${tarball}' ${flags}`, ROOT, [dirname(process.execPath)]);
   });
 });
 
-for (const source of IS_WIDE ? ['git', 'tarball'] : ['tarball']) {
-  describe(`installed from ${source}`, () => {
-    let project = '';
-    before(async () => {
-      project = await projectWith(source);
-    });
-
-    test('has the files of the tarball, and no UI library', () => {
-      assert.deepEqual(
-        packed.files.filter(({ path }) => !existsSync(join(project, 'node_modules/coterie', path))),
-        [],
-      );
-      assert.equal(existsSync(join(project, 'node_modules/preact')), false);
-    });
-
-    for (const { name, node, skip } of NODES) {
-      test(`runs the README's first example on ${name}`, { skip }, async () => {
-        assert.equal(await shell('node --version', project, node), `${name.replace('Node ', 'v')}\n`);
-        const { program, shown } = await readmeExample();
-        await writeFile(join(project, 'example.mjs'), program);
-        assert.equal(await shell('node example.mjs 2>&1', project, node), shown);
-      });
-
-      test(`can be required on ${name}`, { skip }, async () => {
-        const program = "typeof require('coterie').open + ' ' + require('coterie/package.json').version";
-        assert.equal(await shell(`node -p "${program}" 2>&1`, project, node), `function ${version}\n`);
-      });
-
-      test(`runs 'npx coterie up' on ${name}`, { skip }, async (t) => {
-        const [port] = await freePorts(2); // a member's peer port follows its client port
-        const typed = ['coterie', 'up', '--nodes', '1', '--client-port', `${port}`, '--data', `up-${port}`];
-        const up = spawn('npx', typed, {
-          cwd: project,
-          env: environment(node),
-          detached: true,
-          stdio: ['ignore', 'pipe', 'inherit'],
-        });
-        const closed = once(up, 'close');
-        t.after(async () => {
-          if (up.pid !== undefined && up.exitCode === null) process.kill(-up.pid, 'SIGINT'); // as Ctrl-C does
-          await closed;
-        });
-        for await (const line of createInterface({ input: up.stdout })) if (line.includes(`:${port}`)) break;
-        up.stdout.resume();
-        const endpoints = `--endpoints 127.0.0.1:${port}`;
-        await shell(`npx coterie put greeting hello ${endpoints}`, project, node);
-        assert.match(await shell(`npx coterie get greeting ${endpoints}`, project, node), /hello/);
-      });
-
-      test(`checks a user's TypeScript module on ${name}`, { skip }, async () => {
-        await cp(join(ROOT, 'examples/lock'), join(project, 'lock'), { recursive: true });
-        assert.match(await shell('npx coterie check lock/naive.ts', project, node), /Every property holds/);
-      });
-    }
+describe('the installed package', () => {
+  test('has the files of the tarball, and no UI library', () => {
+    assert.deepEqual(missingFiles(project), []);
+    assert.equal(existsSync(join(project, 'node_modules/preact')), false);
   });
-}
+
+  test('loads its native modules without their install scripts', { skip: STRICTEST.skip }, async () => {
+    const program =
+      "require('koffi').load('libc.so.6'); require('lmdb'); require('msgpackr').isNativeAccelerationEnabled";
+    assert.equal(await shell(`node -p "${program}"`, project, STRICTEST.path), 'true\n');
+  });
+
+  for (const { name, node, skip } of NODES) {
+    const path = [dirname(node)];
+
+    test(`runs the README's first example on ${name}`, { skip }, async () => {
+      assert.equal(await shell('node --version', project, path), `${name.replace('Node ', 'v')}\n`);
+      await assertExampleRuns(project, node);
+    });
+
+    test(`can be required on ${name}`, { skip }, async () => {
+      const program = "typeof require('coterie').open + ' ' + require('coterie/package.json').version";
+      assert.equal(await shell(`node -p "${program}" 2>&1`, project, path), `function ${version}\n`);
+    });
+
+    test(`runs 'npx coterie up' on ${name}`, { skip }, async (t) => {
+      const [port] = await freePorts(2); // a member's peer port follows its client port
+      const typed = ['coterie', 'up', '--nodes', '1', '--client-port', `${port}`, '--data', `up-${port}`];
+      const up = spawn('npx', typed, {
+        cwd: project,
+        env: environment(path),
+        detached: true,
+        stdio: ['ignore', 'pipe', 'inherit'],
+      });
+      const closed = once(up, 'close');
+      t.after(async () => {
+        if (up.pid !== undefined && up.exitCode === null) process.kill(-up.pid, 'SIGINT'); // as Ctrl-C does
+        await closed;
+      });
+      for await (const line of createInterface({ input: up.stdout })) if (line.includes(`:${port}`)) break;
+      up.stdout.resume();
+      const endpoints = `--endpoints 127.0.0.1:${port}`;
+      await shell(`npx coterie put greeting hello ${endpoints}`, project, path);
+      assert.match(await shell(`npx coterie get greeting ${endpoints}`, project, path), /hello/);
+    });
+
+    test(`checks a user's TypeScript module on ${name}`, { skip }, async () => {
+      await cp(join(ROOT, 'examples/lock'), join(project, 'lock'), { recursive: true });
+      assert.match(await shell('npx coterie check lock/naive.ts', project, path), /Every property holds/);
+    });
+  }
+});
 
 test('the smoke test passes without root, with a read-only home and a linked temporary folder', async () => {
-  const cwd = await projectWith('tarball');
+  const cwd = project;
   const env = { PATH: '/usr/bin:/bin', HOME: join(directory, 'home'), TMPDIR: join(directory, 'tmp') };
   await mkdir(env.HOME, { mode: 0o555 });
   await symlink(cwd, env.TMPDIR);
@@ -192,7 +274,7 @@ test('a clone has LF line endings, also with the default of Git for Windows', as
 });
 
 test("the installed studio runs a user's module, its workers and the questions", { skip: skipBrowser }, async (t) => {
-  const cwd = await projectWith('tarball');
+  const cwd = project;
   await cp(join(ROOT, 'examples/lock'), join(cwd, 'lock'), { recursive: true });
   await writeFile(join(cwd, 'mine.ts'), "import 'coterie/protocols/bully';\nexport * from './lock/naive.ts';\n");
   const main = join(cwd, 'node_modules/coterie/bin/coterie.cjs');
@@ -226,15 +308,6 @@ test("the installed studio runs a user's module, its workers and the questions",
   await page.getByLabel('Call semantics').selectOption('at least once');
   await page.getByRole('button', { name: 'Skip' }).click();
   await page.getByRole('button', { name: '100 new' }).waitFor();
-});
-
-test('a fresh clone runs the studio in one command, and builds nothing', async () => {
-  const clone = join(directory, 'clone');
-  await shell(`git clone -q '${checkout}' '${clone}'`, directory);
-  await shell('npm run -s coterie -- studio --out site', clone);
-  assert.ok(existsSync(join(clone, 'site/src/kernel/library.bundle.js')));
-  assert.equal(existsSync(join(clone, 'dist')), false);
-  assert.equal(existsSync(join(clone, 'node_modules/typescript')), false);
 });
 
 test("a SIGTERM to 'npm start' stops the server before npm ends", async () => {

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { packedFiles } from '../../scripts/release/packed-files.ts';
 import { copyBuild } from '../built.ts';
 import { sample } from '../seeds.ts';
 import { ROOT } from '../support/paths.ts';
@@ -16,11 +17,7 @@ const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc');
 const run = promisify(execFile);
 
 const { dependencies, peerDependencies } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'));
-const packed = await run('npm', ['pack', '--dry-run', '--ignore-scripts', '--json'], { cwd: ROOT, maxBuffer: 1e7 });
-/** Lists what the package ships, but for what the build adds to `dist`. */
-const shipped: readonly string[] = JSON.parse(packed.stdout)[0]
-  .files.map(({ path }: { readonly path: string }) => path)
-  .filter((path: string) => !path.startsWith('dist/'));
+const shipped = packedFiles();
 
 const TRACE = `
   const loaded = new Set();

@@ -1,4 +1,4 @@
-// `npm run test:smoke`: installs the last commit as the README says, and runs the smoke test in that project.
+// `npm run test:smoke`: installs the last commit from git, and runs the smoke test in that project.
 import { execFileSync, execSync } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,6 +13,7 @@ const options = { cwd: project, env: Object.fromEntries(inherited), stdio: 'inhe
 try {
   const dependencies = { coterie: `git+${new URL('../..', import.meta.url)}` };
   writeFileSync(join(project, 'package.json'), JSON.stringify({ dependencies }));
+  writeFileSync(join(project, '.npmrc'), 'allow-git=root\n');
   execSync('npm install --no-fund --no-audit', options);
   execFileSync(process.execPath, [join(import.meta.dirname, 'smoke.ts')], options);
 } finally {
