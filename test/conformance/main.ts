@@ -75,7 +75,7 @@ async function attemptEach(
 /** Returns the suites that passed. */
 async function runSuites(suites: readonly Suite[], { short, name, buildOnly }: Options): Promise<Suite[]> {
   const [etcd, etcdutl] = [buildControl(), buildEtcdutl()];
-  if (buildOnly) return attemptEach(suites, 'FAIL', buildAndLint);
+  if (buildOnly) return attemptEach(suites, 'FAIL', (suite) => buildAndLint(suite, short));
   const modules = globSync('{cli,store,runtimes}/**/*.ts', { cwd: SOURCES, exclude: ['**/*.{test,suite,fixture}.ts'] });
   fillCompileCache(modules.map((file) => join(SOURCES, file)));
   const directory = mkdtempSync(join(OUTPUT, 'run-'));
@@ -95,7 +95,7 @@ async function runSuites(suites: readonly Suite[], { short, name, buildOnly }: O
   const flags = [...TEST_FLAGS, `-short=${short}`, `-run=${name}`];
   const passed = await attemptEach(suites, 'FAIL', async (suite) => {
     console.log(`\n${suite.name}: ${suite.summary}`);
-    await buildAndLint(suite);
+    await buildAndLint(suite, short);
     const onLine = (line: string): void => report.add(line);
     const passedBefore = report.passed;
     await run('go', ['test', ...flags, `-skip=${suite.skip ?? ''}`, suite.folder], { env, onLine });

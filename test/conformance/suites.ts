@@ -38,12 +38,15 @@ export async function fetchDependencies(suite: Suite): Promise<void> {
   if (suite.name === 'java') await maven('dependency:build-classpath');
 }
 
-export async function buildAndLint(suite: Suite): Promise<void> {
+/** The short form leaves out `go vet`, which analyzes all dependencies as well, and Checkstyle. */
+export async function buildAndLint(suite: Suite, isShort: boolean): Promise<void> {
   const folders = ['./cluster', './load', suite.folder];
   const unformatted = await run('gofmt', ['-l', ...folders]);
   if (unformatted !== '') throw new Error(`run 'gofmt -w test/conformance' to format:\n${unformatted}`);
-  await run('go', ['vet', ...GO_FLAGS, ...folders]);
-  if (suite.name === 'java') await maven('compiler:compile', 'checkstyle:check');
+  // With -export, `go list` compiles the packages and their tests, and links nothing.
+  const command = isShort ? ['list', '-buildvcs=false', '-export', '-test'] : ['vet'];
+  await run('go', [...command, ...GO_FLAGS, ...folders]);
+  if (suite.name === 'java') await maven('compiler:compile', ...(isShort ? [] : ['checkstyle:check']));
 }
 
 function maven(...goals: readonly string[]): Promise<string> {
