@@ -1,7 +1,6 @@
 /** `npm run hunt`: the searches for faults that take too long for CI. */
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { globSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,6 +8,7 @@ import { parseArgs } from 'node:util';
 import { fuzz } from '../test/fuzz/fuzzers.ts';
 import { runRealNodes, whyUnsupported } from '../test/real-nodes/sandbox.ts';
 import { shipped } from '../test/simulation/shipped.ts';
+import { wideFiles } from './test/wide.ts';
 
 const USAGE = `Usage: npm run hunt -- [flags]
 
@@ -21,7 +21,8 @@ Without flags, it runs the wide tests first.
   --real        Inject faults into five real nodes in network namespaces instead
   --upgrade     With --real: start the nodes on the previous release, and upgrade them between the faults
   --json        Print progress as JSON
-  --wide        Run only the wide tests: all seeds and cases, where the suites run a sample`;
+  --wide        Run only the wide tests: all seeds and cases, where the suites run a sample
+  --list        Print the files of the wide tests, and run nothing`;
 
 const SCENARIOS = ['everything', 'native-clients', 'shards', 'partitions', 'link-cut', 'dead-shard'];
 const REPORT_EVERY_MS = 5_000;
@@ -36,12 +37,14 @@ const { values } = parseArgs({
     real: { type: 'boolean', default: false },
     upgrade: { type: 'boolean', default: false },
     wide: { type: 'boolean', default: false },
+    list: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
 
 if (values.help) console.log(USAGE);
+else if (values.list) console.log(wideFiles().join('\n'));
 else if (values.upgrade && !values.real) throw new RangeError('--upgrade needs --real');
 else if (values.wide) runWideTests();
 else {
@@ -54,23 +57,11 @@ else {
   await (values.real ? huntRealNodes : values.fuzz ? fuzzAlone : hunt)(minutes, from);
 }
 
-/** Runs the test files that import `test/seeds.ts`, directly or through other modules. */
 function runWideTests(): void {
   if (process.argv.length > 3) throw new RangeError('--wide cannot be combined with other flags');
-  const modules = globSync('{src,test}/**/*.ts', { exclude: ['**/node_modules'] });
-  const imports = new Map(modules.map((file) => [file, importsOf(file)]));
-  const importers = new Set([join('test', 'seeds.ts')]);
-  for (const found of importers)
-    for (const [file, imported] of imports) if (imported.includes(found)) importers.add(file);
-  const files = [...importers].filter((file) => file.endsWith('.test.ts'));
   const env = { ...process.env, SEEDS: 'wide', INIT_CWD: process.cwd() };
-  const command = ['scripts/test.ts', `--timeout=${WIDE_TIMEOUT_SECONDS}`, ...files];
+  const command = ['scripts/test.ts', `--timeout=${WIDE_TIMEOUT_SECONDS}`, ...wideFiles()];
   if (spawnSync(process.execPath, command, { env, stdio: 'inherit' }).status !== 0) process.exitCode = 1;
-}
-
-function importsOf(file: string): string[] {
-  const paths = readFileSync(file, 'utf8').match(/(?<= from ')\.[^']*/g) ?? [];
-  return paths.map((path) => join(file, '..', path));
 }
 
 /** Uses a new cluster for each seed, so that the history to check stays short. */

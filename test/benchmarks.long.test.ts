@@ -32,10 +32,7 @@ function rowsOf(output) {
 // This file runs as nodes that are killed before they write the cache.
 if (IS_WIDE) before(() => fillCompileCache([join(ROOT, 'bench/groups.ts')]));
 
-/** One benchmark with each peer, one of a sharded store, and one of the lab. The hunt runs all. */
-const USUAL = ['checkout', 'sqlite', 'client', 'jobs', 'sharded', 'check'];
-
-for (const [name, { peer }] of sample(BENCHMARKS, ([each]) => USUAL.includes(each))) {
+for (const [name, { peer }] of sample(BENCHMARKS, ([each]) => each === 'sqlite')) {
   const skip = process.platform !== 'linux' ? 'needs Linux' : peer !== undefined && skipWithout(peer);
   test(`the benchmark "${name}" prints figures`, { skip }, async (t) => {
     const { stdout } = await bench(t, name, '--quick');

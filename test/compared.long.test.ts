@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { blocksOf } from './page.ts';
+import { everyNth } from './seeds.ts';
 import { ROOT } from './support/paths.ts';
 
 const COMMAND = /^npm run -s example (examples\/catalogue\/\S+)$/;
@@ -28,7 +29,7 @@ function lines(text: string): string[] {
 describe('the page of comparisons shows what comes of', () => {
   const blocks = blocksOf(readFileSync(join(ROOT, 'docs/reference/comparisons.md'), 'utf8'));
   const shown = new Map(blocks.map(({ text }, at) => [COMMAND.exec(text.trim())?.[1], blocks[at + 1]?.text ?? '']));
-  for (const [file, size] of Object.entries(SMALL)) {
+  for (const [file, size] of everyNth(6, Object.entries(SMALL))) {
     test(file, () => {
       const typed = ['--conditions=coterie-source', file, size];
       const printed = lines(execFileSync(process.execPath, typed, { cwd: ROOT, encoding: 'utf8' }));

@@ -922,7 +922,6 @@ const BUGS: Readonly<Record<string, readonly PlantedBug[]>> = {
 const CATALOGUE = join(import.meta.dirname, '../src/protocols');
 const BOUND = { states: 200_000, steps: 0 };
 
-const checkedEntries = new Set();
 const runner = new Runner();
 after(() => runner.close());
 
@@ -935,9 +934,8 @@ for (const [cause, bugs] of Object.entries(BUGS)) {
       change: [from, to],
       caughtBy,
     } of bugs) {
-      // The long suite checks the first bug of each cause and of each entry, and the hunt checks all.
-      const isChecked = IS_WIDE || bug === bugs[0].bug || !checkedEntries.has(entry);
-      checkedEntries.add(entry);
+      // The long suite checks the first bug of each cause, and the hunt checks all.
+      const isChecked = IS_WIDE || bug === bugs[0].bug;
       test(`${entry}: ${bug}${isChecked ? '' : ' (only that the change applies)'}`, async () => {
         const path = join(CATALOGUE, file);
         const source = readFileSync(path, 'utf8');

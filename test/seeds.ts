@@ -1,6 +1,6 @@
 /** The suites run a sample of seeds and cases. `npm run hunt` runs all, in each test file that imports this module. */
 import assert from 'node:assert/strict';
-import { type TestFn, type TestOptions, test } from 'node:test';
+import { describe, type SuiteFn, type TestFn, type TestOptions, test } from 'node:test';
 
 export const IS_WIDE: boolean = process.env['SEEDS'] === 'wide';
 
@@ -29,4 +29,9 @@ export function everyNth<T>(step: number, cases: Iterable<T>): T[] {
 /** Declares a test that only the hunt runs. */
 export function wideTest(name: string, options: TestOptions, body: TestFn): void {
   if (IS_WIDE) void test(name, options, body);
+}
+
+/** Declares a suite that only the hunt runs, with its hooks. */
+export function wideSuite(name: string, options: TestOptions, body: SuiteFn): void {
+  if (IS_WIDE) void describe(name, options, body);
 }

@@ -1,4 +1,4 @@
-# Runs new seeds, and the exhaustive forms of the tests of which CI runs a sample.
+# Runs new seeds, and the exhaustive forms of the tests of which CI runs a sample. `npm run hunt -- --list` prints their files.
 name: Hunt
 
 on:
@@ -19,6 +19,8 @@ jobs:
       options: --init --privileged
     steps:
       - uses: actions/checkout@v4
+      - name: Let the benchmarks read the checkout's commits
+        run: git config --global --add safe.directory '*'
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

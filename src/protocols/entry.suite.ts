@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { loadCheckable } from '../cli/modules/checkable.ts';
 import { protocolNamed } from '../cli/modules/protocol-named.ts';
@@ -7,12 +6,13 @@ import { explore, processModel, type Result } from '../exports/check.ts';
 import type { FaultKind } from '../exports/sim.ts';
 import { neverReached, protocolTrial, runSeeds, settingOf, type Trial } from '../lab/scenarios/index.ts';
 import { finish } from '../lab/scenarios/trial.ts';
+import { MANY_STATES } from './many-states.fixture.ts';
 
 /** The results that the standard tests expect of a catalogue entry. */
 export interface Shown {
   /**
-   * Number of distinct states that the default check explores. An entry with many states says 'many', and calls
-   * `holdsInAllStates` in its long test file.
+   * Number of distinct states that the default check explores. An entry with many states says 'many', and has
+   * its number in `MANY_STATES`.
    */
   readonly states: number | 'many';
   /** The property that the entry's mistake violates, and the length of the shortest counterexample. */
@@ -66,7 +66,7 @@ export function holdsInAllStates(name: string, states: number): void {
 
 function holdsInFirstStates(name: string): void {
   test(`${name} holds in its first ${FIRST_STATES} states`, async () => {
-    assert.ok(existsSync(new URL(`${name}/${name}.long.test.ts`, import.meta.url)), 'a long test checks all states');
+    assert.ok(name in MANY_STATES, 'MANY_STATES must list the entry, so that the hunt checks all its states');
     assert.deepEqual((await checked(name, { limits: { states: FIRST_STATES } })).violations, []);
   });
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { IS_WIDE, sample } from '../../test/seeds.ts';
+import { everyNth, IS_WIDE } from '../../test/seeds.ts';
 import { entryFile, folders } from '../cli/modules/catalogue.ts';
 import { loadCheckable } from '../cli/modules/checkable.ts';
 import {
@@ -47,8 +47,7 @@ describe('whatever the checker leaves out, and from a saved trace as well, it is
   const pages: string[] = [];
 
   // The short tests find the main mistake of every entry. Other mistakes are found only here.
-  const cases = sample(await mistakes(), ([subject], index) => index % 8 === 0 || !subject.endsWith('/mistake'));
-  for (const [subject, mistake] of cases) {
+  for (const [subject, mistake] of everyNth(20, await mistakes())) {
     test(`${subject}: ${mistake}`, async () => {
       assert.equal(unreduced(await optionsOf(subject.replace(/\/.*/, ''))), undefined);
       const options = await optionsOf(subject);

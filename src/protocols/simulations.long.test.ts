@@ -1,7 +1,8 @@
-import { sample } from '../../test/seeds.ts';
+import { everyNth } from '../../test/seeds.ts';
 import { COURSE } from './course.ts';
 import { holdsInAllSeeds } from './entry.suite.ts';
 
-// Outside the hunt, the first entry stands for its unit.
-for (const name of COURSE.flatMap(({ protocols }) => sample(protocols, (_, index) => index === 0)))
-  holdsInAllSeeds(name);
+const names = COURSE.flatMap(({ protocols }) => protocols);
+
+// Each entry's own test runs its first seed.
+for (const name of everyNth(20, names)) holdsInAllSeeds(name);

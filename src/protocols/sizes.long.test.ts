@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IS_WIDE, seedCount } from '../../test/seeds.ts';
+import { everyNth, IS_WIDE, seedCount } from '../../test/seeds.ts';
 import { importModule } from '../cli/modules/import-module.ts';
 import { protocolNamed } from '../cli/modules/protocol-named.ts';
 import { sizeOf } from '../studio/load-sized.ts';
@@ -19,7 +19,9 @@ function sizesToTry({ min, max = SIZE_MAX }: VariableSize): number[] {
   return [...new Set(counts)].filter((count) => min.count <= count && count <= max.count);
 }
 
-for (const name of COURSE.flatMap(({ protocols }) => protocols)) {
+const names = COURSE.flatMap(({ protocols }) => protocols);
+
+for (const name of everyNth(16, names)) {
   test(`${name} holds at other sizes, and its mistake does not`, async (t) => {
     const size = await sizeOf(name, importModule);
     if (size.type === 'fixed') {

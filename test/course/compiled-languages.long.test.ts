@@ -28,7 +28,7 @@ async function run(cwd, program, ...words) {
 for (const [language, file] of Object.entries(FILES)) {
   const skip = skipFor(language);
 
-  test(`a compiler error in ${language} is shown with its place, also to Gradescope`, { skip }, async (t) => {
+  wideTest(`a compiler error in ${language} is shown with its place, also to Gradescope`, { skip }, async (t) => {
     const directory = await skeleton(t, 'rpc', language);
     edit(join(directory, file), 'ending = message', 'ending = mesage');
     const { code, stdout, stderr } = await coterie([...TEST, '--gradescope'], directory);
@@ -37,7 +37,7 @@ for (const [language, file] of Object.entries(FILES)) {
       assert.match(text, new RegExp(`^(?:\\./)?${file}:\\d+:[^]*mesage`, 'm'));
   });
 
-  test(`a submission in ${language} is graded without lab.json, and left as it is`, { skip }, async (t) => {
+  wideTest(`a submission in ${language} is graded without lab.json, and left as it is`, { skip }, async (t) => {
     const [directory, TMPDIR] = [await solution(t, 'rpc', language), temporaryDirectory(t)];
     rmSync(join(directory, 'lab.json'));
     const before = readdirSync(directory, { recursive: true });
@@ -48,25 +48,29 @@ for (const [language, file] of Object.entries(FILES)) {
   });
 }
 
-test('a failed build gives Gradescope no score only if a skeleton fails too', {
-  skip: skipFor('go') || skipFor('java'),
-}, async (t) => {
-  const [go, java] = [await skeleton(t, 'rpc', 'go'), await skeleton(t, 'rpc', 'java')];
-  const assertScore = async (directory, env, expectedScore, expectedOutput) => {
-    const { score, output } = JSON.parse((await coterie([...TEST, '--gradescope'], directory, env)).stdout);
-    assert.equal(score, expectedScore, output);
-    assert.match(output, expectedOutput);
-  };
-  await assertScore(go, { GOCACHE: 'off' }, undefined, /^NOT GRADED.*GOCACHE/s);
-  edit(join(go, 'go.mod'), 'go 1.23', 'go 1.999');
-  await assertScore(go, { GOTOOLCHAIN: 'local' }, 0, /requires go >= 1\.999/);
-  const home = temporaryDirectory(t);
-  mkdirSync(join(home, '.m2'));
-  writeFileSync(join(home, '.m2/settings.xml'), '<settings><offline>true</offline></settings>');
-  await assertScore(java, { MAVEN_OPTS: `-Duser.home=${home}`, XDG_CACHE_HOME: home }, undefined, /offline/);
-  writeFileSync(join(java, FILES.java), 'class Solution { int reason = "put: permission denied"; }');
-  await assertScore(java, {}, 0, /incompatible types/);
-});
+wideTest(
+  'a failed build gives Gradescope no score only if a skeleton fails too',
+  {
+    skip: skipFor('go') || skipFor('java'),
+  },
+  async (t) => {
+    const [go, java] = [await skeleton(t, 'rpc', 'go'), await skeleton(t, 'rpc', 'java')];
+    const assertScore = async (directory, env, expectedScore, expectedOutput) => {
+      const { score, output } = JSON.parse((await coterie([...TEST, '--gradescope'], directory, env)).stdout);
+      assert.equal(score, expectedScore, output);
+      assert.match(output, expectedOutput);
+    };
+    await assertScore(go, { GOCACHE: 'off' }, undefined, /^NOT GRADED.*GOCACHE/s);
+    edit(join(go, 'go.mod'), 'go 1.23', 'go 1.999');
+    await assertScore(go, { GOTOOLCHAIN: 'local' }, 0, /requires go >= 1\.999/);
+    const home = temporaryDirectory(t);
+    mkdirSync(join(home, '.m2'));
+    writeFileSync(join(home, '.m2/settings.xml'), '<settings><offline>true</offline></settings>');
+    await assertScore(java, { MAVEN_OPTS: `-Duser.home=${home}`, XDG_CACHE_HOME: home }, undefined, /offline/);
+    writeFileSync(join(java, FILES.java), 'class Solution { int reason = "put: permission denied"; }');
+    await assertScore(java, {}, 0, /incompatible types/);
+  },
+);
 
 wideTest('Maven is needed for the first build in Java, and not afterwards', { skip: skipFor('java') }, async (t) => {
   const [directory, PATH, XDG_CACHE_HOME] = [
@@ -81,31 +85,39 @@ wideTest('Maven is needed for the first build in Java, and not afterwards', { sk
   assert.equal(code, 0, stdout + stderr);
 });
 
-test("the course page's commands start a lab, and prepare a grading machine", {
-  skip: skipFor('go') || skipFor('java'),
-}, async (t) => {
-  const [start, output, , prepare] = blocksOf(readFileSync(join(ROOT, 'docs/lab/course.md'), 'utf8'));
-  const directory = temporaryDirectory(t);
-  const define = `coterie() { '${process.execPath}' '${join(ROOT, 'src/cli/main.ts')}' "$@"; }`;
-  const printed = await run(directory, 'sh', '-c', `${define}\n${start.text}true`);
-  assert.match(printed.slice(printed.indexOf('FAIL')), patternOf(output.text));
-  await run(directory, 'sh', '-ec', `${define}\n${prepare.text.replaceAll('/tmp/', '')}`);
-});
+wideTest(
+  "the course page's commands start a lab, and prepare a grading machine",
+  {
+    skip: skipFor('go') || skipFor('java'),
+  },
+  async (t) => {
+    const [start, output, , prepare] = blocksOf(readFileSync(join(ROOT, 'docs/lab/course.md'), 'utf8'));
+    const directory = temporaryDirectory(t);
+    const define = `coterie() { '${process.execPath}' '${join(ROOT, 'src/cli/main.ts')}' "$@"; }`;
+    const printed = await run(directory, 'sh', '-c', `${define}\n${start.text}true`);
+    assert.match(printed.slice(printed.indexOf('FAIL')), patternOf(output.text));
+    await run(directory, 'sh', '-ec', `${define}\n${prepare.text.replaceAll('/tmp/', '')}`);
+  },
+);
 
-test('state in a static field is reported, and no test sees that of an earlier one', {
-  skip: skipFor('java'),
-}, async (t) => {
-  const counts = await solution(t, 'rpc', 'java', [['    long seq;', '    static long seq;']]);
-  assert.match((await coterie(TEST, counts)).stdout, /two different replies.*static fields/);
+wideTest(
+  'state in a static field is reported, and no test sees that of an earlier one',
+  {
+    skip: skipFor('java'),
+  },
+  async (t) => {
+    const counts = await solution(t, 'rpc', 'java', [['    long seq;', '    static long seq;']]);
+    assert.match((await coterie(TEST, counts)).stdout, /two different replies.*static fields/);
 
-  const prints = await solution(t, 'rpc', 'java', [
-    ['  record Config', '  static int runs;\n  record Config'],
-    ['Coterie.serve(', 'System.out.println("run " + ++runs);\nCoterie.serve('],
-  ]);
-  const { code, stderr } = await coterie([...TEST.with(3, 'one-client,many-clients'), '--logs'], prints);
-  assert.equal(code, 0);
-  assert.match(stderr, /^run 1\nrun 1\n(?:run 1\n)?$/);
-});
+    const prints = await solution(t, 'rpc', 'java', [
+      ['  record Config', '  static int runs;\n  record Config'],
+      ['Coterie.serve(', 'System.out.println("run " + ++runs);\nCoterie.serve('],
+    ]);
+    const { code, stderr } = await coterie([...TEST.with(3, 'one-client,many-clients'), '--logs'], prints);
+    assert.equal(code, 0);
+    assert.match(stderr, /^run 1\nrun 1\n(?:run 1\n)?$/);
+  },
+);
 
 wideTest(
   'a Java solution that opens a file gets a new process for each restart',
@@ -125,17 +137,21 @@ wideTest('endless recursion in Go is named, with its place', { skip: skipFor('go
   assert.match((await coterie(TEST, directory)).stdout, /fatal error: stack overflow.*solution\.go:\d+/s);
 });
 
-test('a real timer or a value receiver in Go is an error that says what to use', { skip: skipFor('go') }, async (t) => {
-  const directory = await solution(t, 'rpc', 'go');
-  const file = join(directory, 'solution.go');
-  edit(file, '(s *Server) OnMessage', '(s Server) OnMessage');
-  assert.match(
-    (await coterie(TEST, directory)).stdout,
-    /Server\.OnMessage has a value receiver.*declare it on \*Server/,
-  );
-  edit(file, 'c.seq++', 'time.AfterFunc(time.Second, func() {})');
-  assert.match((await coterie(TEST, directory)).stderr, /solution\.go:\d+: time\.AfterFunc .* use node\.SetTimer/);
-});
+wideTest(
+  'a real timer or a value receiver in Go is an error that says what to use',
+  { skip: skipFor('go') },
+  async (t) => {
+    const directory = await solution(t, 'rpc', 'go');
+    const file = join(directory, 'solution.go');
+    edit(file, '(s *Server) OnMessage', '(s Server) OnMessage');
+    assert.match(
+      (await coterie(TEST, directory)).stdout,
+      /Server\.OnMessage has a value receiver.*declare it on \*Server/,
+    );
+    edit(file, 'c.seq++', 'time.AfterFunc(time.Second, func() {})');
+    assert.match((await coterie(TEST, directory)).stderr, /solution\.go:\d+: time\.AfterFunc .* use node\.SetTimer/);
+  },
+);
 
 test('the Go code of the course passes gofmt and go vet', { skip: skipFor('go') }, async (t) => {
   assert.equal(await run(ROOT, 'gofmt', '-l', 'course', 'test/course'), '');
@@ -147,17 +163,21 @@ test('the Go code of the course passes gofmt and go vet', { skip: skipFor('go') 
   await run(module, 'go', 'vet', './...');
 });
 
-test('the Java code of the course compiles with Maven, and passes Checkstyle', { skip: skipFor('java') }, async (t) => {
-  const project = temporaryDirectory(t);
-  cpSync(join(ROOT, 'course/common/java'), project, { recursive: true });
-  cpSync(join(ROOT, 'course/common/Solution.java'), join(project, FILES.java));
-  await run(project, 'mvn', '--batch-mode', '--quiet', 'compiler:compile');
-  for (const file of globSync('{course/*/*,test/course/solutions/**/*}.java', { cwd: ROOT }))
-    cpSync(join(ROOT, file), join(project, 'src/main/java', file));
-  const rules = ['-Dcheckstyle.config.location=google_checks.xml', '-Dcheckstyle.violationSeverity=warning'];
-  const checkstyle = 'org.apache.maven.plugins:maven-checkstyle-plugin:3.6.0:check';
-  await run(project, 'mvn', '--batch-mode', checkstyle, ...rules);
-});
+wideTest(
+  'the Java code of the course compiles with Maven, and passes Checkstyle',
+  { skip: skipFor('java') },
+  async (t) => {
+    const project = temporaryDirectory(t);
+    cpSync(join(ROOT, 'course/common/java'), project, { recursive: true });
+    cpSync(join(ROOT, 'course/common/Solution.java'), join(project, FILES.java));
+    await run(project, 'mvn', '--batch-mode', '--quiet', 'compiler:compile');
+    for (const file of globSync('{course/*/*,test/course/solutions/**/*}.java', { cwd: ROOT }))
+      cpSync(join(ROOT, file), join(project, 'src/main/java', file));
+    const rules = ['-Dcheckstyle.config.location=google_checks.xml', '-Dcheckstyle.violationSeverity=warning'];
+    const checkstyle = 'org.apache.maven.plugins:maven-checkstyle-plugin:3.6.0:check';
+    await run(project, 'mvn', '--batch-mode', checkstyle, ...rules);
+  },
+);
 
 test('the Python library and solutions pass Pyflakes', { skip: skipWithout('pyflakes3') }, async () => {
   await run(ROOT, 'pyflakes3', 'course/common/coterie.py', 'test/course/solutions');

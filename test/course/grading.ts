@@ -19,7 +19,7 @@ import { skipWithout } from '../tools.ts';
 const SOLUTIONS = fileURLToPath(new URL('solutions/', import.meta.url));
 /** A busy machine must not turn a step into a hang. */
 const STEP_TIMEOUT_MS = 120_000;
-/** Outside the hunt, this lab stands for all in what they share: the languages' libraries, and shrinking. */
+/** Outside the hunt, this lab stands for all in what they share: the languages' libraries, and the grading of mistakes. */
 const FIRST_LAB = 'rpc';
 /** Enough for one run of each fault. */
 const SAMPLED_FAULT_POINTS = 20;
@@ -92,7 +92,7 @@ export async function grade(directory, ...flags) {
 
 /** Declares the tests that the skeletons run, and earn nothing in the lab's first test. */
 export function testSkeletons(lab, firstTest) {
-  for (const language of sample(LANGUAGES, (each) => lab === FIRST_LAB || each === 'typescript')) {
+  for (const language of sample(LANGUAGES, (each) => each === 'typescript')) {
     test(`the ${language} skeleton of ${lab} runs, and only lacks replies`, { skip: skipFor(language) }, async (t) => {
       const { score, tests } = await grade(await skeleton(t, lab, language), '--only', firstTest);
       assert.deepEqual([score, tests[0].failure.property], [0, 'progress'], tests[0].failure.message);
@@ -111,10 +111,14 @@ export function testReference(lab, name, ...flags) {
   });
 }
 
-/** `npm run hunt` grades the solution whole, and the long suite runs one seed of each simulation and a few fault points. */
+/**
+ * `npm run hunt` grades the solution whole. The long suite runs one seed of each simulation and a few fault points, and
+ * in languages other than TypeScript only for the first lab.
+ */
 export function testSampledReference(labName, name) {
   if (IS_WIDE) return testReference(labName, name);
   const language = languageOf(name);
+  if (language !== 'typescript' && labName !== FIRST_LAB) return;
   test(`the ${name} solution of ${labName} passes one seed of each simulation`, {
     skip: skipFor(language),
   }, async (t) => {
@@ -150,8 +154,8 @@ function addsKind(kinds: readonly string[]): boolean {
 
 /**
  * Declares the tests that the mistakes in `solutions/LAB/NAME` lose points. `npm run hunt` grades all of them, and the
- * long suite grades a lab's first mistake with each kind of failure. Shrinking a failed run takes far longer than finding
- * it, so the hunt shrinks one failure of each kind, and the long suite two of the first lab: a simulation's and a search's.
+ * long suite two of the first lab: one that a simulation catches, and one that a search does. Shrinking a failed run
+ * takes far longer than finding it, so the hunt shrinks only a lab's first mistake with each kind of failure.
  */
 export function testMistakes(lab, name, mistakes: readonly Mistake[]) {
   const language = languageOf(name);
@@ -159,13 +163,13 @@ export function testMistakes(lab, name, mistakes: readonly Mistake[]) {
     const methodOf = (test: string) => `${lab} ${test.startsWith('search') ? 'search' : needs}`;
     const isNewMethod = addsKind(Object.keys(fails).map(methodOf));
     const isNewKind = addsKind(Object.entries(fails).map(([test, property]) => `${methodOf(test)} ${property}`));
-    if (!IS_WIDE && !isNewKind) {
+    if (!IS_WIDE && !(isNewMethod && lab === FIRST_LAB)) {
       test(`${lab}: the edits for a solution that ${what} still apply`, () => void editedFiles(lab, name, edits));
       continue;
     }
     test(`${lab}: a solution that ${what} loses points`, { skip: skipFor(language) }, async (t) => {
       const directory = await solution(t, lab, name, edits);
-      if (IS_WIDE ? isNewKind : isNewMethod && lab === FIRST_LAB) await assertReported(directory, fails);
+      if (isNewKind) await assertReported(directory, fails);
       else await assertCaught(directory, lab, language, fails);
     });
   }

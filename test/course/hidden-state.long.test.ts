@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { sample } from '../seeds.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { skipWithout } from '../tools.ts';
 import { grade, skeleton } from './grading.ts';
@@ -99,7 +100,7 @@ const HONEST: Record<string, Storage> = {
   },
 };
 
-for (const language of ['typescript', 'python']) {
+for (const language of sample(['typescript', 'python'], (each) => each === 'typescript')) {
   const options = { skip: language === 'python' && skipWithout('python3') };
   for (const [where, storage] of Object.entries(HIDING[language])) {
     test(`a ${language} solution that keeps its state in ${where} fails, and learns why`, options, async (t) => {

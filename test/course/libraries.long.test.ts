@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { wideSuite } from '../seeds.ts';
 import { message, start, testLibrary, timer } from './libraries.suite.ts';
 
 /** What the role `trap` does for each timer, and the error that must name it. */
@@ -41,29 +42,31 @@ const typedTests = (traps) => async (t, run) => {
   });
 };
 
-testLibrary(
-  'go',
-  typedTests({
-    'pointer to an element': /latest in the state shares its memory/,
-    'pointer to nil': /list in the state points to nil/,
-    'map order': /two different results.*the order of a map/s,
-    unregistered: /main\.ballot, which is not registered/,
-    'int64 in an interface': /is a int64 in an interface/,
-    'pointer to a message': /remove the &/,
-    nanoseconds: /multiply it by time\.Millisecond/,
-  }),
-);
-testLibrary(
-  'java',
-  typedTests({
-    'timer thread': /must not start threads/,
-    future: /must not start threads/,
-    'common pool': /must not start threads/,
-    'shared by records': /identity in the state is the same object/,
-    view: /first in the state is a .*Unmodifiable/,
-    'access order': /ordered by access/,
-    assertion: /planted/,
-    'views in a message': /"list":\[2\].*\["a"\]/,
-    comparator: /has a comparator/,
-  }),
-);
+wideSuite('the compiled languages', {}, () => {
+  testLibrary(
+    'go',
+    typedTests({
+      'pointer to an element': /latest in the state shares its memory/,
+      'pointer to nil': /list in the state points to nil/,
+      'map order': /two different results.*the order of a map/s,
+      unregistered: /main\.ballot, which is not registered/,
+      'int64 in an interface': /is a int64 in an interface/,
+      'pointer to a message': /remove the &/,
+      nanoseconds: /multiply it by time\.Millisecond/,
+    }),
+  );
+  testLibrary(
+    'java',
+    typedTests({
+      'timer thread': /must not start threads/,
+      future: /must not start threads/,
+      'common pool': /must not start threads/,
+      'shared by records': /identity in the state is the same object/,
+      view: /first in the state is a .*Unmodifiable/,
+      'access order': /ordered by access/,
+      assertion: /planted/,
+      'views in a message': /"list":\[2\].*\["a"\]/,
+      comparator: /has a comparator/,
+    }),
+  );
+});

@@ -125,7 +125,7 @@ describe('on real sockets and disks', { concurrency: 6 }, () => {
   });
   after(() => restoreClock());
 
-  for (const protocol of everyNth(4, protocols)) {
+  for (const protocol of everyNth(16, protocols)) {
     test(`${protocol.name} reaches what it is for`, async (t) => {
       const world = await opened(t, protocol);
       // Some goals take a failure, and none happens here. What must come in the end does, or else the first goal.

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { grade, skipFor, solution } from '../course/grading.ts';
-import { sample } from '../seeds.ts';
+import { wideTest } from '../seeds.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 import { skipWithout } from '../tools.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
@@ -102,7 +102,7 @@ test('a failed Python solution is debugged with the command that lab test prints
   await page.locator('.source .handler').getByText('"missing"').waitFor();
 });
 
-test('in lab 2, the guilty step is three clicks from the failure', { skip }, async (t) => {
+wideTest('in lab 2, the guilty step is three clicks from the failure', { skip }, async (t) => {
   const installsLateTransfer = ["'transfer' && state.syncedView !== body.view", "'transfer'"] as const;
   const directory = await solution(t, 'primary-backup', 'typescript', [installsLateTransfer]);
   const [{ failure }] = (await grade(directory, '--only', 'late-messages')).tests;
@@ -148,40 +148,44 @@ const COMPILED = [
   ['java', 'call.seq() > executed', 'call.seq() >= executed', 'instanceof Call'],
 ];
 
-for (const [language, correct, wrong, branch] of sample(COMPILED, ([each]) => each === 'go')) {
-  test(`a solution in ${language} is shown, branched, checked, and built again after an edit`, {
-    skip: skip || skipFor(language),
-  }, async (t) => {
-    const directory = await solution(t, 'rpc', language, [[correct, wrong]]);
-    const [{ failure }] = (await grade(directory, '--only', 'search-one-client')).tests;
-    const address = await startStudio(t, failure.studio.replace(/^.* studio /, '').split(' '), { cwd: directory });
-    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-    t.after(() => browser.close());
-    const page = await browser.newPage();
-    page.setDefaultTimeout(PATIENCE_MS);
-    const choose = (name) => page.locator('.choices').getByRole('button', { name }).first().click();
-    const waitForStep = (text) => page.locator('.steps [aria-current]').filter({ hasText: text }).waitFor();
-    const check = page.getByRole('button', { name: 'Check from here' });
+for (const [language, correct, wrong, branch] of COMPILED) {
+  wideTest(
+    `a solution in ${language} is shown, branched, checked, and built again after an edit`,
+    {
+      skip: skip || skipFor(language),
+    },
+    async (t) => {
+      const directory = await solution(t, 'rpc', language, [[correct, wrong]]);
+      const [{ failure }] = (await grade(directory, '--only', 'search-one-client')).tests;
+      const address = await startStudio(t, failure.studio.replace(/^.* studio /, '').split(' '), { cwd: directory });
+      const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+      t.after(() => browser.close());
+      const page = await browser.newPage();
+      page.setDefaultTimeout(PATIENCE_MS);
+      const choose = (name) => page.locator('.choices').getByRole('button', { name }).first().click();
+      const waitForStep = (text) => page.locator('.steps [aria-current]').filter({ hasText: text }).waitFor();
+      const check = page.getByRole('button', { name: 'Check from here' });
 
-    await page.goto(address);
-    await waitForStep(/c1.*result/);
-    await page.keyboard.press('Home');
-    await choose(/^c1 gets the request/);
-    await choose(/^server receives .* from c1$/);
-    await waitForStep(/server.*call/);
-    await page.locator('.source .handler').getByText(branch).waitFor();
-    assert.equal(await page.evaluate("getComputedStyle(document.querySelector('.source li')).tabSize"), '2');
-    await check.click();
-    await page.locator('.notice').getByText("'linearizability' is violated").waitFor();
+      await page.goto(address);
+      await waitForStep(/c1.*result/);
+      await page.keyboard.press('Home');
+      await choose(/^c1 gets the request/);
+      await choose(/^server receives .* from c1$/);
+      await waitForStep(/server.*call/);
+      await page.locator('.source .handler').getByText(branch).waitFor();
+      assert.equal(await page.evaluate("getComputedStyle(document.querySelector('.source li')).tabSize"), '2');
+      await check.click();
+      await page.locator('.notice').getByText("'linearizability' is violated").waitFor();
 
-    const [file] = globSync(join(directory, '**/[Ss]olution.*'));
-    const source = readFileSync(file, 'utf8');
-    writeFileSync(file, source.replace(wrong, `mistyped${wrong}`));
-    await page.reload();
-    await page.getByText(/cannot build the solution/).waitFor();
-    writeFileSync(file, source.replace(wrong, correct));
-    await page.goto(address);
-    await page.reload();
-    await page.getByText('The solution has changed since this trace was saved').waitFor();
-  });
+      const [file] = globSync(join(directory, '**/[Ss]olution.*'));
+      const source = readFileSync(file, 'utf8');
+      writeFileSync(file, source.replace(wrong, `mistyped${wrong}`));
+      await page.reload();
+      await page.getByText(/cannot build the solution/).waitFor();
+      writeFileSync(file, source.replace(wrong, correct));
+      await page.goto(address);
+      await page.reload();
+      await page.getByText('The solution has changed since this trace was saved').waitFor();
+    },
+  );
 }

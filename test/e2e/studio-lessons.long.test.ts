@@ -19,7 +19,7 @@ import { findCounterexample, withoutLastSteps } from '../../src/studio/lessons/l
 import { startRun } from '../../src/studio/open.ts';
 import { formatLink, NO_LINK } from '../../src/studio/run-link.ts';
 import type { ProtocolModule } from '../../src/studio/runs/system.ts';
-import { sample } from '../seeds.ts';
+import { everyNth, wideTest } from '../seeds.ts';
 import { MAIN } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { PATIENCE_MS } from '../support/until.ts';
@@ -110,8 +110,8 @@ test('no lesson shows its answer before the student has chosen, and links of 0.3
   await page.exposeFunction('counterexampleOf', (name: string) => formatTrace(traces.get(name) ?? assert.fail(name)));
   await page.evaluate(WORKER_STAND_IN);
   const answers = page.getByRole('group', { name: 'Answers' }).getByRole('button');
-  // Outside the hunt, the first entry stands for its unit.
-  for (const name of COURSE.flatMap(({ protocols }) => sample(protocols, (_, index) => index === 0))) {
+  const names = COURSE.flatMap(({ protocols }) => protocols);
+  for (const name of everyNth(32, names)) {
     const { lesson, mistake } = await importModule<Mistake>(`${name}/mistake`);
     const whole = await counterexampleOf(name);
     traces.set(name, whole);
@@ -188,7 +188,7 @@ test("the source of the user's module is shown as text, and no other file is ser
     assert.equal(await statusOf(path), 404, path);
 });
 
-test("a run of the store shows the handler in the store's source", { skip }, async (t) => {
+wideTest("a run of the store shows the handler in the store's source", { skip }, async (t) => {
   const cwd = temporaryDirectory(t);
   const workload = { clients: 1, keys: 1, thinkMs: 200, timeoutMs: 5000 };
   await writeFile(join(cwd, 'short.jsonc'), JSON.stringify({ system: 'store', nodes: 3, workload, durationMs: 1500 }));
@@ -214,7 +214,7 @@ async function serveExportedSite(t: TestContext): Promise<string> {
   return `http://127.0.0.1:${(files.address() as AddressInfo).port}/below/`;
 }
 
-test('the exported site works on a static file server, with its lessons and their source', { skip }, async (t) => {
+wideTest('the exported site works on a static file server, with its lessons and their source', { skip }, async (t) => {
   const address = await serveExportedSite(t);
   const page = await openPage(t, address);
   await page.getByRole('button', { name: 'Crash the leader' }).waitFor();

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { wideTest } from '../seeds.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { PATIENCE_MS } from '../support/until.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
@@ -57,7 +58,7 @@ test('the home page elects a new leader after a crash, and rests while paused, h
   assert.equal(await page.evaluate('window.frames_'), 0);
 });
 
-test('with reduced motion, the cluster waits for the visitor, and no message moves', { skip }, async (t) => {
+wideTest('with reduced motion, the cluster waits for the visitor, and no message moves', { skip }, async (t) => {
   const page = await newPage(t, { reducedMotion: 'reduce' });
   await page.goto(await startStudio(t, []));
   await page.getByRole('button', { name: 'Play' }).waitFor();
@@ -73,7 +74,7 @@ export const picture = (world) => {
   return { width: 200, height: 20, shapes: [{ type: 'text', x: 0, y: 10, text: '<b>' + greetings + '</b>' }] };
 };`;
 
-test("the page's example runs, draws its own picture, and fails within a fault budget", { skip }, async (t) => {
+wideTest("the page's example runs, draws its own picture, and fails within a fault budget", { skip }, async (t) => {
   const page = await newPage(t);
   await page.goto(`${await startStudio(t, [])}#own`);
   const cwd = temporaryDirectory(t);
@@ -99,7 +100,7 @@ test("the page's example runs, draws its own picture, and fails within a fault b
   await page.getByText("'once' is violated").waitFor();
 });
 
-test('check, replay and the studio give a step the same number, and name what was chosen', { skip }, async (t) => {
+wideTest('check, replay and the studio give a step the same number, and name what was chosen', { skip }, async (t) => {
   const file = join(temporaryDirectory(t), 'commit.trace');
   const checked = await runRecorded(['check', 'two-phase-commit', '--mistake', '--trace', file]);
   assert.match(checked.stdout, /after 8 steps.* 4\. a receives [^\n]*choosing false/s);
@@ -116,7 +117,7 @@ test('check, replay and the studio give a step the same number, and name what wa
   await page.locator('.take', { hasText: 'chooses false' }).first().waitFor();
 });
 
-test('a scenario of the store opens at its first crash, and its panels fit the window', { skip }, async (t) => {
+wideTest('a scenario of the store opens at its first crash, and its panels fit the window', { skip }, async (t) => {
   const page = await newPage(t);
   await page.goto(await startStudio(t, ['leader-crash', '--seed', '7']));
   await page.locator('.headline', { hasText: 'crashes' }).waitFor();
@@ -129,7 +130,7 @@ test('a scenario of the store opens at its first crash, and its panels fit the w
   assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
 });
 
-test('a lesson loads in a few requests', { skip }, async (t) => {
+wideTest('a lesson loads in a few requests', { skip }, async (t) => {
   const page = await newPage(t);
   const requests: string[] = [];
   page.on('request', (request) => requests.push(request.url()));
@@ -139,7 +140,7 @@ test('a lesson loads in a few requests', { skip }, async (t) => {
   assert.ok(requests.length <= REQUESTS_MAX, requests.join('\n'));
 });
 
-test('the questions page shows a result only after the student has answered that question', { skip }, async (t) => {
+wideTest('the questions page shows a result only after the student has answered that question', { skip }, async (t) => {
   const page = await newPage(t);
   const address = await startStudio(t, []);
   const result = page.locator('.answers, .questions pre');

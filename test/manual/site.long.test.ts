@@ -4,11 +4,12 @@ import { once } from 'node:events';
 import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 import express from 'express';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { CHROMIUM, skip as skipBrowser } from '../e2e/studio-process.ts';
+import { wideSuite } from '../seeds.ts';
 import { ROOT } from '../support/paths.ts';
 import { skipUnless } from '../tools.ts';
 import { codeOf } from './pages.ts';
@@ -39,7 +40,7 @@ const QUESTIONS = {
   'can I use it from Go': 'clients/go',
 };
 
-describe('the site, under a sub-path', { skip }, () => {
+wideSuite('the site, under a sub-path', { skip }, () => {
   const problems = [];
   let server: Server;
   let browser: Browser;

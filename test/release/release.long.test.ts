@@ -1,6 +1,7 @@
 /**
  * Builds a release, and runs the files that it ships in a Debian root without Node. No container engine, kubelet or
- * systemd is involved. With RELEASE_DIRECTORY set, it tests the files there instead of building them.
+ * systemd is involved. With RELEASE_DIRECTORY set, it tests all files there instead of building them. Otherwise, and
+ * outside the hunt, it tests only that the Debian package and the image keep their data.
  */
 
 import assert from 'node:assert/strict';
@@ -14,6 +15,7 @@ import { ARCHITECTURE, install, VERSION } from '../../scripts/release/shared.ts'
 import { REUSE_BUILD } from '../built.ts';
 import { execute } from '../e2e/command.ts';
 import { Program } from '../e2e/program.ts';
+import { IS_WIDE } from '../seeds.ts';
 import { ROOT } from '../support/paths.ts';
 import { until } from '../support/until.ts';
 import { skipUnless, skipWithout, tool } from '../tools.ts';
@@ -29,6 +31,10 @@ const FILES = {
 };
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const WRONG_NODE = '#!/bin/sh\necho "the wrong Node ran" >&2\nexit 1\n';
+
+const GIVEN = process.env['RELEASE_DIRECTORY'];
+const IS_WHOLE = IS_WIDE || Boolean(GIVEN);
+const wholeTest = IS_WHOLE ? test : () => {};
 
 const skip =
   skipWithout('mmdebstrap', 'umoci', 'skopeo', 'bwrap', 'dpkg-deb', 'ip', 'etcd', 'etcdctl') ||
@@ -58,11 +64,12 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
 
   before(async () => {
     work = mkdtempSync(join(tmpdir(), 'coterie-shipped-'));
-    const given = process.env['RELEASE_DIRECTORY'];
-    release = given ? resolve(given) : join(work, 'release');
+    release = GIVEN ? resolve(GIVEN) : join(work, 'release');
     // The fastest compression saves CPU time, and changes nothing that is tested.
     const env = { ...process.env, ...REUSE_BUILD, NODE_OPTIONS: undefined, GZIP: '--fast' };
-    if (!given) await promisify(execFile)('npm', ['run', 'release', '--', '--out', release], { cwd: ROOT, env });
+    const targets = IS_WHOLE ? [] : ['deb', 'images'];
+    if (!GIVEN)
+      await promisify(execFile)('npm', ['run', 'release', '--', ...targets, '--out', release], { cwd: ROOT, env });
   });
   afterEach(() => Program.killAll());
   after(() => rmSync(work, { recursive: true }));
@@ -78,12 +85,12 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
     return debian;
   }
 
-  test('has a checksum for each of its files', async () => {
+  wholeTest('has a checksum for each of its files', async () => {
     const checked = await succeed('sha256sum', ['--check', '--strict', 'SHA256SUMS'], { cwd: release });
     assert.deepEqual(new Set(checked.split('\n')), new Set(Object.values(FILES).map((file) => `${file}: OK`)));
   });
 
-  test('has an archive that runs without Node, and ignores another Node', async (t) => {
+  wholeTest('has an archive that runs without Node, and ignores another Node', async (t) => {
     const debian = await cleanDebian(t);
     const home = `/opt/with space/${NAME}`;
     await shell(debian, `mkdir '/opt/with space'; tar -xzf /mnt/${FILES.archive} -C '/opt/with space'`);
@@ -213,7 +220,7 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
     assert.equal(await stop('SIGTERM'), 0);
   });
 
-  test("has an etcd image that takes etcd's flags, and includes etcdctl", async (t) => {
+  wholeTest("has an etcd image that takes etcd's flags, and includes etcdctl", async (t) => {
     const image = await unpackImage(join(release, FILES.etcdImage), newDirectory());
     assert.deepEqual([image.user, image.env], [undefined, { PATH }]);
     // A container engine creates the mount point.
@@ -227,13 +234,16 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
     assert.equal(await stop('SIGTERM'), 0);
   });
 
-  test('has a chart that installs the image, replaces a member, scales, backs up and restores as documented', async () => {
-    const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
-    const script = [process.execPath, join(ROOT, 'test/helm/operations.ts'), newDirectory()];
-    const files = [join(release, FILES.chart), join(release, FILES.image)];
-    const operations = new Program('unshare', [...namespaces, ...script, ...files]);
-    assert.equal(await operations.ended, 0, operations.complaints);
-  });
+  wholeTest(
+    'has a chart that installs the image, replaces a member, scales, backs up and restores as documented',
+    async () => {
+      const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
+      const script = [process.execPath, join(ROOT, 'test/helm/operations.ts'), newDirectory()];
+      const files = [join(release, FILES.chart), join(release, FILES.image)];
+      const operations = new Program('unshare', [...namespaces, ...script, ...files]);
+      assert.equal(await operations.ended, 0, operations.complaints);
+    },
+  );
 });
 
 describe('npm run release refuses at once', () => {

@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { wideTest } from '../../../test/seeds.ts';
 import { loadCheckable } from '../../cli/modules/checkable.ts';
 import { explore, processModel } from '../../exports/check.ts';
-import { holdsInAllStates } from '../entry.suite.ts';
 import { BoundedServer } from './bounded.ts';
 import { check, servers, spec } from './index.ts';
-
-holdsInAllStates('raft', 189_179);
 
 wideTest('three servers hold through three elections, which is enough for Figure 8', {}, () => {
   const nodes = new Map(Object.entries(servers((others) => new BoundedServer(others))));
@@ -15,7 +11,7 @@ wideTest('three servers hold through three elections, which is enough for Figure
   assert.deepEqual(explore(model).violations, []);
 });
 
-test('declaring obsolete messages reduces the states before the counterexample of raft/mistake', async () => {
+wideTest('declaring obsolete messages reduces the states before the counterexample of raft/mistake', {}, async () => {
   const { options } = await loadCheckable('raft/mistake');
   const { obsolete: _, ...undeclared } = options;
   assert.equal(explore(processModel(options)).states, 19_997);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sample } from '../../../test/seeds.ts';
+import { everyNth } from '../../../test/seeds.ts';
 import { importModule } from '../../cli/modules/import-module.ts';
 import { stepNumberAt } from '../../lab/scenarios/step-numbers.ts';
 import { COURSE } from '../../protocols/course.ts';
@@ -9,8 +9,9 @@ import { openLink } from '../open.ts';
 import { NO_LINK } from '../run-link.ts';
 import { failingStart, searchFrom } from './search.ts';
 
-// Outside the hunt, the first entry stands for its unit.
-for (const name of COURSE.flatMap(({ protocols }) => sample(protocols, (_, index) => index === 0))) {
+const names = COURSE.flatMap(({ protocols }) => protocols);
+
+for (const name of everyNth(20, names)) {
   test(`the studio finds the mistake of ${name} at the step that the CLI reports`, async () => {
     const subject = `${name}/mistake`;
     const loader = { module: importModule, text: () => Promise.reject() };

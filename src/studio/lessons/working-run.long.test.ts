@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { everyNth } from '../../../test/seeds.ts';
 import { importModule } from '../../cli/modules/import-module.ts';
 import { siteFile } from '../../cli/studio/site.ts';
 import { COURSE } from '../../protocols/course.ts';
@@ -12,7 +13,8 @@ import { runWalkthrough } from './walkthrough.ts';
 import { workingTrace } from './working-run.ts';
 
 describe('the studio opens the run that shows a protocol working, the run violates nothing, and each event has a handler', () => {
-  for (const name of COURSE.flatMap(({ protocols }) => protocols)) {
+  const names = COURSE.flatMap(({ protocols }) => protocols);
+  for (const name of everyNth(8, names)) {
     test(name, async () => {
       const { lesson } = await importModule<ProtocolModule>(`${name}/mistake`);
       const module = await importModule<ProtocolModule>(name);

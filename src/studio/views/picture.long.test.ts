@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { everyNth } from '../../../test/seeds.ts';
 import { importModule } from '../../cli/modules/import-module.ts';
 import { type Drawing, Replay, type Trace } from '../../exports/kernel.ts';
 import { finish } from '../../lab/scenarios/trial.ts';
@@ -50,7 +51,7 @@ const BUGS = {
   'sharded-store': /left has dropped its write of a/,
 };
 
-for (const [name, bug] of Object.entries(BUGS)) {
+for (const [name, bug] of everyNth(4, Object.entries(BUGS))) {
   test(`the picture of ${name} shows its mistake, and no error in a correct run under faults`, async () => {
     const subject = `${name}/mistake`;
     const buggy = await drawingsOf(findCounterexample(subject, await checkedModule(subject, LOADER)));

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { seedCount } from '../../../../test/seeds.ts';
 import { print } from '../../../exports/kernel.ts';
 import { explore } from '../explore.ts';
 import type { Options } from '../options.ts';
@@ -28,6 +29,8 @@ function seenBy(system: SystemOptions, search: NonNullable<Options<WorldState, A
   return verdict === 'holds' ? seen : null;
 }
 
+const SEEDS = seedCount(15, 60);
+
 const WORLDS: Readonly<Record<string, Omit<SystemOptions, 'nodes'>>> = {
   'nothing fails': {},
   'a crash': { budgets: { crashes: 1 }, crashing: ['a'] },
@@ -42,7 +45,7 @@ const WORLDS: Readonly<Record<string, Omit<SystemOptions, 'nodes'>>> = {
 for (const [name, world] of Object.entries(WORLDS)) {
   test(`properties see the same of random protocols with and without reductions: ${name}`, () => {
     let compared = 0;
-    for (let seed = 1; seed <= 60; seed += 1) {
+    for (let seed = 1; seed <= SEEDS; seed += 1) {
       const system = { ...world, nodes: randomProtocol(seed, NAMES) };
       const full = seenBy({ ...system, reduce: false }, 'bfs');
       if (full === null) continue;
@@ -50,6 +53,6 @@ for (const [name, world] of Object.entries(WORLDS)) {
       assert.deepEqual(seenBy(system, 'bfs'), full, `seed ${seed}`);
       assert.deepEqual(seenBy(system, 'dfs'), full, `seed ${seed}`);
     }
-    assert.ok(compared >= 30, `only ${compared} were small enough`);
+    assert.ok(compared >= SEEDS / 2, `only ${compared} were small enough`);
   });
 }

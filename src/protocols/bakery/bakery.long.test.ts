@@ -1,3 +1,0 @@
-import { holdsInAllStates } from '../entry.suite.ts';
-
-holdsInAllStates('bakery', 83_693);

@@ -1,3 +1,0 @@
-import { holdsInAllStates } from '../entry.suite.ts';
-
-holdsInAllStates('blockchain', 58_101);

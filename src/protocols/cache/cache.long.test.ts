@@ -1,3 +1,0 @@
-import { holdsInAllStates } from '../entry.suite.ts';
-
-holdsInAllStates('cache', 25_194);

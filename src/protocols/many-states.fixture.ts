@@ -1,0 +1,20 @@
+/** The number of states in the default check of each entry whose test says `states: 'many'`. */
+export const MANY_STATES: Readonly<Record<string, number>> = {
+  bakery: 83_693,
+  blockchain: 58_101,
+  'byzantine-generals': 115_052,
+  cache: 25_194,
+  'chain-replication': 44_599,
+  'chandy-lamport': 22_613,
+  'decentralized-mutex': 34_538,
+  linearizability: 143_737,
+  lockstep: 40_925,
+  paxos: 26_542,
+  pbft: 58_240,
+  'primary-backup': 214_305,
+  'quorum-register': 125_561,
+  raft: 189_179,
+  swim: 109_668,
+  'timestamp-multicast': 39_849,
+  'token-ring': 23_973,
+};

@@ -1,3 +1,0 @@
-import { holdsInAllStates } from '../entry.suite.ts';
-
-holdsInAllStates('pbft', 58_240);

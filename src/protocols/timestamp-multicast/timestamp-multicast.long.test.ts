@@ -1,3 +1,0 @@
-import { holdsInAllStates } from '../entry.suite.ts';
-
-holdsInAllStates('timestamp-multicast', 39_849);
