@@ -27,6 +27,7 @@ const LEFT_TO_THE_HUNT = [
   'test/course/primary-backup',
   'test/course/rpc',
   'test/course/sharding',
+  'test/course/teacher',
   'test/e2e/catalogue',
   'test/e2e/install',
   'test/e2e/studio',
@@ -35,6 +36,7 @@ const LEFT_TO_THE_HUNT = [
   'test/e2e/studio-pages',
   'test/manual/site',
   'test/planted-bugs',
+  'test/published',
   'test/release/release',
 ].map((name) => `${name}.long.test.ts`);
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { explore, type Model } from '../src/exports/check.ts';
-
 import { allocator } from './published/allocator.ts';
 import { alternatingBit } from './published/alternating-bit.ts';
 import { clockMutex } from './published/clock-mutex.ts';
@@ -12,6 +11,7 @@ import { stabilizingRing } from './published/stabilizing-ring.ts';
 import { terminationDetection } from './published/termination-detection.ts';
 import { transactionCommit } from './published/transaction-commit.ts';
 import { twoPhase } from './published/two-phase.ts';
+import { wideTest } from './seeds.ts';
 
 /**
  * Distinct states, generated states and depth as TLC reports them, from the manifests in github.com/tlaplus/Examples at
@@ -53,13 +53,17 @@ describe('published specifications have as many states as published:', () => {
   test("Peterson's mutual exclusion (locks_auxiliary_vars/Peterson.cfg)", () => {
     assert.deepEqual(counts(peterson()), [42, 77, 11]);
   });
-  test('mutual exclusion by logical clocks (lamport_mutex/MCLamportMutex.cfg, 3 processes, clocks up to 6)', () => {
-    assert.deepEqual(counts(clockMutex(3, 6)), [724274, 2729079, 61]);
-  });
+  wideTest(
+    'mutual exclusion by logical clocks (lamport_mutex/MCLamportMutex.cfg, 3 processes, clocks up to 6)',
+    {},
+    () => {
+      assert.deepEqual(counts(clockMutex(3, 6)), [724274, 2729079, 61]);
+    },
+  );
 });
 
 // Two-phase commit with more resource managers: the counts that the literature and other checkers report.
-test('two-phase commit has 8,832 states with 5 resource managers and 296,448 with 7', () => {
+wideTest('two-phase commit has 8,832 states with 5 resource managers and 296,448 with 7', {}, () => {
   assert.deepEqual(counts(twoPhase(5)), [8832, 58146, 17]);
   assert.deepEqual(counts(twoPhase(7)), [296448, 2744706, 23]);
 });

@@ -11,7 +11,7 @@ import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { buildSolution } from '../../src/lab/course/build.ts';
 import { runSeeds } from '../../src/lab/course/grade.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
-import { IS_WIDE, sample } from '../seeds.ts';
+import { everyNth, IS_WIDE, sample } from '../seeds.ts';
 import { MAIN } from '../support/paths.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { skipWithout } from '../tools.ts';
@@ -21,6 +21,7 @@ const SOLUTIONS = fileURLToPath(new URL('solutions/', import.meta.url));
 const STEP_TIMEOUT_MS = 120_000;
 /** Outside the hunt, this lab stands for all in what they share: the languages' libraries, and the grading of mistakes. */
 const FIRST_LAB = 'rpc';
+const SAMPLED_TESTS_STEP = 5;
 /** Enough for one run of each fault. */
 const SAMPLED_FAULT_POINTS = 20;
 
@@ -112,20 +113,21 @@ export function testReference(lab, name, ...flags) {
 }
 
 /**
- * `npm run hunt` grades the solution whole. The long suite runs one seed of each simulation and a few fault points, and
- * in languages other than TypeScript only for the first lab.
+ * `npm run hunt` grades the solution whole. The long suite runs one seed of some simulations and a few fault points,
+ * and in languages other than TypeScript only for the first lab.
  */
 export function testSampledReference(labName, name) {
   if (IS_WIDE) return testReference(labName, name);
   const language = languageOf(name);
   if (language !== 'typescript' && labName !== FIRST_LAB) return;
-  test(`the ${name} solution of ${labName} passes one seed of each simulation`, {
+  test(`the ${name} solution of ${labName} passes a sample of the simulations`, {
     skip: skipFor(language),
   }, async (t) => {
     const [lab, cwd] = [await loadLab(labName), await solution(t, labName, name)];
     using executable = buildSolution(cwd, language);
     using program = startProgram(executable.command, { cwd, stepTimeoutMs: STEP_TIMEOUT_MS });
-    for (const labTest of lab.tests.filter((each) => !each.name.startsWith('search'))) {
+    const simulations = lab.tests.filter((each) => !each.name.startsWith('search'));
+    for (const labTest of everyNth(SAMPLED_TESTS_STEP, simulations)) {
       const faultPoints = labTest.faultPoints && { ...labTest.faultPoints, runsMax: SAMPLED_FAULT_POINTS };
       const { failed } = runSeeds(lab, { ...labTest, seeds: 1, faultPoints }, program);
       assert.equal(failed?.failure.message, undefined, labTest.name);
