@@ -8,7 +8,7 @@ import type { Candidate } from './election.ts';
 import { HeartbeatPace } from './heartbeat-pace.ts';
 import { commandBytes, NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';
 import { everyone, isAcceptQuorum, type Membership } from './membership.ts';
-import type { Accept, Accepted, Command, Heartbeat, HeartbeatAck, Request, Value } from './messages.ts';
+import type { Accept, Accepted, Command, Heartbeat, HeartbeatAck, LocalRequest, Request, Value } from './messages.ts';
 import { NumberedQueue } from './numbered-queue.ts';
 import { driftFactor, electionTimeoutMs, LEASE_MS_MAX, leaseGapMs } from './options.ts';
 import { createProposal, noteLostHeartbeats, type Proposal, takeResends } from './proposal.ts';
@@ -264,7 +264,7 @@ export class Leader extends Role {
 
   // ----------------------------------------------------------------------------------------------- phase 2
 
-  onRequest(request: Request, replica: Replica): void {
+  onRequest(request: LocalRequest, replica: Replica): void {
     const { command } = request;
     const { election, limits, node } = replica;
     if (command.type === 'execute' && acknowledgesItself(command)) return this.refuse(command, 'acknowledged', false);
@@ -275,8 +275,8 @@ export class Leader extends Role {
       return this.send(this.peer(leader), request);
     }
     if (term.inFlight.has(command) || this.answerLateCopy(command, term, replica)) return;
-    if (term.queueBytes >= limits.queueBytesMax || wouldMissDeadline(request, term))
-      return this.refuse(command, 'overloaded', true);
+    const isOverloaded = term.queueBytes >= limits.queueBytesMax || wouldMissDeadline(request, term);
+    if (isOverloaded && !request.isExempt) return this.refuse(command, 'overloaded', true);
     term.inFlight.add(command);
     term.queue.push(command);
     term.queueBytes += commandBytes(command);

@@ -239,6 +239,11 @@ export type Request = {
   /** For a large command, the time left until its client gives up. An overloaded leader sheds by it. @internal */
   readonly timeoutMs?: number;
 };
+/**
+ * A request from the leader's own node. The leader queues an exempt command even in an overload, because its memory is
+ * that of the caller's own process.
+ */
+export type LocalRequest = Request & { readonly isExempt?: true };
 export type Reply = {
   readonly type: 'reply';
   readonly session: number;

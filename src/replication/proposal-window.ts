@@ -33,6 +33,6 @@ export function nextBatchBytesMax({ window, pace, queueBytes }: Term, nowMs: num
   if (window === null || queueBytes < COUNTED_BYTES_MIN) return limits.batchBytesMax;
   const sinceMs = nowMs - SLOW_BEATS * (timing.heartbeatMs + pace.extraMs);
   if (leader.isAcknowledged(learner.membership, ({ sentAtMs }) => sentAtMs >= sinceMs)) return limits.batchBytesMax;
-  if (window.flights.size >= PROPOSALS_MIN && !window.hasRoom(0)) return 0;
+  if (window.flights.size >= PROPOSALS_MIN && window.bytes > window.limitBytes()) return 0;
   return Math.min(limits.batchBytesMax, Math.max(BATCH_BYTES_MIN, window.limitBytes() / PROPOSALS_MIN));
 }

@@ -1,14 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clone } from '../kernel/data/clone.ts';
-import { type Access, type QueuedRequest, SendQueue } from './send-queue.ts';
+import { type Access, type NewRequest, type QueuedRequest, SendQueue } from './send-queue.ts';
 
 const TIMEOUT_MS = 5_000;
-const LARGE = new Uint8Array(100_000);
-const SMALL = new Uint8Array(10);
+const LARGE = 100_000;
+const SMALL = 10;
+
+function request(id: number, access: Access, bytes: number, nowMs: number, timeoutMs = TIMEOUT_MS): NewRequest {
+  return { id, access, bytes, timeoutMs, deadlineMs: nowMs + timeoutMs };
+}
+
+const takeAll = (queue: SendQueue, nowMs: number): QueuedRequest[] => {
+  const next = queue.takeNext(nowMs);
+  return next === null ? [] : [next, ...takeAll(queue, nowMs)];
+};
 
 /** Sends writes to a server that takes them in order, each for `serviceMs`, and from `upAtMs` on. */
-function serve(arrivalsMs: readonly number[], body: Uint8Array, serviceMs: number, upAtMs = 0) {
+function serve(arrivalsMs: readonly number[], bytes: number, serviceMs: number, upAtMs = 0) {
   const queue = new SendQueue();
   const counts = { inTime: 0, late: 0, shed: 0 };
   const replies = new Map<number, QueuedRequest>();
@@ -21,8 +30,8 @@ function serve(arrivalsMs: readonly number[], body: Uint8Array, serviceMs: numbe
   for (let nowMs = 0; id < arrivalsMs.length || queue.heldCount > 0; nowMs += 1) {
     if (replies.has(nowMs)) queue.onReply(replies.get(nowMs), 0, nowMs);
     for (; arrivalsMs[id] <= nowMs; id += 1) {
-      const request = queue.add(id, 'write', body, nowMs + TIMEOUT_MS, nowMs);
-      if (request.flight !== null) send(request, nowMs);
+      const added = queue.add(request(id, 'write', bytes, nowMs), nowMs);
+      if (added.heldAs === null) send(added, nowMs);
     }
     for (let next = queue.takeNext(nowMs); next !== null; next = queue.takeNext(nowMs)) {
       if (next.flight === null) counts.shed += 1;
@@ -34,15 +43,15 @@ function serve(arrivalsMs: readonly number[], body: Uint8Array, serviceMs: numbe
 
 const every = (intervalMs: number, count: number) => Array.from({ length: count }, (_, at) => at * intervalMs);
 
-for (const [size, body] of Object.entries({ small: SMALL, large: LARGE })) {
+for (const [size, bytes] of Object.entries({ small: SMALL, large: LARGE })) {
   test(`a minute of ${size} writes at three times the capacity keeps the server busy, and none is answered late`, () => {
-    const { inTime, late } = serve(every(10, 6_000), body, 30);
+    const { inTime, late } = serve(every(10, 6_000), bytes, 30);
     assert(inTime >= 2_000, `only ${inTime} succeeded`);
     assert.equal(late, 0);
   });
 
   test(`a burst of ${size} writes that takes most of the timeout is not shed`, () => {
-    assert.deepEqual(serve(every(1, 400), body, 11), { inTime: 400, late: 0, shed: 0 });
+    assert.deepEqual(serve(every(1, 400), bytes, 11), { inTime: 400, late: 0, shed: 0 });
   });
 }
 
@@ -50,25 +59,16 @@ test('an outage that ends in time sheds nothing', () => {
   assert.deepEqual(serve(every(10, 600), SMALL, 1, 3_500), { inTime: 600, late: 0, shed: 0 });
 });
 
-test('a small write keeps its place behind a held large one with a longer timeout, but not for long', () => {
-  const queue = new SendQueue();
-  queue.add(1, 'write', LARGE, TIMEOUT_MS, 0);
-  assert(queue.add(2, 'write', LARGE, 10 * TIMEOUT_MS, 300).flight === null);
-  const small = queue.add(3, 'write', SMALL, TIMEOUT_MS, 300);
-  assert.equal(queue.takeNext(400), null);
-  assert.partialDeepStrictEqual(queue.takeNext(800), { id: small.id, flight: { sentAtMs: 800 } });
-});
-
 test('requests that a later one has overtaken leave the window', () => {
   const queue = new SendQueue();
-  const requests = every(1, 50).map((id) => queue.add(id, 'write', LARGE, TIMEOUT_MS, 0));
+  const requests = every(1, 50).map((id) => queue.add(request(id, 'write', LARGE, 0), 0));
   queue.onReply(requests.at(-1), 0, 1);
   assert.equal(queue.writeBytes, 0);
 });
 
 test('a read that just catches a batch of slow replies does not inflate the window', () => {
   const queue = new SendQueue();
-  const add = (id: number, nowMs: number) => queue.add(id, 'read', SMALL, nowMs + TIMEOUT_MS, nowMs);
+  const add = (id: number, nowMs: number) => queue.add(request(id, 'read', SMALL, nowMs), nowMs);
   const batch = every(1, 100).map((id) => add(id, 0));
   for (let id = 100; id < 1_000; id += 1) add(id, 1_950);
   batch.push(queue.takeNext(1_950));
@@ -81,7 +81,7 @@ test('a read that just catches a batch of slow replies does not inflate the wind
 
 test("handles still work in a copy of their process's state", () => {
   const original = new SendQueue();
-  const handles = [0, 300].map((nowMs, id) => original.add(id, 'write', LARGE, TIMEOUT_MS, nowMs));
+  const handles = [0, 300].map((nowMs, id) => original.add(request(id, 'write', LARGE, nowMs), nowMs));
   const { queue, requests } = clone({ queue: original, requests: handles });
   for (const request of requests) queue.remove(request, 400);
   assert.deepEqual([queue.writeBytes, queue.heldCount, queue.listHeld()], [0, 0, []]);
@@ -91,7 +91,8 @@ test("handles still work in a copy of their process's state", () => {
 function fillWindow(access: Access, timeoutMs = TIMEOUT_MS) {
   const queue = new SendQueue();
   let lastId = 0;
-  const add = (nowMs: number) => queue.add(++lastId, access, SMALL, nowMs + timeoutMs, nowMs);
+  const add = (nowMs: number, more: Partial<NewRequest> = {}) =>
+    queue.add({ ...request(++lastId, access, SMALL, nowMs, timeoutMs), ...more }, nowMs);
   queue.onReply(add(0), 0, 5);
   return { queue, add, sent: Array.from({ length: 500 }, () => add(10)) };
 }
@@ -104,19 +105,58 @@ test('an election does not shed a request whose short timeout outlasts it', () =
   assert.partialDeepStrictEqual(queue.takeNext(950), { id, flight: { sentAtMs: 950 } });
 });
 
-test('requests that have waited for a leader need less time left than those that a split has throttled', () => {
-  for (const wasThrottled of [false, true]) {
-    const queue = new SendQueue();
-    const [, second] = [1, 2].map((id) => queue.add(id, 'write', SMALL, 1_000, 550, { sinceMs: 0, wasThrottled }));
-    assert.equal(second.flight === null, wasThrottled);
+test("a client's held writes keep their order, whatever their sizes and timeouts, when earlier ones are cancelled", () => {
+  for (const stallMs of [400, 1_500, 3_000]) {
+    const { queue, add, sent } = fillWindow('write');
+    const held = [add(300, { bytes: LARGE, deadlineMs: 60_000 }), add(300), add(310, { bytes: LARGE }), add(320)];
+    for (const each of sent) queue.remove(each, stallMs);
+    const order: number[] = [];
+    for (let nowMs = stallMs; queue.heldCount > 0; nowMs += 10) {
+      for (const next of takeAll(queue, nowMs)) {
+        order.push(next.id);
+        queue.onReply(next, 0, nowMs);
+      }
+    }
+    assert.deepEqual(
+      order,
+      held.map(({ id }) => id),
+    );
   }
 });
 
-test('held writes keep their order when earlier ones are cancelled', () => {
-  const { queue, add, sent } = fillWindow('write');
-  const ids = [add(300).id, add(400).id];
-  for (const request of sent) queue.remove(request, 1_000);
-  assert.deepEqual([queue.takeNext(1_000).id, queue.takeNext(1_000).id], ids);
+test("an exempt request is not held, unless it would overtake its client's writes", () => {
+  for (const access of ['write', 'read'] as const) {
+    const { add } = fillWindow(access);
+    assert.notEqual(add(300).heldAs, null);
+    assert.equal(add(300, { isExempt: true, client: 'other' }).heldAs, null);
+    assert.equal(add(300, { isExempt: true }).heldAs === null, access === 'read');
+  }
+});
+
+test("small writes do not wait behind another client's large ones", () => {
+  const queue = new SendQueue(0);
+  for (let id = 0; id < 10; id += 1) queue.add({ ...request(id, 'write', LARGE, 0, 60_000), client: 'bulk' }, 0);
+  for (let id = 10; id < 30; id += 1) queue.add({ ...request(id, 'write', SMALL, 0), client: 'other' }, 0);
+  const admitted = takeAll(queue, 0).filter(({ flight }) => flight !== null);
+  assert.deepEqual(
+    admitted.map(({ client }) => client),
+    Array(20).fill('other'),
+  );
+});
+
+test('a value beyond the limit does not wait until the small writes of others have all ended', () => {
+  const queue = new SendQueue(0);
+  queue.add({ ...request(1, 'write', SMALL, 0), client: 'other' }, 0);
+  assert.equal(queue.add(request(2, 'write', LARGE, 0), 0).heldAs, null);
+});
+
+test('writes are still sent in time after all earlier ones have timed out', () => {
+  const queue = new SendQueue(0);
+  let sent = queue.add(request(0, 'write', 10 * LARGE, 0), 0);
+  for (let id = 1; id < 50; id += 1) queue.add(request(id, 'write', 10 * LARGE, 100 * id), 100 * id);
+  queue.remove(sent, TIMEOUT_MS);
+  sent = takeAll(queue, TIMEOUT_MS).find(({ flight }) => flight !== null);
+  assert(sent.deadlineMs - TIMEOUT_MS >= TIMEOUT_MS / 3, `it was sent with ${sent.deadlineMs - TIMEOUT_MS} ms left`);
 });
 
 test('reads that wait for a dead shard or a lock let others pass, one at a time until one is answered', () => {
@@ -129,10 +169,12 @@ test('reads that wait for a dead shard or a lock let others pass, one at a time 
   assert.partialDeepStrictEqual(queue.takeNext(305), { id: first.id, flight: { sentAtMs: 305 } });
 });
 
-test('the work for a held request does not grow with their number', () => {
+test('the work for a held request does not grow with their number, or that of the clients', () => {
   const queue = new SendQueue(0);
-  const requests = every(1, 1_000).map((id) => queue.add(id, 'read', SMALL, TIMEOUT_MS, 0));
-  const { held } = queue.lanes.read;
+  const requests = every(1, 1_000).map((id) =>
+    queue.add({ ...request(id, 'read', SMALL, 0), client: `${id % 500}` }, 0),
+  );
+  const held = queue.lanes.read.held.arrivals;
   let accesses = 0;
   const get = (items: object, key: string | symbol): unknown => {
     accesses += 1;
@@ -141,7 +183,7 @@ test('the work for a held request does not grow with their number', () => {
   Object.assign(held, { items: new Proxy(held.items, { get }) });
   const sent = requests.filter(({ flight }) => flight !== null);
   for (const request of sent) {
-    queue.onReply(request, LARGE.length, 100);
+    queue.onReply(request, LARGE, 100);
     for (let next = queue.takeNext(100); next !== null; next = queue.takeNext(100)) sent.push(next);
   }
   assert.equal(sent.length, requests.length);

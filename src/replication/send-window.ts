@@ -14,7 +14,7 @@
  * the window and is not measured.
  */
 import { NumberedQueue } from './numbered-queue.ts';
-import { slowestTransferMs } from './retry-timeout.ts';
+import { isLarge, slowestTransferMs } from './retry-timeout.ts';
 
 /** With less in flight, a slow reply is not this sender's doing. */
 const LIMIT_BYTES_MIN = 32 << 10;
@@ -22,6 +22,8 @@ const LIMIT_BYTES_MIN = 32 << 10;
 const SAMPLE_MIN = { ms: 500, share: 1 / 10 };
 /** A request may spend this part of its timeout in the queues beyond the window. */
 const QUEUEING_SHARE = 1 / 4;
+/** A request that got no reply counts as at most this part of its timeout, so that others still wait out an outage. */
+const GIVEN_UP_SHARE_MAX = 1 / 3;
 /** A burst may exceed the limit until its first request has been unanswered for this time. */
 const BURST_MS = 250;
 /** Measurements are forgotten after this time. */
@@ -51,6 +53,12 @@ interface Flight {
   readonly sampleMsMax: number;
 }
 
+interface Sample {
+  readonly ms: number;
+  readonly atMs: number;
+  readonly isLarge: boolean;
+}
+
 export class SendWindow {
   readonly flights: NumberedQueue<Flight> = new NumberedQueue();
   /** Sum of the sizes of `flights`. */
@@ -61,12 +69,11 @@ export class SendWindow {
   amplification = 1;
   /** Average response time, or null until there is a reply. */
   responseMs: number | null = null;
-  fastest: { readonly ms: number; readonly atMs: number } = { ms: 0, atMs: Number.NEGATIVE_INFINITY };
+  /** The shortest recent response time. If some requests or replies are large, only those count: they need longer. */
+  fastest: Sample = { ms: 0, atMs: Number.NEGATIVE_INFINITY, isLarge: false };
   answeredAtMs: number = Number.NEGATIVE_INFINITY;
   /** When a request last missed the target in a full window, or was shed. */
   congestedAtMs: number = Number.NEGATIVE_INFINITY;
-  /** Null unless a late request has been given up since the last reply. It may still occupy the links until `untilMs`. */
-  stall: { readonly waitedMs: number; readonly untilMs: number } | null = null;
   readonly options: SendWindowOptions;
 
   constructor(options: SendWindowOptions) {
@@ -89,8 +96,13 @@ export class SendWindow {
     return LIMIT_BYTES_MIN / this.amplification;
   }
 
-  hasRoom(bytes: number, timeoutMs?: number): boolean {
-    return this.bytes === 0 || this.bytes + bytes / 2 <= this.limitBytes(timeoutMs);
+  /**
+   * A small request adds little to the load of large ones, so no flight counts as larger than the new request. And one
+   * that exceeds the limit by itself does not wait for an empty window, which a stream of small ones might never leave.
+   */
+  hasRoom(bytes: number, timeoutMs: number): boolean {
+    const countedBytes = Math.min(this.bytes, this.flights.size * bytes);
+    return countedBytes + bytes / 2 <= Math.max(bytes, this.limitBytes(timeoutMs));
   }
 
   /** Whether nothing suggests a congestion, so that the capacity may be far above the limit. */
@@ -102,15 +114,15 @@ export class SendWindow {
     return nowMs - (this.flights.oldest?.sentAtMs ?? nowMs);
   }
 
-  /** Returns the time until the requests in flight and further ones of this size are answered. */
-  drainMs(bytes: number): number {
-    return (this.bytes + bytes) / this.bytesPerMs;
+  /** Returns the response time of a full window. The average lags: it approaches the target, but at most doubles in a round. */
+  expectedMs(timeoutMs: number): number {
+    const responseMs = this.responseMs ?? 0;
+    return Math.max(responseMs, Math.min(this.targetMs(timeoutMs), 2 * responseMs));
   }
 
-  /** Returns the expected response time, or 0 if replies have stopped. That is an outage, which may end at any time. */
-  expectedMs(nowMs: number): number {
-    const responseMs = this.responseMs ?? 0;
-    return nowMs - this.answeredAtMs < 2 * responseMs ? responseMs : 0;
+  /** False if replies have stopped. That is an outage, which may end at any time. */
+  isAnswering(nowMs: number): boolean {
+    return nowMs - this.answeredAtMs < 2 * (this.responseMs ?? 0);
   }
 
   /** Returns the number of the request's flight. */
@@ -127,21 +139,25 @@ export class SendWindow {
     const flight = this.flights.get(number);
     if (flight === null) return;
     const ms = Math.max(1, nowMs - flight.sentAtMs);
-    this.updateFastest(flight, ms, nowMs);
+    this.updateFastest(flight, { ms, atMs: nowMs, isLarge: isLarge(Math.max(flight.bytes, replyBytes)) });
     this.updateAverage(Math.min(ms, flight.sampleMsMax), nowMs);
     this.amplification = Math.max(1, replyBytes / flight.bytes, (1 - GAIN) * this.amplification);
     this.updateRate(flight, ms, nowMs);
     while (this.flights.firstNumber <= number) this.leave(this.flights.firstNumber);
   }
 
-  /** Handles the end of a request without a reply. */
+  /**
+   * Handles the end of a request without a reply. A late one raises the response time. Otherwise each request behind it
+   * would be sent with too little time left, and no reply would ever correct the measurement.
+   */
   onGivenUp(number: number, nowMs: number): void {
     const flight = this.flights.get(number);
     if (flight === null) return;
     const ms = nowMs - flight.sentAtMs;
     if (ms > this.targetMs(Number.POSITIVE_INFINITY)) {
       this.updateRate(flight, ms, nowMs);
-      this.stall = { waitedMs: ms, untilMs: nowMs + Math.min(ms / 2, slowestTransferMs(flight.bytes)) };
+      const sampleMs = Math.min(ms, flight.sampleMsMax, GIVEN_UP_SHARE_MAX * flight.timeoutMs);
+      this.responseMs = Math.max(this.responseMs ?? 0, sampleMs);
     }
     this.leave(number);
   }
@@ -151,17 +167,18 @@ export class SendWindow {
   }
 
   /** If a sample that includes this sender's own queue replaced the old one, the target would grow each time. */
-  private updateFastest({ bytes }: Flight, ms: number, nowMs: number): void {
+  private updateFastest({ bytes }: Flight, sample: Sample): void {
+    const [{ fastest }, nowMs] = [this, sample.atMs];
     const hasOwnQueue = nowMs - this.congestedAtMs < MEMORY_MS && this.limitBytes() > Math.max(this.leastBytes, bytes);
-    const isOutdated = !hasOwnQueue && nowMs - this.fastest.atMs >= this.options.rebaseMs;
-    if (ms < this.fastest.ms || isOutdated) this.fastest = { ms, atMs: nowMs };
+    const isOutdated = !hasOwnQueue && nowMs - fastest.atMs >= this.options.rebaseMs;
+    const isBetter = sample.isLarge === fastest.isLarge ? sample.ms < fastest.ms : sample.isLarge;
+    if (isBetter || isOutdated) this.fastest = sample;
   }
 
   private updateAverage(ms: number, nowMs: number): void {
     const beforeMs = this.responseMs ?? ms;
     this.responseMs = beforeMs + Math.max(GAIN, Math.min(1, (nowMs - this.answeredAtMs) / ms)) * (ms - beforeMs);
     this.answeredAtMs = nowMs;
-    this.stall = null;
   }
 
   private updateRate({ loadBytes, loadSpanMs, timeoutMs }: Flight, ms: number, nowMs: number): void {

@@ -3,22 +3,22 @@ import { assert } from '../kernel/assert.ts';
 import { renewed } from '../kernel/data/renewed.ts';
 import { type Boot, Process } from '../kernel/process.ts';
 import { isBytes } from '../kernel/realms.ts';
-import type { Opened, ReadReply, Refused, Reply } from './messages.ts';
+import type { Execute, LocalRequest, Opened, ReadReply, Refused, Reply } from './messages.ts';
 import { DEFAULT_LIMITS } from './options.ts';
 import { requestIdBase } from './request-ids.ts';
 import { isLarge, RetryTimeout, type Transmission } from './retry-timeout.ts';
-import { type QueuedRequest, SendQueue, wireTimeoutMs } from './send-queue.ts';
+import { type Access, type FlowControl, type QueuedRequest, SendQueue, wireTimeoutMs } from './send-queue.ts';
 import type {
   Blocked,
   Call,
   CallOutcome,
   Cancel,
   LeaderFound,
-  PrioritizedQuery,
   Query,
   Question,
   Reachable,
   SessionClientMessage,
+  StoreCall,
   Unavailability,
 } from './session-messages.ts';
 import { NO_SESSION } from './sessions.ts';
@@ -27,8 +27,7 @@ import { PROBE_ID, TargetProbe } from './target-probe.ts';
 
 interface Sent extends Transmission {
   readonly deadlineMs: number;
-  /** Null for a request that bypasses the send queue. */
-  queued: QueuedRequest | null;
+  queued: QueuedRequest;
   /**
    * `held`: it waits for the send window. `unsent`: it waits for a session or a replica. `refused`: the target has no
    * leader, so the last copy is no longer in flight.
@@ -39,7 +38,7 @@ interface Sent extends Transmission {
 }
 
 interface Outstanding extends Sent {
-  readonly call: Call;
+  readonly call: Call & FlowControl;
   /**
    * Number of times that the command was sent, minus the definite refusals. While it is above 0, the command may have
    * been executed or may still be.
@@ -65,7 +64,6 @@ const BLOCKED_TARGET_INTERVALS = 2;
 const OPEN_RETRY_INTERVALS = 2;
 /** Even at 0.5 Mbit/s, these bytes take only the two retry intervals that a limited backoff has to spare. */
 const SHORT_QUEUE_BYTES = 32 * 1024;
-const NO_BODY = new Uint8Array();
 const SECRET = { isSecret: true } as const;
 
 type SessionState =
@@ -216,14 +214,14 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (this.isIdle()) this.session = { type: 'none' };
     const sequence = this.nextSequence;
     this.nextSequence += 1;
-    const [bytes, deadlineMs] = [call.body.length, this.now() + call.timeoutMs];
-    const queued = this.queue.add(sequence, 'write', call.body, deadlineMs, this.now());
+    const bytes = call.body.length;
+    const queued = this.enqueue(sequence, 'write', bytes, call);
     const outstanding: Outstanding = {
       call,
       queued,
-      phase: queued.flight === null ? 'held' : 'unsent',
+      phase: queued.heldAs === null ? 'unsent' : 'held',
       bytes,
-      deadlineMs,
+      deadlineMs: queued.deadlineMs,
       sentAtMs: this.now(),
       copies: 0,
       isResent: false,
@@ -234,13 +232,23 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     else if (this.session.type === 'none' || this.isOpenOverdue()) this.open();
   }
 
+  private enqueue(
+    id: number,
+    access: Access,
+    bytes: number,
+    { timeoutMs, client, isExempt }: StoreCall,
+  ): QueuedRequest {
+    const nowMs = this.now();
+    return this.queue.add({ id, access, bytes, deadlineMs: nowMs + timeoutMs, timeoutMs, client, isExempt }, nowMs);
+  }
+
   /** Sends the held requests for which there is room, and sheds those that would miss their deadlines. */
   private admitHeld(): void {
     while (this.queue.heldCount > 0) {
       const next = this.queue.takeNext(this.now());
       if (next === null) return;
-      if (next.read !== null) this.admitQuery(next);
-      else this.admitCall(next);
+      if (next.access === 'write') this.admitCall(next);
+      else this.admitQuery(next);
     }
   }
 
@@ -277,7 +285,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   }
 
   private leaveQueue({ queued }: Sent): void {
-    if (queued !== null) this.queue.remove(queued, this.now());
+    this.queue.remove(queued, this.now());
   }
 
   /** The retry timer resends `open` only for a call that has waited long enough, which a call with a short timeout never has. */
@@ -329,9 +337,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     const { principal = '', body } = outstanding.call;
     const acknowledged = this.acknowledged();
     const command = { type: 'execute', client: this.self, session, sequence, acknowledged, principal, body } as const;
-    if (!isLarge(body.length)) return this.send(this.target, { type: 'request', command });
-    const timeoutMs = wireTimeoutMs(outstanding.deadlineMs - this.now());
-    this.send(this.target, { type: 'request', command, timeoutMs });
+    this.send(this.target, toRequest(command, outstanding, this.now()));
   }
 
   private noteSent(sent: Sent, to: Address): void {
@@ -362,7 +368,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (sent.isBlocked) return;
     const replyBytes = isBytes(reply) ? reply.length : 0;
     this.timeout.onReply(sent, replyBytes, this.now());
-    if (!sent.queued?.flight) return;
+    if (sent.queued.flight === null) return;
     this.delay.onReply(sent.queued.flight.sentAtMs, this.now());
     this.queue.onReply(sent.queued, replyBytes, this.now());
   }
@@ -376,21 +382,18 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     this.sendAgain((other) => other.sentAtMs < triedAtMs && (other.phase === 'refused' || this.isCheap(other)));
   }
 
-  private onQuery(query: PrioritizedQuery | Question): void {
+  private onQuery(query: Query | Question): void {
     this.scheduleRetry(query.timeoutMs);
     const content = query.type === 'query' ? query.query : query.question;
-    const body = isBytes(content) ? content : NO_BODY;
-    const [bytes, deadlineMs] = [body.length, this.now() + query.timeoutMs];
+    const bytes = isBytes(content) ? content.length : 0;
     this.endQuery(query.id); // a caller may repeat a query under its id
-    const isUrgent = query.type === 'question' || query.isUrgent;
-    const access = isStale(query) ? 'staleRead' : 'read';
-    const queued = isUrgent ? null : this.queue.add(this.wireId(query.id), access, body, deadlineMs, this.now());
+    const queued = this.enqueue(this.wireId(query.id), isStale(query) ? 'staleRead' : 'read', bytes, query);
     const outstanding: OutstandingQuery = {
       query,
       queued,
-      phase: queued?.flight === null ? 'held' : 'unsent',
+      phase: queued.heldAs === null ? 'unsent' : 'held',
       bytes,
-      deadlineMs,
+      deadlineMs: queued.deadlineMs,
       sentAtMs: this.now(),
       copies: 0,
       isResent: false,
@@ -571,7 +574,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
 
   /** Returns why a request has run out of time. */
   private reasonFor({ phase, queued }: Sent): Unavailability {
-    return phase === 'held' && queued !== null && this.queue.isServed(queued, this.now()) ? 'overloaded' : 'noLeader';
+    return phase === 'held' && this.queue.isServed(queued, this.now()) ? 'overloaded' : 'noLeader';
   }
 
   private endOverdue(nowMs: number): void {
@@ -661,6 +664,13 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     this.target = from;
     this.sendAgain();
   }
+}
+
+/** A leader can shed a large command by its timeout, unless the call is exempt. */
+function toRequest(command: Execute, { call, deadlineMs }: Outstanding, nowMs: number): LocalRequest {
+  if (call.isExempt) return { type: 'request', command, isExempt: true };
+  if (!isLarge(call.body.length)) return { type: 'request', command };
+  return { type: 'request', command, timeoutMs: wireTimeoutMs(deadlineMs - nowMs) };
 }
 
 /** A blocked call leaves the window, so that it does not hold up the calls for other shards. */

@@ -1,6 +1,7 @@
 /** What a `SessionClient` receives from its caller and its runtime, and what it outputs. */
 import type { Address } from '../kernel/address.ts';
 import type { PaxosMessage, Refused } from './messages.ts';
+import type { FlowControl } from './send-queue.ts';
 
 /** Asks a `SessionClient` to execute a command within `timeoutMs`. */
 export type Call = {
@@ -19,8 +20,6 @@ export type Query = {
   readonly consistency: 'linearizable' | 'stale';
   readonly timeoutMs: number;
 };
-/** The store's own queries. An urgent one, such as the renewal of a lease, is never held back or shed. */
-export type PrioritizedQuery = Query & { readonly isUrgent?: boolean };
 /** Asks a `SessionClient` for the answer to a leader-only query. See `StateMachine.consult`. */
 export type Question = {
   readonly type: 'question';
@@ -28,6 +27,8 @@ export type Question = {
   readonly question: Uint8Array;
   readonly timeoutMs: number;
 };
+/** A request of the store's own, which also tells the send queue who has made it. */
+export type StoreCall = (Call | Query | Question) & FlowControl;
 /** Stops retrying a request, and outputs nothing for it. A command may still be executed. */
 export type Cancel = { readonly type: 'cancel'; readonly id: number };
 /** Fails the requests in flight now, as if they had timed out. */

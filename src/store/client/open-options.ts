@@ -10,6 +10,7 @@ import { toMemoryBytes } from './embedded/memory-option.ts';
 import { toTimingSettings } from './embedded/timing-options.ts';
 import { describe } from './kv/bytes.ts';
 import { InvalidArgumentError } from './kv/errors.ts';
+import { positive } from './kv/operations.ts';
 import type { CallOptions } from './kv/options/call-options.ts';
 import { type OptionNames, warnOfUnknownOptions } from './kv/options/unknown-options.ts';
 import { warnOnce } from './kv/warnings.ts';
@@ -18,6 +19,13 @@ export interface OpenOptions
   extends CallOptions,
     SecurityOptions,
     Omit<ConnectOptions, 'timeoutMs' | 'discover' | 'tls'> {
+  /**
+   * Timeout for each call in milliseconds, as for `connect()`. It does not limit `open()` itself. A write that times out
+   * rejects with `unknownOutcome`, or with `unavailable` if it was certainly not executed. Default: 5000, and 7000 for an
+   * instance that becomes a client. With `shared`, by default a call waits for up to a minute while an owner responds or
+   * takes over.
+   */
+  readonly timeoutMs?: number | undefined;
   /**
    * Lets several processes on this machine open the directory at once, each with this option. One of them runs the store
    * with its own options, and another takes over when it ends. Every call crosses a local socket, so reads cost more.
@@ -85,6 +93,7 @@ export interface OpenOptions
 }
 
 const OPEN_OPTIONS: OptionNames<OpenOptions> = {
+  timeoutMs: true,
   shared: true,
   name: true,
   cluster: true,
@@ -119,6 +128,8 @@ export interface OpenRequest {
   readonly directory: string;
   readonly name: string;
   readonly isShared: boolean;
+  /** Undefined for the default, which depends on the kind of store. */
+  readonly timeoutMs: number | undefined;
   readonly listen: string | undefined;
   readonly access: ConnectOptions & SecurityOptions;
   readonly keepHistory: ReturnType<typeof toRetentionPolicy>;
@@ -134,6 +145,7 @@ export interface OpenRequest {
 export function parseOpenOptions(directory: string, options: OpenOptions): OpenRequest {
   warnOfIgnoredOptions(options);
   const {
+    timeoutMs,
     shared = false,
     name = 'a',
     cluster,
@@ -161,6 +173,7 @@ export function parseOpenOptions(directory: string, options: OpenOptions): OpenR
     directory,
     name,
     isShared: shared,
+    timeoutMs: timeoutMs === undefined ? undefined : positive(timeoutMs, 'timeoutMs'),
     listen,
     access,
     keepHistory: toRetentionPolicy(keepHistory),
@@ -191,7 +204,7 @@ function sharedProblem(shared: unknown, directory: string, hasCluster: boolean):
 function warnOfIgnoredOptions(options: OpenOptions): void {
   const { cluster, name = '', listen } = options;
   const isClient = cluster !== undefined && !Object.hasOwn(cluster, name);
-  warnOfUnknownOptions('open', options, isClient ? { ...OPEN_OPTIONS, timeoutMs: true, discover: true } : OPEN_OPTIONS);
+  warnOfUnknownOptions('open', options, isClient ? { ...OPEN_OPTIONS, discover: true } : OPEN_OPTIONS);
   if (cluster !== undefined || listen === undefined) return;
   warnOnce('unknownOption', 'listen', 'open() ignores "listen" without "cluster": a single-member store opens no port');
 }

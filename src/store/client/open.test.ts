@@ -67,6 +67,13 @@ describe('the embedded store', () => {
     assert.deepEqual(codes, ['unknownOutcome', 'closed']);
   });
 
+  it('refuses a timeoutMs that is not a positive integer, before it creates anything', async () => {
+    const directory = join(parent, 'data');
+    for (const timeoutMs of [0, -1, 1.5, Number.NaN, '5000', null])
+      await assert.rejects(open(directory, { timeoutMs }), { code: 'invalidArgument', message: /^timeoutMs must be/ });
+    assert.equal(existsSync(directory), false);
+  });
+
   it('ends a watch when its member stops, because there is none to fail over to', async (t) => {
     await using store = await open(parent);
     const changes = store.watch('k')[Symbol.asyncIterator]();

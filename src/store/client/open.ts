@@ -71,7 +71,7 @@ async function openAlone(request: OpenRequest): Promise<Store> {
 }
 
 async function startEmbedded(request: OpenRequest): Promise<Backend> {
-  const { directory, name, keepHistory, memoryBytes, monitoredNamespaces, consensus } = request;
+  const { directory, name, keepHistory, memoryBytes, monitoredNamespaces, consensus, timeoutMs } = request;
   // A program that only connects never loads the code that runs a member.
   const { EmbeddedBackend, openFailure } = await import('./backends/embedded.ts');
   const listeners = [];
@@ -80,23 +80,23 @@ async function startEmbedded(request: OpenRequest): Promise<Backend> {
     const listener = consoleListener(request.console.at, request.console.mode, request.access, request.onConsole);
     listeners.push(await listener.catch((error) => Promise.reject(openFailure(error))));
   }
-  const settings = { keepHistory, memoryBytes, monitoredNamespaces, ...consensus };
+  const settings = { keepHistory, memoryBytes, monitoredNamespaces, timeoutMs, ...consensus };
   return await EmbeddedBackend.start(directory === MEMORY ? null : directory, name, settings, listeners);
 }
 
 async function startShared(request: OpenRequest): Promise<Backend> {
   const { keepHistory, memoryBytes, hasDefaultMemory, monitoredNamespaces, consensus } = request;
   const settings = { keepHistory, memoryBytes, hasDefaultMemory, monitoredNamespaces, ...consensus };
-  const { directory, name, console, onConsole, signal } = request;
+  const { directory, name, console, onConsole, signal, timeoutMs } = request;
   const { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts } = request.access;
   const access = { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts }; // an unknown option may not be cloneable
   const { openShared } = await import('./shared/open-shared.ts');
-  return await openShared({ directory, name, settings, console, access, onConsole }, signal);
+  return await openShared({ directory, name, settings, console, access, onConsole }, signal, timeoutMs);
 }
 
 /** For an instance whose name is not in `cluster`. */
 async function openClient(request: OpenRequest, { members, tls }: Cluster, name: string | undefined): Promise<Store> {
-  const { directory, access } = request;
+  const { directory, access, timeoutMs } = request;
   if (await hasData(directory)) {
     const which = name === undefined ? '"name" is not set' : `the name "${name}" is not in "cluster"`;
     const remedy = `set "name" to its member (one of ${[...members.keys()].join(', ')}), or use another directory for a client`;
@@ -104,7 +104,11 @@ async function openClient(request: OpenRequest, { members, tls }: Cluster, name:
   }
   warnOfBecomingClient(name, [...members.keys()]);
   if (request.console.at !== null) warnOnce('unknownOption', 'console', CLIENT_IGNORES_CONSOLE);
-  return connectStore([...members.values()].map(formatEndpoint), { ...access, tls });
+  return connectStore([...members.values()].map(formatEndpoint), {
+    ...access,
+    tls,
+    ...(timeoutMs !== undefined && { timeoutMs }),
+  });
 }
 
 /** Starts this instance's member in a thread, and waits until it has joined the cluster. */
@@ -145,7 +149,7 @@ function checkInstanceOptions({ directory, listen, access }: OpenRequest, tls: b
 }
 
 function simulatedSettings(request: OpenRequest, cluster: OpenSettings['cluster']): OpenSettings {
-  const { name, directory, keepHistory, memoryBytes, signal, consensus } = request;
+  const { name, directory, keepHistory, memoryBytes, signal, timeoutMs, consensus } = request;
   return {
     name,
     directory: directory === MEMORY ? null : directory,
@@ -153,6 +157,7 @@ function simulatedSettings(request: OpenRequest, cluster: OpenSettings['cluster'
     keepHistory,
     memoryBytes,
     signal,
+    timeoutMs,
     ...consensus,
   };
 }

@@ -22,6 +22,7 @@ export interface OpenSettings extends Pick<StoreNodeOptions, 'reads' | 'timing' 
   readonly keepHistory: RetentionPolicy | undefined;
   readonly memoryBytes: number;
   readonly signal: AbortSignal | undefined;
+  readonly timeoutMs: number | undefined;
 }
 
 export interface SimulatedConnect {

@@ -5,14 +5,14 @@ import type { Room } from '../../replication/messages.ts';
 import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type ReadMode, type Timing } from '../../replication/options.ts';
 import { Replica } from '../../replication/replica.ts';
 import { SessionClient } from '../../replication/session-client.ts';
-import type { Call, Query, Question } from '../../replication/session-messages.ts';
+import type { StoreCall } from '../../replication/session-messages.ts';
 import { Asker, type StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import type { DomainSettings } from '../api/domains.ts';
 import { TRUSTED } from './auth/principal.ts';
 import type { StoreLimits } from './limits.ts';
 import { type AuthenticatedQuery, StoreMachine, type StoreMachineOptions } from './machine.ts';
 import { GATEWAY, REPLICA } from './process-names.ts';
-import { isLeaseQuery, isReadOnly, isStale, type RequestLimits, toCommand, validate } from './validate.ts';
+import { isLeaseQuery, isReadOnly, isStale, isUrgent, type RequestLimits, toCommand, validate } from './validate.ts';
 
 export interface StoreNodeOptions extends StoreMachineOptions, DomainSettings {
   /** Membership of a new store, or null for a node that joins an existing store. */
@@ -68,7 +68,7 @@ export function simulatedDiskSpace(hasSpace: boolean): Room {
 }
 
 type WithoutCaller<Message> = Message extends unknown ? Omit<Message, 'id' | 'timeoutMs'> : never;
-export type GatewayMessage = WithoutCaller<Call | Query | Question>;
+export type GatewayMessage = WithoutCaller<StoreCall>;
 
 /**
  * Validates a request and converts it into a message for the node's gateway (its `SessionClient`): a command, a read or
@@ -85,7 +85,7 @@ export function toGatewayMessage(
     const question = new Uint8Array(query.length + asker.length);
     question.set(query);
     question.set(asker, query.length);
-    return { type: 'question', question };
+    return { type: 'question', question, isExempt: isUrgent(request) };
   }
   if (!isReadOnly(request)) {
     const body = toCommand(request, encoded, limits);
@@ -93,7 +93,6 @@ export function toGatewayMessage(
   }
   const query: StoreRequest | AuthenticatedQuery =
     principal === TRUSTED ? request : { type: 'askedBy', principal, request };
-  return (
-    validate(request, limits) ?? { type: 'query', query, consistency: isStale(request) ? 'stale' : 'linearizable' }
-  );
+  const consistency = isStale(request) ? 'stale' : 'linearizable';
+  return validate(request, limits) ?? { type: 'query', query, consistency, isExempt: isUrgent(request) };
 }

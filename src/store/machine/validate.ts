@@ -10,6 +10,7 @@ import {
   type TxnRequest,
 } from '../api/kv_pb.ts';
 import type { LeaseKeepAliveRequest, LeasesRequest, LeaseTimeToLiveRequest } from '../api/lease_pb.ts';
+import { touchesNoKeys } from '../api/read-write-set.ts';
 import { refuse } from '../api/refusal.ts';
 import { TTL_SECONDS_MAX } from './lease/leases.ts';
 import { isInt64 } from './txn/decimal.ts';
@@ -71,6 +72,14 @@ export function isLeaseQuery(request: StoreRequest): request is LeaseQuery {
 /** Returns whether a request is safe to retry without a session. */
 export function isIdempotent(request: StoreRequest): boolean {
   return isReadOnly(request) || isLeaseQuery(request);
+}
+
+/**
+ * Returns whether no sender may hold a request back or shed it. A late renewal loses a lease. A late read of the revision
+ * alone, with which a watch starts, would miss the writes that its caller makes next. Neither reads a key.
+ */
+export function isUrgent(request: StoreRequest): boolean {
+  return request.type === 'leaseKeepAlive' || (touchesNoKeys(request) && isReadOnly(request));
 }
 
 /** Returns whether some member of a cluster of this format may lack an operation on numbers that the request uses. */

@@ -13,6 +13,9 @@ import {
   UnknownOutcomeError,
 } from './errors.ts';
 
+/** The name by which a member knows the program that has opened it, among its other clients. */
+export const OWN_PROCESS = 'own process';
+
 interface PendingCall<Reply> {
   readonly resolve: (response: Reply | StoreRefusal) => void;
   readonly reject: (error: Error) => void;

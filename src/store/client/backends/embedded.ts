@@ -3,6 +3,7 @@ import { loadLmdb } from '../../../runtimes/host/installation.ts';
 import { fireMissedTimeouts } from '../../../runtimes/host/time.ts';
 import { CertificateError } from '../../../runtimes/host/tls/certificates.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
+import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
@@ -46,8 +47,15 @@ export class EmbeddedBackend implements Backend {
   readonly #failure: Failure;
   readonly #pacer = new ReadPacer();
   readonly #server: Pick<Member, 'close'>;
+  readonly #timeoutMs: number | undefined;
 
-  constructor(member: Member, failure: Failure = { error: null }, server: Pick<Member, 'close'> = member) {
+  constructor(
+    member: Member,
+    failure: Failure = { error: null },
+    server: Pick<Member, 'close'> = member,
+    timeoutMs?: number,
+  ) {
+    this.#timeoutMs = timeoutMs;
     this.#server = server;
     this.#member = member;
     this.#failure = failure;
@@ -60,7 +68,7 @@ export class EmbeddedBackend implements Backend {
   static async start(
     directory: string | null,
     name: string,
-    settings: MemberSettings = {},
+    { timeoutMs, ...settings }: MemberSettings & { readonly timeoutMs?: number | undefined } = {},
     listeners: readonly ((parts: ServerParts) => Promise<Listener>)[] = [],
   ): Promise<EmbeddedBackend> {
     // Load LMDB before anything is written to the directory, because loading fails if a bundler has inlined this
@@ -86,7 +94,7 @@ export class EmbeddedBackend implements Backend {
       });
       await member.applyRetention(); // the process may exit before the first periodic check
       monitor.checkWarnings();
-      return new EmbeddedBackend(member, failure, { close });
+      return new EmbeddedBackend(member, failure, { close }, timeoutMs);
     } catch (error) {
       const failure = openFailure(error);
       throw failure instanceof InUseError
@@ -101,7 +109,7 @@ export class EmbeddedBackend implements Backend {
   ): Promise<ResponseTo<Request> | StoreRefusal> {
     fireMissedTimeouts();
     if (this.#failure.error !== null) return Promise.reject(new StoppedError(this.#failure.error));
-    const response = this.#member.call(request, signal === undefined ? {} : { signal });
+    const response = this.#member.call(request, { client: OWN_PROCESS, signal, timeoutMs: this.#timeoutMs });
     if (isIdempotent(request)) return this.#pacer.pace(response);
     this.#pacer.onWrite();
     return response;

@@ -5,6 +5,7 @@
 import { workerData } from 'node:worker_threads';
 import type { ThreadData } from '../../../runtimes/host/thread.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
+import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
@@ -56,9 +57,8 @@ async function handle(command: ThreadRequest): Promise<unknown> {
       const request = StoreRequest.decode(command.request);
       if (command.isCancellable) calls.set(command.id, new AbortController());
       const signal = calls.get(command.id)?.signal;
-      const response = signal
-        ? member.call(request, { signal }).finally(() => calls.delete(command.id))
-        : member.call(request);
+      const called = member.call(request, { client: OWN_PROCESS, signal, timeoutMs: options.timeoutMs });
+      const response = signal ? called.finally(() => calls.delete(command.id)) : called;
       monitor.calls.track(request, response, { address: '', principal: TRUSTED });
       return copy(StoreResponse.encode(await response));
     }

@@ -35,9 +35,11 @@ export class ReadQueue {
     send: (onReply: (bytes: number) => void) => Promise<Reply>,
   ): Promise<Reply> {
     this.#lastId += 1;
-    let request = this.#queue.add(this.#lastId, access, body, deadlineMs, this.#clock.now());
+    const nowMs = this.#clock.now();
+    const timeoutMs = deadlineMs - nowMs;
+    let request = this.#queue.add({ id: this.#lastId, access, bytes: body.length, deadlineMs, timeoutMs }, nowMs);
     try {
-      if (request.flight === null) request = await this.#awaitTurn(request, signal);
+      if (request.heldAs !== null) request = await this.#awaitTurn(request, signal);
       return await send((replyBytes) => this.#queue.onReply(request, replyBytes, this.#clock.now()));
     } finally {
       this.#queue.remove(request, this.#clock.now());

@@ -49,7 +49,9 @@ interface PendingRequest {
 }
 
 /** The member's options without the callbacks, which cannot be passed to a thread. */
-export type ThreadOptions = Omit<InstanceOptions, 'onConsole' | 'onWaiting' | 'onWarning' | 'onFailed'>;
+export type ThreadOptions = Omit<InstanceOptions, 'onConsole' | 'onWaiting' | 'onWarning' | 'onFailed'> & {
+  readonly timeoutMs?: number | undefined;
+};
 
 /**
  * Key of a global set of the data directories that this process is opening. A member does not lock its directory until

@@ -33,8 +33,12 @@ const OBSTACLE_MS_MIN = 1_000;
 const COMMAND_TURN_MS = 3_000;
 
 /** For `open(directory, { shared: true })`. */
-export function openShared(options: OwnershipOptions, signal: AbortSignal | undefined): Promise<SharedBackend> {
-  return attach(options, 'open', signal);
+export function openShared(
+  options: OwnershipOptions,
+  signal: AbortSignal | undefined,
+  timeoutMs?: number,
+): Promise<SharedBackend> {
+  return attach(options, 'open', signal, timeoutMs);
 }
 
 /**
@@ -54,6 +58,7 @@ async function attach(
   options: OwnershipOptions,
   occasion: 'open' | 'command' | null,
   signal: AbortSignal | undefined,
+  timeoutMs?: number,
 ): Promise<SharedBackend> {
   requireInstallation();
   const isProgram = occasion === 'open';
@@ -66,7 +71,7 @@ async function attach(
     const directory = await realpath(options.directory);
     opened = new Ownership({ ...options, directory });
     await waitForOwner(directory, opened, occasion, signal);
-    opened = new SharedBackend(directory, opened, isProgram);
+    opened = new SharedBackend(directory, opened, isProgram, timeoutMs);
     await opened.connect(signal);
     return opened;
   } catch (error) {

@@ -19,8 +19,9 @@ const CONNECT_POLL_MS = 5;
 const BACKUP_ATTEMPTS_MAX = 5;
 
 /**
- * A native client of a shared directory's owner. Each call gets the time that a takeover may need, and is failed after
- * the usual timeout if none is in progress.
+ * A native client of a shared directory's owner. Unless the program sets a timeout, each call gets the time that a takeover
+ * may need, and is failed after the usual timeout if none is in progress. The store has one member, and any of the
+ * processes may be that member's own, so their calls are exempt from load shedding.
  */
 export class SharedBackend implements Backend {
   readonly clock: Clock = localClock;
@@ -28,15 +29,17 @@ export class SharedBackend implements Backend {
   readonly #link: OwnerLink;
   readonly #endpoint: OwnerEndpoint;
   readonly #native: NativeBackend;
+  readonly #timeoutMs: number;
 
-  constructor(directory: string, ownership: Ownership, takesOver: boolean) {
+  constructor(directory: string, ownership: Ownership, takesOver: boolean, timeoutMs?: number) {
     const onStalled = (): void => {
-      this.#native.failCallsDueWithin(TAKEOVER_EXTRA_MS);
+      if (timeoutMs === undefined) this.#native.failCallsDueWithin(TAKEOVER_EXTRA_MS);
       // A process that only watches would see no error.
       if (takesOver) warnOnce('ownerUnavailable', link.problem, link.problem);
     };
     const link = new OwnerLink({ directory, ownership, takesOver, onStalled });
     this.#ownership = ownership;
+    this.#timeoutMs = timeoutMs ?? TAKEOVER_MS_MAX;
     this.#link = link;
     this.#endpoint = new OwnerEndpoint(directory, link);
     this.#native = new NativeBackend(
@@ -46,8 +49,9 @@ export class SharedBackend implements Backend {
         redialMsMax: REDIAL_MS,
         transport: { ...socketTransport(null), afterInBackground: afterRealTime, dial: (_, to) => link.dial(to) },
       },
-      new RemoteBackend([directory], () => this.#endpoint, TAKEOVER_MS_MAX, localClock),
-      TAKEOVER_MS_MAX,
+      new RemoteBackend([directory], () => this.#endpoint, this.#timeoutMs, localClock),
+      this.#timeoutMs,
+      'exempt',
     );
   }
 
@@ -72,7 +76,7 @@ export class SharedBackend implements Backend {
     request: Request,
     signal: AbortSignal | undefined,
   ): Promise<ResponseTo<Request> | StoreRefusal> {
-    return this.#native.callNatively(request, signal, localClock.now() + TAKEOVER_MS_MAX).catch(this.#explain);
+    return this.#native.callNatively(request, signal, localClock.now() + this.#timeoutMs).catch(this.#explain);
   }
 
   watch(request: WatchCreate, signal: AbortSignal): AsyncIterable<WatchResponse> {

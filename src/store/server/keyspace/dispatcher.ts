@@ -1,5 +1,5 @@
 import { renewed } from '../../../kernel/data/renewed.ts';
-import { PendingCalls } from '../../api/calls/pending-calls.ts';
+import { OWN_PROCESS, PendingCalls } from '../../api/calls/pending-calls.ts';
 import type { Blocker } from '../../api/shard.ts';
 import type { GatewayMessage } from '../../machine/node.ts';
 import { GATEWAY } from '../../machine/process-names.ts';
@@ -29,19 +29,32 @@ export class Dispatcher {
   /** The `onReleased` callbacks of the jobs that the router still has, by call id. */
   #releaseListeners = new Map<number, () => void>();
   readonly #node: MemberNode;
+  readonly #core: MemberContext['core'];
   readonly #lifecycle: Lifecycle;
 
-  constructor({ node, lifecycle }: MemberContext, onFailedWrite: () => void) {
+  constructor({ node, core, lifecycle }: MemberContext, onFailedWrite: () => void) {
+    this.#core = core;
     this.#node = node;
     this.#lifecycle = lifecycle;
     this.#calls.onFailedWrite = onFailedWrite;
   }
 
-  sendToCore(message: GatewayMessage, { signal, timeoutMs = TIMEOUT_DEFAULT_MS }: CallOptions): Promise<Execution> {
+  /**
+   * Returns whether a request bypasses flow control. A store of one member cannot measure a congestion for its own process,
+   * whose other work delays the replies too. And holding such a call would spare no link and no other member.
+   */
+  isExempt({ isExempt = false }: GatewayMessage, { client }: CallOptions): boolean {
+    const { voters, learners } = this.#core.learner.membership;
+    return isExempt || (client === OWN_PROCESS && voters.length + learners.length <= 1);
+  }
+
+  sendToCore(message: GatewayMessage, options: CallOptions): Promise<Execution> {
+    const { signal, timeoutMs = TIMEOUT_DEFAULT_MS, client } = options;
+    const isExempt = this.isExempt(message, options);
     return this.#calls.start(
       message.type !== 'call',
       signal,
-      (id) => this.#node.deliver(GATEWAY, { ...message, id, timeoutMs }),
+      (id) => this.#node.deliver(GATEWAY, { ...message, id, timeoutMs, client, isExempt }),
       (id) => this.#node.deliver(GATEWAY, { type: 'cancel', id }),
     );
   }

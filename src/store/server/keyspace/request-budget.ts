@@ -1,10 +1,11 @@
 import { OverloadedError } from '../../api/calls/errors.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { LEASES } from '../../api/shard.ts';
+import { isUrgent } from '../../machine/validate.ts';
 import type { StoreMap } from '../../sharding/map.ts';
 import { leasesOf, shardsForRequest } from '../../sharding/txn/read-write-set.ts';
 
-// These are shares of the budget. Keep-alives may use all of it, so that overload does not make leases expire.
+// These are shares of the budget. Urgent requests may use all of it, so that overload does not make leases expire.
 /** Memory that the requests in flight in the router share. */
 const SHARED = 1 / 2;
 /** Memory that the requests for one set of groups may use even if the shared memory is full. */
@@ -39,7 +40,7 @@ export class RequestBudget {
     const set = groupSetOf(request, map);
     const hasReserve = (this.#bytesBySet.get(set) ?? 0) < RESERVED_PER_SET * this.#bytesMax;
     const ordinaryMax = (hasReserve ? TOTAL : SHARED) * this.#bytesMax;
-    const bytesMax = request.type === 'leaseKeepAlive' ? this.#bytesMax : ordinaryMax;
+    const bytesMax = isUrgent(request) ? this.#bytesMax : ordinaryMax;
     if (this.#bytes >= bytesMax) {
       throw new OverloadedError(
         `the requests waiting in this member have reached its limit of ${Math.round(bytesMax / 2 ** 20)} MiB of memory for pending requests; retry later`,

@@ -98,7 +98,9 @@ export class ShardedKeyspace implements Keyspace {
     // copy.
     const stable =
       message.type === 'call' && options.encoded === undefined ? StoreRequest.decode(message.body) : request;
-    return this.#route({ request: stable, encoded, principal: options.principal ?? TRUSTED }, options);
+    const { principal = TRUSTED, client } = options;
+    const isExempt = this.#dispatcher.isExempt(message, options);
+    return this.#route({ request: stable, encoded, principal, client, isExempt }, options);
   }
 
   async buildResponse(request: StoreRequest, outcome: Outcome, options: CallOptions): Promise<StoreResult> {
@@ -162,7 +164,7 @@ export class ShardedKeyspace implements Keyspace {
 
   /** @param onBlocked  given if the client retries a blocked request by itself */
   async #route(
-    { request, encoded, principal, requestId, clientTimeoutMs, isLight }: EncodedRequest,
+    { request, encoded, principal, requestId, clientTimeoutMs, client, isExempt }: EncodedRequest,
     options: CallOptions,
     onBlocked?: (blocker: Blocker) => void,
   ): Promise<Execution> {
@@ -188,7 +190,8 @@ export class ShardedKeyspace implements Keyspace {
       bytes,
       retriesWhenBlocked,
       clientTimeoutMs,
-      isLight,
+      client,
+      isExempt,
     } as const;
     return this.#dispatcher.sendToRouter(job, limited, onBlocked, () => {
       release();

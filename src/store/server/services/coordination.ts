@@ -7,6 +7,8 @@
  * All state is in those keys, so a client whose call fails can retry on another member with the same lease and keep its
  * position. If the caller cancels, its key is deleted. If the caller crashes, the key expires with its lease.
  */
+
+import type { AbortSignalLike } from '../../api/calls/abort.ts';
 import {
   enqueue,
   entryExists,
@@ -23,7 +25,7 @@ import { LeaseGrantRequest } from '../../api/lease_pb.ts';
 import { isRefused } from '../../api/refusal.ts';
 import { status } from '../../api/status-codes.ts';
 import { WatchCreate } from '../../api/watch_pb.ts';
-import type { CallOptions, Member } from '../api.ts';
+import type { Member } from '../api.ts';
 import { watchParts } from '../keyspace/watch-parts.ts';
 import { Failure } from './failure.ts';
 import type { HeaderCache } from './header.ts';
@@ -75,7 +77,10 @@ export function coordinationFailure(error: unknown, registry: ServiceRegistry): 
 }
 
 /** Every store request runs with the caller's permissions, and is cancelled with the call. */
-type CallContext = Required<Pick<CallOptions, 'signal' | 'principal'>>;
+interface CallContext {
+  readonly signal: AbortSignalLike;
+  readonly principal: string;
+}
 
 interface AcquireRequest {
   readonly name: Uint8Array;

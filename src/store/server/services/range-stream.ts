@@ -26,13 +26,13 @@ const KEY_OVERHEAD_BYTES = 128;
 export function rangeStreamHandler(member: Member): ServerStreamHandler<RangeRequest, RangePart> {
   const headerCache = new HeaderCache(member);
 
-  return async function* (request, { signal, principal, ended }) {
+  return async function* (request, { signal, principal, client, ended }) {
     const { order, sortBy, limit } = request;
     if (order === 'descend' || (order === 'ascend' && sortBy !== 'key')) return yield SORTED;
     if (isFiltered(request)) return yield FILTERED;
     let first: RangeResponse | null = null;
     let keysSent = 0;
-    for await (const page of readSnapshot(member, request, { signal, principal }, ended)) {
+    for await (const page of readSnapshot(member, request, { signal, principal, client }, ended)) {
       if (isRefused(page)) return yield refusalFailure(page);
       first ??= page;
       keysSent += page.kvs.length;

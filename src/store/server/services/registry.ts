@@ -27,6 +27,8 @@ export interface Caller {
   readonly headers: ReadonlyMap<string, string>;
   /** Identifies the client's connection. */
   readonly connection: object;
+  /** A name for `connection`, by which the member serves its clients in turn. */
+  readonly client: string;
   /** Aborts when the client cancels or disconnects, when its deadline passes, and when shutdown stops waiting. */
   readonly signal: CallSignal;
   /** Time left until the client's deadline, or undefined if it set none. */
@@ -66,6 +68,8 @@ export class ServiceRegistry {
   readonly streamsRequiringLeader: Set<InFlightCall> = new Set();
   readonly #methods: MethodTable;
   readonly #hasLeader: () => boolean;
+  readonly #clients = new WeakMap<object, string>();
+  #clientCount = 0;
 
   /**
    * @param hasLeader  whether the member knows a leader. If not, a request that was not executed fails with etcd's "no
@@ -86,7 +90,7 @@ export class ServiceRegistry {
     };
     this.#methods.register(method.path, (call) =>
       receiveOne(call, (encoded) => {
-        const caller = new SingleRequestCall(call, encoded, this.inFlight);
+        const caller = new SingleRequestCall(call, this.#clientOf(call), encoded, this.inFlight);
         void respond(caller).then((result) => caller.respond(result, method.response));
       }),
     );
@@ -97,7 +101,7 @@ export class ServiceRegistry {
     handle: ServerStreamHandler<Request, Response>,
   ): void {
     const respond = async (call: Call, encoded: Uint8Array): Promise<void> => {
-      const caller = new SingleRequestCall(call, encoded, this.inFlight);
+      const caller = new SingleRequestCall(call, this.#clientOf(call), encoded, this.inFlight);
       this.#trackStream(call, caller);
       let writable = Promise.withResolvers<void>();
       call.onDrain = () => writable.resolve();
@@ -132,6 +136,15 @@ export class ServiceRegistry {
     });
   }
 
+  #clientOf({ connection }: Call): string {
+    const known = this.#clients.get(connection);
+    if (known !== undefined) return known;
+    this.#clientCount += 1;
+    const client = `connection ${this.#clientCount}`;
+    this.#clients.set(connection, client);
+    return client;
+  }
+
   #trackStream({ headers }: Call, stream: InFlightCall & { readonly signal: CallSignal }): void {
     if (!requiresLeader(headers)) return;
     this.streamsRequiringLeader.add(stream);
@@ -151,6 +164,7 @@ export class ServiceRegistry {
 
 /** A unary or server-streaming call whose request has arrived. It stays in the `inFlight` set until it ends. */
 class SingleRequestCall implements Caller, InFlightCall {
+  readonly client: string;
   readonly encoded: Uint8Array;
   readonly signal = new CallSignal();
   waitsForLeader = false;
@@ -158,8 +172,9 @@ class SingleRequestCall implements Caller, InFlightCall {
   readonly #inFlight: InFlightCalls;
   readonly #closed: PromiseWithResolvers<void> = Promise.withResolvers();
 
-  constructor(call: Call, encoded: Uint8Array, inFlight: InFlightCalls) {
+  constructor(call: Call, client: string, encoded: Uint8Array, inFlight: InFlightCalls) {
     this.#call = call;
+    this.client = client;
     this.encoded = encoded;
     this.#inFlight = inFlight;
     inFlight.add(this);

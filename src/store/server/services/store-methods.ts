@@ -22,9 +22,9 @@ export function storeMethodRegistrar(registry: ServiceRegistry, member: Member):
   const slicer = new TimeSlicer({ environment: member.environment });
   return (method) => {
     registry.unary(method, async (request, caller) => {
-      const { signal, timeoutMs, encoded, ended, principal } = caller;
+      const { signal, timeoutMs, encoded, ended, principal, client } = caller;
       caller.waitsForLeader = !isStaleRead(request);
-      const options = { signal, encoded, ended, principal, ...(timeoutMs === undefined ? {} : { timeoutMs }) };
+      const options = { signal, encoded, ended, principal, client, timeoutMs };
       const response = await member.call(request, options);
       if (isRefused(response)) return refusalFailure(countAuthRefusal('grpc', response));
       const withHeader = headerCache.withHeader(response);

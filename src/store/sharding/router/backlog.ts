@@ -1,20 +1,20 @@
 /**
  * Applies the rule of `replication/send-queue.ts` to a router's requests. Each set of groups has its own queue, so a
- * request never waits for an overloaded group that it does not need. The native clients with a light load share a second
- * queue, so that they are not shed with a busy one.
+ * request never waits for an overloaded group that it does not need.
  *
  * A read takes its turn before it starts. A write does so just before its first command, when it has its credit and its
  * latches. The writes that a copy has held back (`write-credits.ts`) are therefore paced too when the copy ends.
  */
 import { assert } from '../../../kernel/assert.ts';
+import { SortedMap } from '../../../kernel/data/sorted-map.ts';
 import { Part } from '../../../kernel/process.ts';
+import { FairQueue } from '../../../replication/fair-queue.ts';
 import { NumberedQueue } from '../../../replication/numbered-queue.ts';
 import { type QueuedRequest, SendQueue } from '../../../replication/send-queue.ts';
 import { SendWindow } from '../../../replication/send-window.ts';
-import { touchesNoKeys } from '../../api/read-write-set.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { isReadOnly, isStale } from '../../machine/validate.ts';
+import { isReadOnly, isStale, isUrgent } from '../../machine/validate.ts';
 import type { StoreMap } from '../map.ts';
 import { shardsForRequest } from '../txn/read-write-set.ts';
 import type { Job } from './jobs.ts';
@@ -33,7 +33,7 @@ export interface BacklogPlace {
 }
 
 export class Backlog extends Part<never, 'admit'> {
-  static readonly laterClasses: readonly object[] = [NumberedQueue, SendQueue, SendWindow];
+  static readonly laterClasses: readonly object[] = [FairQueue, NumberedQueue, SendQueue, SendWindow, SortedMap];
   /** By the list of their groups. */
   readonly queues: Map<string, SendQueue> = new Map();
   /** The groups of each queue that may hold requests. */
@@ -43,14 +43,18 @@ export class Backlog extends Part<never, 'admit'> {
   add(effectId: number, rootId: number, { groups, access, body }: Turn, router: Router): void {
     const root = router.roots.get(rootId);
     if (root.caller === null) return router.settle(effectId, null);
-    const queueName = root.caller.isLight ? `light ${groups}` : groups.join();
+    const queueName = groups.join();
     const queue = this.queues.get(queueName) ?? new SendQueue(BURST_PAGES * router.limits.historyPageBytesMax);
     this.queues.set(queueName, queue);
-    const earlier = { sinceMs: root.caller.sinceMs, wasThrottled: root.admitByMs !== null };
-    const request = queue.add(effectId, access, body, root.caller.deadlineMs, this.now(), earlier);
+    const { sinceMs, deadlineMs, client, isExempt } = root.caller;
+    const request = queue.add(
+      { id: effectId, access, bytes: body.length, deadlineMs, timeoutMs: deadlineMs - sinceMs, client, isExempt },
+      this.now(),
+    );
     root.place = { queueName, request, replyBytes: 0 };
-    if (request.flight === null) this.holding.set(queueName, groups);
-    else router.settle(effectId, null);
+    if (request.heldAs === null) return router.settle(effectId, null);
+    this.holding.set(queueName, groups);
+    this.setTimer('admit', 0);
   }
 
   countReply(callId: number, bytes: number, router: Router): void {
@@ -106,7 +110,7 @@ export function queueIfRead(
   { request, encoded }: Extract<Job, { type: 'request' }>,
   map: StoreMap,
 ): Task<unknown> {
-  if (!isReadOnly(request) || isStale(request) || touchesNoKeys(request) || map.shards.length === 0) return task;
+  if (!isReadOnly(request) || isStale(request) || isUrgent(request) || map.shards.length === 0) return task;
   return new QueuedReadTask(task, awaitTurn(shardsForRequest(map, request), 'read', encoded ?? NO_BYTES));
 }
 

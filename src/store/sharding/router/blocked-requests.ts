@@ -6,6 +6,8 @@
  * - shortly before its timeout, so that the error reaches the client before the client's own deadline;
  * - if the blocked requests exceed their budget, so that they leave memory and gRPC streams for the other shards.
  */
+
+import type { FlowControl } from '../../../replication/send-queue.ts';
 import { fromByteString } from '../../api/byte-string.ts';
 import type { Blocker } from '../../api/shard.ts';
 import { ALL_KEYS, type GroupId, LEASES, type Shard } from '../../api/shard.ts';
@@ -25,12 +27,10 @@ const SLOW_HANDOFF_MS = 1_000;
 const STALE_SENDS_MAX = 3;
 
 /** What the router knows about the caller of a client request. */
-export interface Caller {
+export interface Caller extends FlowControl {
   readonly principal: string;
   /** Memory that the request takes while it waits. */
   readonly bytes: number;
-  /** Whether the request waits apart from those of busy clients; see `Job`. */
-  readonly isLight?: boolean | undefined;
   /** When the request arrived, and when its client stops waiting. */
   readonly sinceMs: number;
   readonly deadlineMs: number;

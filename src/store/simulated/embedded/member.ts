@@ -3,6 +3,7 @@ import type { Message } from '../../../kernel/process.ts';
 import { isError } from '../../../kernel/realms.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Program } from '../../../runtimes/programs/program.ts';
+import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend, StoreStatus } from '../../client/backends/backend.ts';
 import type { Clock } from '../../client/kv/clock.ts';
@@ -54,16 +55,18 @@ export class EmbeddedMember implements Backend {
   readonly #options: MemberOptions;
   readonly #directory: SimulatedDirectory;
   readonly #opener: Opener;
+  readonly #timeoutMs: number;
   /** False while the processes boot, and once they have stopped. */
   #isRunning = false;
 
-  constructor(options: MemberOptions, directory: SimulatedDirectory, opener: Opener) {
+  constructor(options: MemberOptions, directory: SimulatedDirectory, opener: Opener, timeoutMs: number) {
     const { program, incarnation } = opener;
     this.clock = incarnation.clock;
     this.port = options.cluster?.get(options.name)?.port;
     this.#options = options;
     this.#directory = directory;
     this.#opener = opener;
+    this.#timeoutMs = timeoutMs;
     directory.open(defineMemberNode(options, false), {
       onOutput: (process, output) => this.#notify(() => this.member.onOutput(process, output)),
       onSend: (from, to, message) => {
@@ -95,7 +98,7 @@ export class EmbeddedMember implements Backend {
     const respond = this.#recordRequest(contentOfRequest(request));
     if (!isReadOnly(request)) context.plan.onSend(machine.id, 'write');
     try {
-      const response = await this.member.call(request, signal === undefined ? {} : { signal });
+      const response = await this.member.call(request, { client: OWN_PROCESS, signal, timeoutMs: this.#timeoutMs });
       respond(contentOfResponse(response));
       // A fault that is aimed at the commit must strike before the program can act on the result.
       if (!isIdempotent(request) && context.plan.onSend(machine.id, 'commit'))

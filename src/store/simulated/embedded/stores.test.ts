@@ -55,6 +55,23 @@ describe('open() in a simulated program', () => {
       }),
     ));
 
+  it('limits each call to timeoutMs', () =>
+    simulate(CALM, ({ run, simulation }) =>
+      run('app', async () => {
+        const [hasty, patient] = await Promise.all(
+          [500, 30_000].map((timeoutMs) => open(`${timeoutMs}`, { timeoutMs })),
+        );
+        await hasty.put('a', '0');
+        const startMs = performance.now();
+        simulation.stallDisk('app', 10_000);
+        const written = patient.put('a', '1');
+        await assert.rejects(hasty.put('a', '1'), { code: 'unknownOutcome' });
+        assert.ok(performance.now() - startMs < 1_000);
+        await written;
+        assert.ok(performance.now() - startMs >= 10_000);
+      }),
+    ));
+
   it('reopens a closed directory, and refuses what a real process refuses', () =>
     simulate(CALM, async () => {
       const first = await open('data');

@@ -28,13 +28,13 @@ export class EmbeddedStores {
   /** The directory of each member of a cluster that has ever started, by its address. */
   readonly #started = new Map<string, SimulatedDirectory>();
 
-  async open({ signal, ...settings }: OpenSettings, opener: Opener): Promise<Store> {
+  async open({ signal, timeoutMs = TIMEOUT_DEFAULT_MS, ...settings }: OpenSettings, opener: Opener): Promise<Store> {
     const { program, incarnation, machine } = opener;
     const own = settings.cluster?.get(settings.name);
     const options = { ...settings, ...(own && { clientAddress: formatEndpoint(own) }) };
     const directory = this.#directoryFor(options, opener);
     const addresses = this.#register(options, directory, opener);
-    const embedded = new EmbeddedMember(options, directory, opener);
+    const embedded = new EmbeddedMember(options, directory, opener, timeoutMs);
     const members = membersOf(program);
     members.push(embedded);
     incarnation.onExternalMessage = ({ to, from, message }) =>
@@ -51,8 +51,8 @@ export class EmbeddedStores {
       throw error;
     }
     // A write waits for a disk or for other instances, and can time out. A single member in memory has neither.
-    const timeoutMs = options.directory === null && own === undefined ? null : TIMEOUT_DEFAULT_MS;
-    return new BackedStore(trackWrites(embedded, incarnation.tracker, timeoutMs));
+    const canTimeOut = options.directory !== null || own !== undefined;
+    return new BackedStore(trackWrites(embedded, incarnation.tracker, canTimeOut ? timeoutMs : null));
   }
 
   onDiskSpace(machine: NodeId, hasSpace: boolean): void {
