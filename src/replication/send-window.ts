@@ -129,7 +129,8 @@ export class SendWindow {
   enter(bytes: number, nowMs: number, timeoutMs: number = Number.POSITIVE_INFINITY): number {
     this.bytes += bytes;
     const countedMs = Math.min(SAMPLE_MIN.ms, SAMPLE_MIN.share * timeoutMs);
-    const sampleMsMax = Math.max(countedMs, 2 * (this.responseMs ?? slowestTransferMs(bytes)));
+    const knownMs = isLarge(bytes) && !this.fastest.isLarge ? null : this.responseMs;
+    const sampleMsMax = Math.max(countedMs, 2 * (knownMs ?? slowestTransferMs(bytes)));
     const loadSpanMs = this.oldestAgeMs(nowMs);
     const flight = { bytes, loadBytes: this.bytes, loadSpanMs, sentAtMs: nowMs, timeoutMs, sampleMsMax };
     return this.flights.push(flight);
