@@ -62,7 +62,7 @@ for (const { topology, protocol, network, load: name } of sample(CASES, isUsual)
     const pressed = await measure(setting, load);
     const figures = JSON.stringify({ calm, pressed }, (_, value) => (Array.isArray(value) ? value.length : value));
     assert.deepEqual([...calm.errors, ...calm.bystanderErrors], []);
-    assert.deepEqual(pressed.bystanderErrors, []);
+    assert(pressed.bystanderErrors.length <= (load.bystanderErrorsMax ?? 0), pressed.bystanderErrors.join('\n'));
 
     if (load.capacity === undefined) {
       assert.deepEqual(pressed.errors, []);

@@ -13,6 +13,8 @@ export interface PressureLoad {
   readonly run: (regions: Regions) => Promise<Call[]>;
   /** Successes that the links allow while the load lasts, if that is fewer than it asks for. */
   readonly capacity?: number;
+  /** Small writes of the bystander that may fail, because they wait behind its own large ones. Default: 0. */
+  readonly bystanderErrorsMax?: number;
 }
 
 const putLarge = ({ stores }: Regions) => stores.b.put('a/large', MEGABYTE);
@@ -47,6 +49,7 @@ export const LOADS = {
     run: (regions) =>
       regions.offer(3 * LINK_RATE, SECONDS, (turn) => regions.stores[REGIONS[turn % 3]].put('a/large', MEGABYTE)),
     capacity: LINK_RATE * SECONDS,
+    bystanderErrorsMax: 1,
   },
   'puts from thirty clients at three times the capacity': {
     run: (regions) => {
