@@ -12,11 +12,9 @@
 import { assert } from '../kernel/assert.ts';
 import { FairQueue } from './fair-queue.ts';
 import { isLarge } from './retry-timeout.ts';
-import { MEMORY_MS, SendWindow } from './send-window.ts';
+import { MEMORY_MS, SendWindow, SMALL_BYTES } from './send-window.ts';
 
 const WINDOW = { queueingMs: 800, doublingMsMax: 2_000, rebaseMs: MEMORY_MS };
-/** A smaller request costs mostly CPU time, and counts as this size. */
-const SMALL_BYTES = 1 << 10;
 /** Default for the size of a burst that is sent before its first reply. */
 const BURST_BYTES = 6 << 20;
 /** A request that must wait is shed unless it has this multiple of the response time left. */

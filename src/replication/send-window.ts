@@ -14,8 +14,10 @@
  * the window and is not measured.
  */
 import { NumberedQueue } from './numbered-queue.ts';
-import { isLarge, slowestTransferMs } from './retry-timeout.ts';
+import { slowestTransferMs } from './retry-timeout.ts';
 
+/** A request up to this size costs mostly CPU time. A send queue counts it as this size. */
+export const SMALL_BYTES: number = 1 << 10;
 /** With less in flight, a slow reply is not this sender's doing. */
 const LIMIT_BYTES_MIN = 32 << 10;
 /** A sample of the response time always counts up to this time, or this share of the timeout if that is less. */
@@ -56,7 +58,7 @@ interface Flight {
 interface Sample {
   readonly ms: number;
   readonly atMs: number;
-  readonly isLarge: boolean;
+  readonly isSmall: boolean;
 }
 
 export class SendWindow {
@@ -69,8 +71,8 @@ export class SendWindow {
   amplification = 1;
   /** Average response time, or null until there is a reply. */
   responseMs: number | null = null;
-  /** The shortest recent response time. If some requests or replies are large, only those count: they need longer. */
-  fastest: Sample = { ms: 0, atMs: Number.NEGATIVE_INFINITY, isLarge: false };
+  /** The shortest recent response time. Small requests with small replies count only while there are no others. */
+  fastest: Sample = { ms: 0, atMs: Number.NEGATIVE_INFINITY, isSmall: true };
   answeredAtMs: number = Number.NEGATIVE_INFINITY;
   /** When a request last missed the target in a full window, or was shed. */
   congestedAtMs: number = Number.NEGATIVE_INFINITY;
@@ -129,7 +131,7 @@ export class SendWindow {
   enter(bytes: number, nowMs: number, timeoutMs: number = Number.POSITIVE_INFINITY): number {
     this.bytes += bytes;
     const countedMs = Math.min(SAMPLE_MIN.ms, SAMPLE_MIN.share * timeoutMs);
-    const knownMs = isLarge(bytes) && !this.fastest.isLarge ? null : this.responseMs;
+    const knownMs = bytes > SMALL_BYTES && this.fastest.isSmall ? null : this.responseMs;
     const sampleMsMax = Math.max(countedMs, 2 * (knownMs ?? slowestTransferMs(bytes)));
     const loadSpanMs = this.oldestAgeMs(nowMs);
     const flight = { bytes, loadBytes: this.bytes, loadSpanMs, sentAtMs: nowMs, timeoutMs, sampleMsMax };
@@ -140,7 +142,7 @@ export class SendWindow {
     const flight = this.flights.get(number);
     if (flight === null) return;
     const ms = Math.max(1, nowMs - flight.sentAtMs);
-    this.updateFastest(flight, { ms, atMs: nowMs, isLarge: isLarge(Math.max(flight.bytes, replyBytes)) });
+    this.updateFastest(flight, { ms, atMs: nowMs, isSmall: Math.max(flight.bytes, replyBytes) <= SMALL_BYTES });
     this.updateAverage(Math.min(ms, flight.sampleMsMax), nowMs);
     this.amplification = Math.max(1, replyBytes / flight.bytes, (1 - GAIN) * this.amplification);
     this.updateRate(flight, ms, nowMs);
@@ -172,7 +174,7 @@ export class SendWindow {
     const [{ fastest }, nowMs] = [this, sample.atMs];
     const hasOwnQueue = nowMs - this.congestedAtMs < MEMORY_MS && this.limitBytes() > Math.max(this.leastBytes, bytes);
     const isOutdated = !hasOwnQueue && nowMs - fastest.atMs >= this.options.rebaseMs;
-    const isBetter = sample.isLarge === fastest.isLarge ? sample.ms < fastest.ms : sample.isLarge;
+    const isBetter = sample.isSmall === fastest.isSmall ? sample.ms < fastest.ms : fastest.isSmall;
     if (isBetter || isOutdated) this.fastest = sample;
   }
 
