@@ -240,7 +240,7 @@ export type Request = {
   readonly timeoutMs?: number;
 };
 /**
- * A request from the leader's own node. The leader queues an exempt command even in an overload, because its memory is
+ * A request from the leader's own node or, in a shared directory, its own machine. The leader queues an exempt command even in an overload, because its memory is
  * that of the caller's own process.
  */
 export type LocalRequest = Request & { readonly isExempt?: true };

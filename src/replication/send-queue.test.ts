@@ -55,6 +55,14 @@ for (const [size, bytes] of Object.entries({ small: SMALL, large: LARGE })) {
   });
 }
 
+test('one slow reply to a large write does not widen the window of small ones', () => {
+  const queue = new SendQueue(0);
+  queue.onReply(queue.add(request(0, 'write', SMALL, 0), 0), 0, 100);
+  queue.onReply(queue.add(request(1, 'write', LARGE, 100), 100), 0, 4_100);
+  const sent = every(1, 200).filter((at) => queue.add(request(2 + at, 'write', SMALL, 4_100), 4_100).heldAs === null);
+  assert.equal(sent.length, 32);
+});
+
 test('an outage that ends in time sheds nothing', () => {
   assert.deepEqual(serve(every(10, 600), SMALL, 1, 3_500), { inTime: 600, late: 0, shed: 0 });
 });

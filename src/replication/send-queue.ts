@@ -112,8 +112,7 @@ export class SendQueue {
     const { window, held } = this.lanes[access];
     // A client can become exempt while its earlier writes are held.
     if (isExempt && !(access === 'write' && held.has(client))) return request;
-    const fits =
-      window.hasRoom(request.bytes, timeoutMs) || (window.bytes < this.burstBytes && window.allowsBurst(nowMs));
+    const fits = window.hasRoom(request) || (window.bytes < this.burstBytes && window.allowsBurst(nowMs));
     if (fits && held.size === 0) {
       enter(request, window, nowMs);
     } else {
@@ -155,13 +154,13 @@ function takeFrom(lane: Lane, nowMs: number): QueuedRequest | null {
   // A client's turn may come only after its deadline, so the oldest request is checked too.
   const late = [next, oldest].find((request) => request.deadlineMs - nowMs < neededMs(request, window));
   if (late !== undefined) return shed(late, lane, nowMs);
-  if (window.hasRoom(next.bytes, next.timeoutMs)) return admit(next, lane, nowMs);
+  if (window.hasRoom(next)) return admit(next, lane, nowMs);
   return newest.access !== 'write' && isTrialDue(window, nowMs) ? admit(newest, lane, nowMs) : null;
 }
 
 /** Returns the time that a held request needs for its reply. It needs more if it must first wait for room. */
-function neededMs({ bytes, timeoutMs }: QueuedRequest, window: SendWindow): number {
-  return window.expectedMs(timeoutMs) * (window.hasRoom(bytes, timeoutMs) ? 1 : DEADLINE_MARGIN);
+function neededMs(request: QueuedRequest, window: SendWindow): number {
+  return window.expectedMs(request) * (window.hasRoom(request) ? 1 : DEADLINE_MARGIN);
 }
 
 /**

@@ -42,24 +42,29 @@ interface SendWindowOptions {
   readonly rebaseMs: number;
 }
 
-/** A request that has entered the window. */
-interface Flight {
+interface Demand {
   readonly bytes: number;
+  readonly timeoutMs: number;
+}
+
+/** A request that has entered the window. */
+interface Flight extends Demand {
   /** Size of the requests in flight when it was sent, including itself. */
   readonly loadBytes: number;
   /** Time over which those requests were sent. */
   readonly loadSpanMs: number;
   readonly sentAtMs: number;
-  readonly timeoutMs: number;
   /** Limit on its sample of the response time. The delay may be an outage, so one round can at most double the average. */
   readonly sampleMsMax: number;
 }
 
 interface Sample {
+  /** 0 until there is a reply. */
   readonly ms: number;
   readonly atMs: number;
-  readonly isSmall: boolean;
 }
+
+type Size = 'small' | 'large';
 
 export class SendWindow {
   readonly flights: NumberedQueue<Flight> = new NumberedQueue();
@@ -71,8 +76,10 @@ export class SendWindow {
   amplification = 1;
   /** Average response time, or null until there is a reply. */
   responseMs: number | null = null;
-  /** The shortest recent response time. Small requests with small replies count only while there are no others. */
-  fastest: Sample = { ms: 0, atMs: Number.NEGATIVE_INFINITY, isSmall: true };
+  /** How long late requests have waited until they were given up, or 0 if there has been a reply since. */
+  givenUpMs = 0;
+  /** The shortest recent response times. Large requests and replies need longer even without a queue. */
+  readonly fastest: Record<Size, Sample> = { small: { ms: 0, atMs: 0 }, large: { ms: 0, atMs: 0 } };
   answeredAtMs: number = Number.NEGATIVE_INFINITY;
   /** When a request last missed the target in a full window, or was shed. */
   congestedAtMs: number = Number.NEGATIVE_INFINITY;
@@ -82,15 +89,14 @@ export class SendWindow {
     this.options = options;
   }
 
-  /** Returns the target response time for requests with this timeout. */
-  targetMs(timeoutMs: number): number {
-    const { ms } = this.fastest;
+  private targetMs({ bytes, timeoutMs }: Demand): number {
+    const { ms } = this.fastest[sizeOf(bytes * this.amplification)];
     const usualMs = Math.max(ms + this.options.queueingMs, Math.min(2 * ms, this.options.doublingMsMax));
     return Math.min(usualMs, ms + QUEUEING_SHARE * timeoutMs);
   }
 
-  limitBytes(timeoutMs: number = Number.POSITIVE_INFINITY): number {
-    return Math.max(this.leastBytes, this.bytesPerMs * this.targetMs(timeoutMs));
+  limitBytes(request: Demand = untimed(Number.POSITIVE_INFINITY)): number {
+    return Math.max(this.leastBytes, this.bytesPerMs * this.targetMs(request));
   }
 
   /** Minimum of the limit. The window counts only requests, so the minimum shrinks if their replies are larger. */
@@ -102,9 +108,10 @@ export class SendWindow {
    * A small request adds little to the load of large ones, so no flight counts as larger than the new request. And one
    * that exceeds the limit by itself does not wait for an empty window, which a stream of small ones might never leave.
    */
-  hasRoom(bytes: number, timeoutMs: number): boolean {
+  hasRoom(request: Demand): boolean {
+    const { bytes } = request;
     const countedBytes = Math.min(this.bytes, this.flights.size * bytes);
-    return countedBytes + bytes / 2 <= Math.max(bytes, this.limitBytes(timeoutMs));
+    return countedBytes + bytes / 2 <= Math.max(bytes, this.limitBytes(request));
   }
 
   /** Whether nothing suggests a congestion, so that the capacity may be far above the limit. */
@@ -117,9 +124,9 @@ export class SendWindow {
   }
 
   /** Returns the response time of a full window. The average lags: it approaches the target, but at most doubles in a round. */
-  expectedMs(timeoutMs: number): number {
+  expectedMs(request: Demand): number {
     const responseMs = this.responseMs ?? 0;
-    return Math.max(responseMs, Math.min(this.targetMs(timeoutMs), 2 * responseMs));
+    return Math.max(this.givenUpMs, responseMs, Math.min(this.targetMs(request), 2 * responseMs));
   }
 
   /** False if replies have stopped. That is an outage, which may end at any time. */
@@ -131,7 +138,7 @@ export class SendWindow {
   enter(bytes: number, nowMs: number, timeoutMs: number = Number.POSITIVE_INFINITY): number {
     this.bytes += bytes;
     const countedMs = Math.min(SAMPLE_MIN.ms, SAMPLE_MIN.share * timeoutMs);
-    const knownMs = bytes > SMALL_BYTES && this.fastest.isSmall ? null : this.responseMs;
+    const knownMs = this.fastest[sizeOf(bytes)].ms === 0 ? null : this.responseMs;
     const sampleMsMax = Math.max(countedMs, 2 * (knownMs ?? slowestTransferMs(bytes)));
     const loadSpanMs = this.oldestAgeMs(nowMs);
     const flight = { bytes, loadBytes: this.bytes, loadSpanMs, sentAtMs: nowMs, timeoutMs, sampleMsMax };
@@ -142,7 +149,7 @@ export class SendWindow {
     const flight = this.flights.get(number);
     if (flight === null) return;
     const ms = Math.max(1, nowMs - flight.sentAtMs);
-    this.updateFastest(flight, { ms, atMs: nowMs, isSmall: Math.max(flight.bytes, replyBytes) <= SMALL_BYTES });
+    this.updateFastest(flight, sizeOf(Math.max(flight.bytes, replyBytes)), ms, nowMs);
     this.updateAverage(Math.min(ms, flight.sampleMsMax), nowMs);
     this.amplification = Math.max(1, replyBytes / flight.bytes, (1 - GAIN) * this.amplification);
     this.updateRate(flight, ms, nowMs);
@@ -150,17 +157,17 @@ export class SendWindow {
   }
 
   /**
-   * Handles the end of a request without a reply. A late one raises the response time. Otherwise each request behind it
+   * Handles the end of a request without a reply. A late one raises the expected time. Otherwise each request behind it
    * would be sent with too little time left, and no reply would ever correct the measurement.
    */
   onGivenUp(number: number, nowMs: number): void {
     const flight = this.flights.get(number);
     if (flight === null) return;
     const ms = nowMs - flight.sentAtMs;
-    if (ms > this.targetMs(Number.POSITIVE_INFINITY)) {
+    if (ms > this.targetMs(untimed(flight.bytes))) {
       this.updateRate(flight, ms, nowMs);
       const sampleMs = Math.min(ms, flight.sampleMsMax, GIVEN_UP_SHARE_MAX * flight.timeoutMs);
-      this.responseMs = Math.max(this.responseMs ?? 0, sampleMs);
+      this.givenUpMs = Math.max(this.givenUpMs, sampleMs);
     }
     this.leave(number);
   }
@@ -170,25 +177,35 @@ export class SendWindow {
   }
 
   /** If a sample that includes this sender's own queue replaced the old one, the target would grow each time. */
-  private updateFastest({ bytes }: Flight, sample: Sample): void {
-    const [{ fastest }, nowMs] = [this, sample.atMs];
-    const hasOwnQueue = nowMs - this.congestedAtMs < MEMORY_MS && this.limitBytes() > Math.max(this.leastBytes, bytes);
+  private updateFastest({ bytes }: Flight, size: Size, ms: number, nowMs: number): void {
+    const fastest = this.fastest[size];
+    const hasOwnQueue =
+      nowMs - this.congestedAtMs < MEMORY_MS && this.limitBytes(untimed(bytes)) > Math.max(this.leastBytes, bytes);
     const isOutdated = !hasOwnQueue && nowMs - fastest.atMs >= this.options.rebaseMs;
-    const isBetter = sample.isSmall === fastest.isSmall ? sample.ms < fastest.ms : fastest.isSmall;
-    if (isBetter || isOutdated) this.fastest = sample;
+    if (ms < fastest.ms || fastest.ms === 0 || isOutdated) this.fastest[size] = { ms, atMs: nowMs };
   }
 
   private updateAverage(ms: number, nowMs: number): void {
     const beforeMs = this.responseMs ?? ms;
     this.responseMs = beforeMs + Math.max(GAIN, Math.min(1, (nowMs - this.answeredAtMs) / ms)) * (ms - beforeMs);
     this.answeredAtMs = nowMs;
+    this.givenUpMs = 0;
   }
 
-  private updateRate({ loadBytes, loadSpanMs, timeoutMs }: Flight, ms: number, nowMs: number): void {
+  private updateRate(flight: Flight, ms: number, nowMs: number): void {
+    const { loadBytes, loadSpanMs } = flight;
     this.bytesPerMs = Math.max(this.bytesPerMs, loadBytes / Math.max(ms, loadSpanMs));
-    if (ms <= this.targetMs(timeoutMs)) return;
+    if (ms <= this.targetMs(flight)) return;
     // The first request of a batch takes as long as the last, so those behind it count too.
     this.bytesPerMs = Math.min(this.bytesPerMs, Math.max(loadBytes, this.bytes) / ms);
     if (loadBytes > this.leastBytes) this.congestedAtMs = nowMs;
   }
+}
+
+function sizeOf(bytes: number): Size {
+  return bytes <= SMALL_BYTES ? 'small' : 'large';
+}
+
+function untimed(bytes: number): Demand {
+  return { bytes, timeoutMs: Number.POSITIVE_INFINITY };
 }

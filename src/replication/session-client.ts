@@ -232,12 +232,8 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     else if (this.session.type === 'none' || this.isOpenOverdue()) this.open();
   }
 
-  private enqueue(
-    id: number,
-    access: Access,
-    bytes: number,
-    { timeoutMs, client, isExempt }: StoreCall,
-  ): QueuedRequest {
+  private enqueue(id: number, access: Access, bytes: number, call: StoreCall): QueuedRequest {
+    const { timeoutMs, client, isExempt = call.type === 'question' } = call;
     const nowMs = this.now();
     return this.queue.add({ id, access, bytes, deadlineMs: nowMs + timeoutMs, timeoutMs, client, isExempt }, nowMs);
   }
@@ -368,8 +364,8 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (sent.isBlocked) return;
     const replyBytes = isBytes(reply) ? reply.length : 0;
     this.timeout.onReply(sent, replyBytes, this.now());
-    if (sent.queued.flight === null) return;
-    this.delay.onReply(sent.queued.flight.sentAtMs, this.now());
+    const { flight, deadlineMs, timeoutMs } = sent.queued;
+    this.delay.onReply(flight?.sentAtMs ?? deadlineMs - timeoutMs, this.now()); // an exempt request is sent at once
     this.queue.onReply(sent.queued, replyBytes, this.now());
   }
 

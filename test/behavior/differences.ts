@@ -28,7 +28,7 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     program: 'more large writes at once than the leader queues for its clients',
     versions: ['0.6', '0.7'],
-    modes: ['embedded'],
+    modes: ['embedded', 'shared'],
     now: { errors: { ok: 25 }, exists: false },
     reason: "A store of one member refuses none of its own process's calls as overloaded.",
   },

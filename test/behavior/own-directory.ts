@@ -3,6 +3,6 @@ import { releaseIn } from '../releases/archives.ts';
 
 const [checkout, directory] = process.argv.slice(2);
 const { open } = await releaseIn(checkout);
-await open(directory, { shared: true });
+await open(directory, { shared: true, memory: '64MiB' });
 process.on('disconnect', () => process.exit());
 process.send('ready');

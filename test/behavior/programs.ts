@@ -76,10 +76,15 @@ export const PROGRAMS: Record<string, (context: Context) => Promise<Outcomes>> =
     return { errors, events, key: await textOf(store, 'order/key'), counter: await textOf(store, 'order/counter') };
   },
 
-  async 'more large writes at once than the leader queues for its clients'({ open }) {
+  async 'more large writes at once than the leader queues for its clients'({ mode, open }) {
     const store = await open({ memory: '64MiB' });
+    const others = mode === 'shared' ? [await open(), await open()] : [store, store];
     const value = new Uint8Array(1e6);
-    const errors = await tally([...times(24, () => store.put('large', value)), store.delete('large')]);
+    const errors = await tally([
+      ...others.flatMap((other) => times(8, () => other.put('other large', value))),
+      ...times(8, () => store.put('large', value)),
+      store.delete('large'),
+    ]);
     return { errors, exists: (await store.get('large')) !== null };
   },
 

@@ -19,6 +19,7 @@ export function startSharedServer(options: SharedServerOptions): Promise<Server>
     ...options,
     cluster: null,
     isOffline: true,
+    isShared: true,
     isLocked: true,
     listeners: [...(options.listeners ?? []), (parts) => serveSocket(parts, options)],
   });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Deployment } from '../deployment.ts';
+import { REGIONS, Regions, TIMEOUT_MS } from './regions.ts';
 
 for (const protocol of ['native', 'grpc'] as const) {
   test(`a stale read does not wait behind reads that need a leader: ${protocol}`, () =>
@@ -21,3 +22,15 @@ for (const protocol of ['native', 'grpc'] as const) {
       await waiting;
     }));
 }
+
+test('after an outage that is longer than the timeout, the calls with two seconds left succeed', () =>
+  Regions.run({ topology: 'single group', protocol: 'native', seed: 1, leader: 'a', links: null }, async (regions) => {
+    const { deployment, stores } = regions;
+    const outageMs = 12_000;
+    const load = regions.offer(300, 15, () => stores.a.get('a/a'));
+    await deployment.sleep(1_000);
+    const endMs = regions.nowMs + outageMs;
+    for (const member of REGIONS) deployment.simulation.pause(member, outageMs);
+    const inTime = (await load).filter(({ startMs }) => startMs + TIMEOUT_MS > endMs + 2_000);
+    assert.equal(inTime.filter(({ error }) => error !== null).length, 0);
+  }));

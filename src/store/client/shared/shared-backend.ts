@@ -49,9 +49,8 @@ export class SharedBackend implements Backend {
         redialMsMax: REDIAL_MS,
         transport: { ...socketTransport(null), afterInBackground: afterRealTime, dial: (_, to) => link.dial(to) },
       },
-      new RemoteBackend([directory], () => this.#endpoint, this.#timeoutMs, localClock),
+      new RemoteBackend([directory], () => this.#endpoint, this.#timeoutMs, localClock, null, 'exempt'),
       this.#timeoutMs,
-      'exempt',
     );
   }
 

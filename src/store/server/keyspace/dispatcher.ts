@@ -40,17 +40,17 @@ export class Dispatcher {
   }
 
   /**
-   * Returns whether a request bypasses flow control. A store of one member cannot measure a congestion for its own process,
-   * whose other work delays the replies too. And holding such a call would spare no link and no other member.
+   * Returns whether a client is the process of a store's only member, whose calls bypass flow control. That process's other
+   * work delays the replies, and would be measured as congestion. And holding its calls would spare no link and no member.
    */
-  isExempt({ isExempt = false }: GatewayMessage, { client }: CallOptions): boolean {
+  isExempt(client: string | undefined): boolean {
     const { voters, learners } = this.#core.learner.membership;
-    return isExempt || (client === OWN_PROCESS && voters.length + learners.length <= 1);
+    return client === OWN_PROCESS && voters.length + learners.length <= 1;
   }
 
   sendToCore(message: GatewayMessage, options: CallOptions): Promise<Execution> {
     const { signal, timeoutMs = TIMEOUT_DEFAULT_MS, client } = options;
-    const isExempt = this.isExempt(message, options);
+    const isExempt = message.isExempt || this.isExempt(client);
     return this.#calls.start(
       message.type !== 'call',
       signal,

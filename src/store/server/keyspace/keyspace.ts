@@ -51,7 +51,7 @@ export type Execution = StoreResult | Unfinished;
 /** A request for the router, with its encoding. */
 export type EncodedRequest = Pick<
   Job & { readonly type: 'request' },
-  'request' | 'principal' | 'requestId' | 'clientTimeoutMs' | 'client' | 'isExempt'
+  'request' | 'principal' | 'requestId' | 'clientTimeoutMs' | 'client'
 > & {
   readonly encoded: Uint8Array;
 };

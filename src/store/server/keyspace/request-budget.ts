@@ -34,14 +34,15 @@ export class RequestBudget {
 
   /**
    * Counts a request against the budget, and returns the function that releases it.
+   * @param isExempt  whether the request may exceed the budget, because the memory is that of its caller's own process
    * @throws OverloadedError  if the budget is used up
    */
-  reserve(request: StoreRequest, bytes: number, map: StoreMap): () => void {
+  reserve(request: StoreRequest, bytes: number, map: StoreMap, isExempt = false): () => void {
     const set = groupSetOf(request, map);
     const hasReserve = (this.#bytesBySet.get(set) ?? 0) < RESERVED_PER_SET * this.#bytesMax;
     const ordinaryMax = (hasReserve ? TOTAL : SHARED) * this.#bytesMax;
     const bytesMax = isUrgent(request) ? this.#bytesMax : ordinaryMax;
-    if (this.#bytes >= bytesMax) {
+    if (this.#bytes >= bytesMax && !isExempt) {
       throw new OverloadedError(
         `the requests waiting in this member have reached its limit of ${Math.round(bytesMax / 2 ** 20)} MiB of memory for pending requests; retry later`,
       );

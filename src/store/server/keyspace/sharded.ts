@@ -98,9 +98,7 @@ export class ShardedKeyspace implements Keyspace {
     // copy.
     const stable =
       message.type === 'call' && options.encoded === undefined ? StoreRequest.decode(message.body) : request;
-    const { principal = TRUSTED, client } = options;
-    const isExempt = this.#dispatcher.isExempt(message, options);
-    return this.#route({ request: stable, encoded, principal, client, isExempt }, options);
+    return this.#route({ request: stable, encoded, principal: options.principal ?? TRUSTED }, options);
   }
 
   async buildResponse(request: StoreRequest, outcome: Outcome, options: CallOptions): Promise<StoreResult> {
@@ -157,14 +155,15 @@ export class ShardedKeyspace implements Keyspace {
   }
 
   route(routed: EncodedRequest, signal: AbortSignalLike, onBlocked: (blocker: Blocker) => void): Promise<Execution> {
-    const { request, clientTimeoutMs = 0 } = routed;
+    const { request, client, clientTimeoutMs = 0 } = routed;
     const leastMs = request.type === 'put' || isIdempotent(request) ? TIMEOUT_DEFAULT_MS : NATIVE_WRITE_TIMEOUT_MS;
-    return this.#route(routed, { signal, timeoutMs: Math.max(leastMs, clientTimeoutMs + CANCEL_DELAY_MS) }, onBlocked);
+    const timeoutMs = Math.max(leastMs, clientTimeoutMs + CANCEL_DELAY_MS);
+    return this.#route(routed, { client, signal, timeoutMs }, onBlocked);
   }
 
   /** @param onBlocked  given if the client retries a blocked request by itself */
   async #route(
-    { request, encoded, principal, requestId, clientTimeoutMs, client, isExempt }: EncodedRequest,
+    { request, encoded, principal, requestId, clientTimeoutMs }: EncodedRequest,
     options: CallOptions,
     onBlocked?: (blocker: Blocker) => void,
   ): Promise<Execution> {
@@ -173,7 +172,9 @@ export class ShardedKeyspace implements Keyspace {
     this.#context.lifecycle.throwIfStopped();
     options.signal?.throwIfAborted();
     const bytes = JOB_OVERHEAD_BYTES + encoded.length;
-    const release = this.#budget.reserve(request, bytes, this.#context.core.machine.state.map);
+    const { client } = options;
+    const isExempt = this.#dispatcher.isExempt(client);
+    const release = this.#budget.reserve(request, bytes, this.#context.core.machine.state.map, isExempt);
     // Keep Node from exiting while the request is in flight. The request may be waiting only on the router's timers,
     // and in an embedded member timers do not keep the process alive.
     this.#releaseProcess ??= this.#context.environment.keepProcess();

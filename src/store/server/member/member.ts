@@ -301,7 +301,13 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     if (!this.#isAuthLoaded || !acceptsNativeClients(this.core.learner.membership)) return null;
     const { quota } = this.#maintenance;
     return new LocalClientConnection(
-      { ...this.#context, keyspace: this.keyspace, quota, listeners: this.#clients },
+      {
+        ...this.#context,
+        keyspace: this.keyspace,
+        quota,
+        listeners: this.#clients,
+        isOwn: this.#options.isShared === true,
+      },
       listener,
     );
   }

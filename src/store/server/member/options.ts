@@ -48,6 +48,8 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
    * can still open it. Default: false.
    */
   readonly isOffline?: boolean;
+  /** Whether the only clients are the processes that share its directory. They all count as its own. Default: false. */
+  readonly isShared?: boolean;
   /** The peer address to advertise. Default: this member's entry in `cluster`, or else `listen`. */
   readonly peerAddress?: Endpoint;
   /** The `host:port` for clients that member lists show. Default: none. */

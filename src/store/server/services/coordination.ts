@@ -52,15 +52,15 @@ class EnqueuedError extends Error {}
 
 type CoordinationRegistrar = <Request, Response extends ResponseHeader>(
   method: Method<Request, Response>,
-  handle: (request: Request, caller: Pick<Caller, 'signal' | 'principal'>) => Promise<Response | Failure>,
+  handle: (request: Request, caller: Pick<Caller, keyof CallContext>) => Promise<Response | Failure>,
 ) => void;
 
 /** Returns a function that registers a unary method of the Lock or Election service. */
 export function coordinationRegistrar(registry: ServiceRegistry, headerCache: HeaderCache): CoordinationRegistrar {
   return (method, handle) =>
-    registry.unary(method, async (request, { signal, principal }) => {
+    registry.unary(method, async (request, { signal, principal, client }) => {
       try {
-        const response = await handle(request, { signal, principal });
+        const response = await handle(request, { signal, principal, client });
         return response instanceof Failure ? response : headerCache.withHeader(response);
       } catch (error) {
         return coordinationFailure(error, registry);
@@ -80,6 +80,7 @@ export function coordinationFailure(error: unknown, registry: ServiceRegistry): 
 interface CallContext {
   readonly signal: AbortSignalLike;
   readonly principal: string;
+  readonly client?: string;
 }
 
 interface AcquireRequest {
@@ -135,11 +136,11 @@ async function grantLease(member: Member, caller: CallContext): Promise<bigint> 
   return granted.id;
 }
 
-export function queueStore(member: Member, { signal, principal }: CallContext): WaitQueueStore {
+export function queueStore(member: Member, { signal, principal, client }: CallContext): WaitQueueStore {
   return {
     commit: async (txn) => {
       signal.throwIfAborted();
-      const response = await member.call(txn, { signal, principal });
+      const response = await member.call(txn, { signal, principal, client });
       if (isRefused(response)) throw new CoordinationError(response.message, response);
       const { revision, succeeded, responses } = response;
       const [first] = responses;
