@@ -11,6 +11,8 @@ import { REGIONS, Regions, TIMEOUT_MS } from './regions.ts';
 
 const SECONDS = 10;
 const CAPACITY_SHARE_MIN = 0.9;
+/** In these cases the routers divide the links by chance. Over nine seeds, the share was between 0.79 and 1.23. */
+const LOWER_SHARES = new Map([['transactions across shards, 10 kB at 2 Mbit/s: sharded, native', 0.75]]);
 const UNKNOWN_SHARE_MAX = 0.1;
 /** Time for a small put after the last call has ended. */
 const RECOVERY_MS = 3_000;
@@ -98,7 +100,8 @@ for (const { title, topology, protocol, bottleneck, workload } of sample(CASES, 
         regions.offer(2, SECONDS, (turn) => (turn % 2 ? bystander.put('k/small', 'x') : bystander.get('a/small'))),
       ]);
       const figures = JSON.stringify({ capacity, turns }, (_, value) => (Array.isArray(value) ? value.length : value));
-      assert(turns.ok.length >= CAPACITY_SHARE_MIN * capacity * SECONDS, `too few successes: ${figures}`);
+      const shareMin = LOWER_SHARES.get(title) ?? CAPACITY_SHARE_MIN;
+      assert(turns.ok.length >= shareMin * capacity * SECONDS, `too few successes: ${figures}`);
       assert(turns.unknownOutcome.length <= UNKNOWN_SHARE_MAX * 3 * capacity * SECONDS, `too few are shed: ${figures}`);
       assert.deepEqual(
         small.flatMap(({ error }) => error ?? []),
