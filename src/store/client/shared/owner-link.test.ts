@@ -22,6 +22,8 @@ function controlledLink(t) {
   mock.restore();
   t.after(() => link.close());
   return {
+    ownership,
+    problem: () => link.problem,
     /** Resolves with the function that ends the recovery. */
     beginRecovery: () =>
       new Promise((resolve) => {
@@ -58,4 +60,16 @@ test('contending for the lock is no stall, unless the last attempt found that wa
     endRecovery = await link.beginRecovery();
     assert.equal(link.stallsWithinTimeout(), !isTakeover);
   }
+});
+
+test('a process that only contends keeps naming the holder of the lock, and names itself once it is the owner', async (t) => {
+  const link = controlledLink(t);
+  const holder = 'process 7 has locked the directory, but does not serve it';
+  (await link.beginRecovery())({ isTakeover: true, error: new Error(holder) });
+  await link.beginRecovery();
+  assert.equal(link.stallsWithinTimeout(), false);
+  assert.equal(link.problem(), holder);
+  link.ownership.isOwner = true;
+  assert.equal(link.stallsWithinTimeout(), false);
+  assert.match(link.problem(), /this process .* is still taking over/);
 });

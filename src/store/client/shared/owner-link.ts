@@ -114,7 +114,7 @@ export class OwnerLink {
     const { directory, ownership, onStalled } = this.#options;
     // Contending for the lock is part of a takeover. Looking again at a known obstacle is not.
     if (this.#isRecovering && (ownership.isOwner || !this.#hasObstacle)) {
-      this.problem = `this process (${process.pid}) is still taking over "${directory}"`;
+      if (ownership.isOwner) this.problem = `this process (${process.pid}) is still taking over "${directory}"`;
       this.#stalledMs = 0;
       return;
     }
