@@ -69,3 +69,48 @@ test("another user's directory that visibly holds no store gets no chown command
   }
   assert.equal(existsSync(join(parent, 'new')), false);
 });
+
+/** Creates a store in `data`, and a shell that runs in its parent. */
+async function storeWithShell(t) {
+  const parent = realpathSync(temporaryDirectory(t));
+  const data = join(parent, 'data');
+  chmodSync(parent, 0o777);
+  for (const shared of [false, true]) await openAndClose(data, { shared }); // also loads the code
+  return { parent, data, shell: (line) => execFileSync('sh', ['-c', line], { cwd: parent }) };
+}
+
+test("a store below another user's closed folder gets no chown command", { skip }, async (t) => {
+  const { parent, shell } = await storeWithShell(t);
+  shell(`mkdir -m 700 home && chown ${OLD_UID} home && mv data home/own && chown -R ${NEW_UID} home/own`);
+  for (const name of ['own', 'new']) {
+    const directory = join(parent, 'home', name);
+    assert.match(await asNewUser(() => openAndClose(directory)), /^directoryUnusable: .* can write to$/);
+    assert.match(await asNewUser(() => openAndClose(directory, { shared: true })), /owns the store's files$/);
+  }
+});
+
+test("the chown command for another user's closed directory says that it must hold the store", { skip }, async (t) => {
+  const { parent, shell } = await storeWithShell(t);
+  shell(`mkdir -m 700 home && chown ${OLD_UID} home`);
+  for (const shared of [false, true]) {
+    const outcome = await asNewUser(() => openAndClose(join(parent, 'home'), { shared }));
+    assert.match(outcome, /If this directory holds your store, .*chown -R/);
+  }
+});
+
+test("if only some files are another user's, the chown command is the only remedy", { skip }, async (t) => {
+  const { data, shell } = await storeWithShell(t);
+  for (const [files, code] of [
+    ['wal/*', 'walWrite'],
+    ['storage/*.mdb', 'storageOpen'],
+    ['peers.json', 'directoryUnusable'],
+  ]) {
+    if (files === 'peers.json') shell('touch data/peers.json && chmod 600 data/peers.json');
+    shell(`chown -R ${NEW_UID} data && chown ${OLD_UID} data/${files}`);
+    for (const shared of [false, true]) {
+      const outcome = await asNewUser(() => openAndClose(data, { shared }));
+      assert.ok(outcome.startsWith(`${code}: `) && outcome.endsWith(`chown -R ${NEW_UID} ${data}`), outcome);
+      assert.doesNotMatch(outcome, /free some space|restore|replace/);
+    }
+  }
+});

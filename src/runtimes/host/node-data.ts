@@ -1,8 +1,9 @@
-import { isError } from '../../kernel/realms.ts';
+import { errorMessage } from '../../kernel/realms.ts';
 import { describeDenial } from './directory/changed-user.ts';
-import { DataDirectory, IDENTITY_FILE } from './directory/directory.ts';
+import { DataDirectory, DirectoryError, IDENTITY_FILE } from './directory/directory.ts';
 import { KnownPeers } from './directory/known-peers.ts';
 import { checkLookAlike } from './directory/look-alike.ts';
+import { isError } from './disk.ts';
 import { closeToOthers } from './file-modes.ts';
 import type { HostOptions } from './host-options.ts';
 import { LazyEngine } from './lazy-engine.ts';
@@ -94,9 +95,11 @@ export async function openNodeData(
     return { data: { directory, knownPeers, wal, storage }, records };
   } catch (error) {
     for (const part of opened.reverse()) await part.close();
-    const denial = describeDenial(path, IDENTITY_FILE, error);
-    if (denial !== null && isError(error)) error.message += `. ${denial}`;
-    throw error;
+    // The log and the storage explain a denial in errors of their own.
+    const denial = isError(error, 'EACCES') ? describeDenial(path, IDENTITY_FILE, error) : null;
+    if (denial === null) throw error;
+    const message = `cannot use "${path}" as the data directory: ${errorMessage(error)}. ${denial}`;
+    throw new DirectoryError('directoryUnusable', message, error);
   }
 }
 

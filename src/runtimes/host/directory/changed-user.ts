@@ -1,5 +1,5 @@
 /** Explains a store whose files belong to another user, as after a change of `runAsUser` under Kubernetes. */
-import { lstatSync, realpathSync, statSync } from 'node:fs';
+import { realpathSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isError as isAnyError } from '../../../kernel/realms.ts';
 import { isError, isMissing } from '../disk.ts';
@@ -7,25 +7,31 @@ import { shellLine } from '../shell/words.ts';
 
 /** The advice has a condition, because a visitor who follows it would take the store from its service. */
 export function adviseChown(directory: string): string {
-  const uid = String(process.geteuid?.());
-  const command = shellLine(['chown', '-R', uid, realPathOf(directory)]);
-  return `If this store's service now runs as uid ${uid}, stop it, and run as root: ${command}`;
+  return `If this store's service now runs as uid ${process.geteuid?.()}, stop it, and ${runChown(directory)}`;
 }
 
 /**
- * If `error` denies access to another user's entry, returns who owns that entry and what to do. Returns null for any
- * other error, and if `marker`, a file that every store has, is missing: nobody should `chown -R` a mistyped path.
+ * If `error` denies access to another user's entry in `directory`, returns who owns that entry and what to do. Returns
+ * null for any other error, and where `chown -R` would not help: below a closed folder, and if `marker`, a file that
+ * every store has, is missing.
  */
 export function describeDenial(directory: string, marker: string, error: unknown): string | null {
   const ownUid = process.geteuid?.();
   const path = deniedPathOf(error);
-  if (ownUid === undefined || path === null || isAbsent(join(directory, marker))) return null;
+  if (ownUid === undefined || path === null || visibilityOf(directory) !== 'visible') return null;
+  const markerVisibility = visibilityOf(join(directory, marker));
   const entry = nearestVisible(resolve(path));
-  if (entry === null || entry.uid === ownUid) return null;
-  const isParent = nearestVisible(resolve(directory))?.path !== resolve(directory);
-  const remedy = isParent ? 'let this user enter that folder' : "run as the user who owns the store's files";
+  if (markerVisibility === 'missing' || entry === null || entry.uid === ownUid) return null;
   const problem = `"${entry.path}" belongs to uid ${entry.uid}, but this process runs as uid ${ownUid}`;
-  return `${problem}: ${remedy}. ${adviseChown(directory)}`;
+  if (markerVisibility === 'visible')
+    return `${problem}: run as the user who owns the store's files. ${adviseChown(directory)}`;
+  // A closed directory may be anything, such as another user's home.
+  const condition = `If this directory holds your store, and its service now runs as uid ${ownUid}`;
+  return `${problem}: run as its owner, or choose another directory. ${condition}, stop the service, and ${runChown(directory)}`;
+}
+
+function runChown(directory: string): string {
+  return `run as root: ${shellLine(['chown', '-R', String(process.geteuid?.()), realPathOf(directory)])}`;
 }
 
 function deniedPathOf(error: unknown): string | null {
@@ -43,12 +49,12 @@ function realPathOf(directory: string): string {
   }
 }
 
-function isAbsent(path: string): boolean {
+function visibilityOf(path: string): 'visible' | 'missing' | 'hidden' {
   try {
-    lstatSync(path);
-    return false;
+    statSync(path);
+    return 'visible';
   } catch (error) {
-    return isMissing(error);
+    return isMissing(error) ? 'missing' : 'hidden';
   }
 }
 

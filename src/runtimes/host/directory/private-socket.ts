@@ -66,7 +66,8 @@ async function preparePrivateFolder(directory: string, folder: string): Promise<
   if (process.platform !== 'win32') {
     const found = await lstat(folder);
     const isOwn = found.uid === process.geteuid?.();
-    // If a new folder has another owner, the file system ignores owners, and `chown` would not help.
+    // If a new folder has another owner, the file system ignores owners, and `chown` would not help. The folder
+    // is not new at a later start, but that start has already been refused for the owner of the identity file.
     if (found.isDirectory() && !isOwn && !isNew) {
       const problem = `cannot share "${directory}", because its folder "${FOLDER}" belongs to uid ${found.uid}`;
       throw new DirectoryError('directoryUnusable', `${problem}. ${adviseChown(directory)}`);

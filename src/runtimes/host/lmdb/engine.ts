@@ -3,6 +3,8 @@ import { dirname } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
 import { numberedStorage, storageNumber } from '../../../kernel/child-processes.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
+import { describeDenial } from '../directory/changed-user.ts';
+import { IDENTITY_FILE } from '../directory/directory.ts';
 import type { StorageEngine } from '../durable-storage.ts';
 import { closeToOthers } from '../file-modes.ts';
 import { loadLmdb } from '../installation.ts';
@@ -27,8 +29,8 @@ export class StorageOpenError extends Error {
   readonly code = 'storageOpen';
 
   constructor(directory: string, cause: unknown) {
-    const reason = errorMessage(cause);
-    super(`cannot open the storage in "${directory}": ${reason}. ${DAMAGE_REMEDY}`, { cause });
+    const remedy = describeDenial(dirname(directory), IDENTITY_FILE, cause) ?? DAMAGE_REMEDY;
+    super(`cannot open the storage in "${directory}": ${errorMessage(cause)}. ${remedy}`, { cause });
   }
 }
 

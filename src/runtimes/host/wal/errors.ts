@@ -61,6 +61,8 @@ export class WalMissingError extends Error {
   }
 }
 
+const DISK_REMEDY = 'The node stops because it cannot make writes durable: free some space or repair the disk';
+
 /**
  * A write to the log failed. It is unknown whether the last records are durable, so they are not acknowledged and the
  * node stops.
@@ -69,13 +71,7 @@ export class WalWriteError extends Error {
   override readonly name = 'WalWriteError';
   readonly code = 'walWrite';
 
-  constructor(what: string, cause: unknown) {
-    const reason = errorMessage(cause);
-    super(
-      `cannot ${what}: ${reason}. The node stops because it cannot make writes durable: free some space or repair the disk`,
-      {
-        cause,
-      },
-    );
+  constructor(what: string, cause: unknown, remedy: string = DISK_REMEDY) {
+    super(`cannot ${what}: ${errorMessage(cause)}. ${remedy}`, { cause });
   }
 }

@@ -16,10 +16,12 @@
  *
  * See format.ts for the bytes, and recovery.ts for what happens after a crash.
  */
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import { unpooled } from '../../../kernel/data/unpooled.ts';
+import { describeDenial } from '../directory/changed-user.ts';
+import { IDENTITY_FILE } from '../directory/directory.ts';
 import { type Disk, FULL_RETRY_MS, isFullDisk, localDisk } from '../disk.ts';
 import { type UnreadableTail, WalCorruptError, WalMissingError, WalWriteError } from './errors.ts';
 import {
@@ -150,7 +152,9 @@ export class Wal {
       return { wal, records: new Map([...recovered.live].map(([process, { records }]) => [process, records])) };
     } catch (error) {
       if (error instanceof WalCorruptError || error instanceof WalMissingError) throw error;
-      throw new WalWriteError(`open the write-ahead log in "${options.directory}"`, error);
+      const denial = describeDenial(dirname(options.directory), IDENTITY_FILE, error) ?? undefined;
+      const cause = denial !== undefined && error instanceof WalWriteError ? error.cause : error;
+      throw new WalWriteError(`open the write-ahead log in "${options.directory}"`, cause, denial);
     }
   }
 
