@@ -9,7 +9,13 @@ import { upgradeClusterWhenReady } from './upgrade.ts';
 function leaderOf({ format, peers = {}, isSharded = false }) {
   const timers = new Set<() => void>();
   const membership = { ...membershipOf(['a', ...Object.keys(peers)]), cluster: '1', format };
-  const core = { node: 'a', isLeader: true, learner: { membership }, machine: { isSharded } };
+  const core = {
+    node: 'a',
+    isLeader: true,
+    leader: { term: null },
+    learner: { membership, chosen: 0 },
+    machine: { isSharded },
+  };
   const lifecycle = { isClosing: false };
   const observer = upgradeClusterWhenReady({
     core,
@@ -65,6 +71,18 @@ test('a store that becomes sharded is raised by its leader, or by a later one', 
     observer[event]();
     observer[event]();
     assert.deepEqual(settle(), { format: 11, timers: 0 });
+  }
+});
+
+test('a new leader notices sharding that it executes from its backlog, without an event, and then stops checking', () => {
+  for (const isSharded of [true, false]) {
+    const { core, observer, settle } = leaderOf({ format: 10 });
+    core.leader.term = { recoveredThrough: 5 };
+    observer.onCoreEvent({ type: 'leading' });
+    assert.equal(settle().format, 10);
+    core.learner.chosen = 5;
+    core.machine.isSharded = isSharded;
+    assert.deepEqual(settle(), { format: isSharded ? 11 : 10, timers: 0 });
   }
 });
 

@@ -15,13 +15,14 @@ import type { MemberObserver } from './observer.ts';
 const CHECK_INTERVAL_MS = 200;
 
 /**
- * Checks periodically, but only while the store needs a newer format than it has. That need can arise later, when the
- * store becomes sharded, so the caller must subscribe the returned observer.
+ * Checks periodically, but only while the store needs a newer format than it has, or a new leader does not know yet.
+ * That need can arise later, when the store becomes sharded, so the caller must subscribe the returned observer.
  */
 export function upgradeClusterWhenReady(context: MemberContext): Partial<MemberObserver> {
   const { core, lifecycle, environment } = context;
   let stopChecks: (() => void) | null = null;
-  const isDue = (): boolean => !lifecycle.isClosing && clusterFormat(core.learner.membership) < neededFormat(context);
+  const isDue = (): boolean =>
+    !lifecycle.isClosing && (clusterFormat(core.learner.membership) < neededFormat(context) || isRecovering(context));
   const startOrStopChecks = (): void => {
     if (isDue()) {
       stopChecks ??= environment.repeat(CHECK_INTERVAL_MS, () => (isDue() ? raise(context) : startOrStopChecks()));
@@ -31,8 +32,16 @@ export function upgradeClusterWhenReady(context: MemberContext): Partial<MemberO
     }
   };
   startOrStopChecks();
-  // The leader sees the end of sharding as a transfer event. Any later leader has the core event of its election.
+  // The leader sees the end of sharding as a transfer event. Any later leader starts checking at its election.
   return { onTransferEvent: startOrStopChecks, onCoreEvent: startOrStopChecks, onClose: startOrStopChecks };
+}
+
+/**
+ * Whether this member leads, but has not executed the slots of earlier leaders yet. If it executes both the start and
+ * the end of sharding in one step, there is no transfer event.
+ */
+function isRecovering({ core: { leader, learner } }: MemberContext): boolean {
+  return leader.term !== null && learner.chosen < leader.term.recoveredThrough;
 }
 
 function neededFormat({ core }: MemberContext): number {
