@@ -4,9 +4,9 @@
  * docs/reference/mixed-releases.md lists the formats and their releases, and `kernel/format-gates.ts` what each turns on.
  */
 
-import { FORMAT } from '../../../kernel/version.ts';
+import { BASE_FORMAT, FORMAT } from '../../../kernel/version.ts';
 
-export { FORMAT };
+export { BASE_FORMAT, FORMAT };
 export const FORMAT_0_7 = 11;
 export const FORMAT_0_6 = 10;
 export const FORMAT_0_5 = 9;
@@ -16,9 +16,6 @@ export const FORMAT_0_2 = 6;
 /** The format assumed for a handshake or a membership that has no format field. */
 export const FORMAT_UNNAMED = 4;
 
-/** The format that every store needs, and with which a new one starts. Later formats serve only shards. */
-export const BASE_FORMAT: number = FORMAT_0_6;
-
 /** Data in these formats opens without a migration. Format 5 was never released. */
 export const OPENED_FORMATS: readonly number[] = [
   FORMAT_UNNAMED,
@@ -27,5 +24,6 @@ export const OPENED_FORMATS: readonly number[] = [
   FORMAT_0_4,
   FORMAT_0_5,
   FORMAT_0_6,
+  FORMAT_0_7,
   FORMAT,
 ];

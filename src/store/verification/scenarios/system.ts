@@ -2,7 +2,7 @@ import { address, type NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { type AnyProcess, type Boot, type NodeDefinition, processesOf } from '../../../kernel/process.ts';
 import type { Random } from '../../../kernel/random.ts';
-import { FORMAT } from '../../../kernel/version.ts';
+import { BASE_FORMAT, FORMAT } from '../../../kernel/version.ts';
 import {
   checkLinearizability,
   describeLinearizability,
@@ -107,7 +107,7 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
       const limits = { ...(randomize && drawLimits(random.fork('limits'), shards !== null)), ...scenario.limits };
       const order = random.fork('liveness').shuffle([...nodes, ...spares]);
       const group = {
-        ...{ nodes, spares, timing, limits, clients, holds, hasRequests: requests !== null, format: FORMAT },
+        ...{ nodes, spares, timing, limits, clients, holds, hasRequests: requests !== null, format: BASE_FORMAT },
         ...(randomize && { quorumReaders: drawQuorumReaders([...nodes, ...spares], random.fork('reads')) }),
         ...(liveness !== null && { liveness: { ...liveness, order } }),
       };
@@ -185,7 +185,16 @@ function withAllProperties(group: StoreGroup, node?: StoreNodeFactory): Protocol
 }
 
 function oneGroup(group: StoreGroup, node: StoreNodeFactory): Protocol {
-  const { nodes, spares, timing, limits, clients, holds, liveness, format = FORMAT } = group;
+  const {
+    nodes,
+    spares,
+    timing,
+    limits,
+    clients,
+    holds,
+    liveness,
+    format = group.grows ? FORMAT : BASE_FORMAT,
+  } = group;
   const initial = { ...membershipOf([...nodes]), format };
   const member = (name: NodeId, membership: StoreNodeOptions['initial']): [NodeId, NodeDefinition] => {
     const reads = group.quorumReaders?.includes(name) ? 'quorum' : 'lease';
