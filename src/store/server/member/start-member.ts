@@ -119,7 +119,9 @@ function openHost(options: MemberOptions, clusterExists: boolean, lifecycle: Lif
     onLogWritten: () => parts.idleTrim?.onActivity(),
     onDisconnected: (peer) => parts.member?.onDisconnected(peer),
     onFatal: (error) => lifecycle.fail(error),
-    // A format is never lowered, so a joining member starts with the oldest, and then learns its cluster's.
+    // A format is never lowered, and the member list does not tell the cluster's, so a joining member starts with the
+    // oldest. Until it has the membership, which may take a whole snapshot, its directory holds rows of a later format
+    // than it claims. An older release then opens the directory, but the cluster refuses that release as a peer.
     ...(options.joins === undefined ? {} : { clusterId: options.joins, initialFormat: FORMAT_UNNAMED }),
     ...(options.clientAddress === undefined ? {} : { door: options.clientAddress }),
     ...(options.keepProcess === undefined ? {} : { keepProcess: options.keepProcess }),
