@@ -52,7 +52,7 @@ const KINDS = {
 const CASES = RELEASES.flatMap((release) =>
   Object.keys(KINDS).flatMap((kind) => (KINDS[kind].format <= release.format ? { kind, release } : [])),
 );
-const isUsual = ({ kind, release }) => kind === (release === RELEASE_0_7 ? 'shared' : 'embedded');
+const isUsual = ({ kind, release }) => (release === RELEASE_0_7 ? ['shared', 'sharded'] : ['embedded']).includes(kind);
 
 for (const { kind, release } of sample(CASES, isUsual)) {
   test(`${release.version} and this version open each other's ${kind} store, also after a kill`, async (t) => {

@@ -160,7 +160,8 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
   } finally {
     await leases.close();
   }
-  await a.stop();
+  // After a kill, the release has to replay the log that this version wrote for each group.
+  await (isSharded ? a.kill() : a.stop());
   a.program = release.main;
   if (format < finalFormat) return assert.rejects(a.start(), /a later version of coterie wrote/);
   await a.start();
