@@ -10,11 +10,13 @@ import { buildImages, findEtcdctl } from './release/images.ts';
 import { ARCHITECTURE, ROOT, run, tar, VERSION } from './release/shared.ts';
 import { assembleTree } from './release/tree.ts';
 
+const IMAGE_TOOLS = { mmdebstrap: "Debian's mmdebstrap", umoci: "Debian's umoci" };
 /** The programs that each target needs, with the package that provides them. */
 const TARGETS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   archive: { tar: "Debian's tar" },
   deb: { 'dpkg-deb': "Debian's dpkg" },
-  images: { mmdebstrap: "Debian's mmdebstrap", umoci: "Debian's umoci" },
+  image: IMAGE_TOOLS,
+  images: IMAGE_TOOLS,
   chart: { helm: "conda-forge's kubernetes-helm" },
 };
 
@@ -23,6 +25,7 @@ const USAGE = `Usage: npm run release -- [TARGET...] [--out DIRECTORY]
 Builds these targets, by default all, and writes their checksums to SHA256SUMS. Publishes nothing.
   archive  A self-contained archive that includes Node
   deb      A Debian package
+  image    The OCI image alone
   images   The OCI image and its etcd variant. ETCDCTL names the etcdctl to include; the default is Debian's
   chart    The Helm chart
 
@@ -32,7 +35,7 @@ Builds these targets, by default all, and writes their checksums to SHA256SUMS. 
 interface Plan {
   readonly targets: readonly string[];
   readonly output: string;
-  /** Path of the binary for the etcd image, or null if the images are not built. */
+  /** Path of the binary for the etcd image, or null if that image is not built. */
   readonly etcdctl: string | null;
 }
 
@@ -105,7 +108,8 @@ function build({ targets, etcdctl }: Plan): string {
   step('the program', () => assembleTree(tree));
   if (targets.includes('archive')) step('the archive', () => tar(join(built, `${name}.tar.gz`), work, [name]));
   if (targets.includes('deb')) step('the Debian package', () => buildDebianPackage(tree, join(work, 'deb'), built));
-  if (etcdctl !== null) step('the images', () => buildImages(tree, etcdctl, join(work, 'images'), built));
+  if (targets.includes('image') || targets.includes('images'))
+    step('the images', () => buildImages(tree, etcdctl, join(work, 'images'), built));
   return built;
 }
 

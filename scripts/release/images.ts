@@ -49,7 +49,8 @@ function isEtcdctl(path: string): boolean {
   }
 }
 
-export function buildImages(tree: string, etcdctl: string, work: string, output: string): void {
+/** Builds the etcd variant too, unless `etcdctl` is null. */
+export function buildImages(tree: string, etcdctl: string | null, work: string, output: string): void {
   mkdirSync(work);
   const layout = join(work, 'coterie');
   run('umoci', ['init', '--layout', layout]);
@@ -61,7 +62,7 @@ export function buildImages(tree: string, etcdctl: string, work: string, output:
     label: [`org.opencontainers.image.version=${VERSION}`, 'org.opencontainers.image.licenses=Apache-2.0'],
   });
   const etcdLayout = join(work, 'coterie-etcd');
-  run('cp', ['--archive', layout, etcdLayout]);
+  if (etcdctl !== null) run('cp', ['--archive', layout, etcdLayout]);
 
   addLayer(layout, volumeLayer(work));
   configure(layout, {
@@ -75,6 +76,7 @@ export function buildImages(tree: string, etcdctl: string, work: string, output:
     cmd: ['serve'],
   });
   save(layout, 'coterie', { Healthcheck: HEALTH_CHECK }, output);
+  if (etcdctl === null) return;
 
   // Like etcd's image it runs as root, because kubeadm lets only root read its keys and data directory.
   addLayer(etcdLayout, etcdLayer(etcdctl, work));

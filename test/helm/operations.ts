@@ -1,7 +1,7 @@
 /**
  * Runs the commands of docs/operations/helm*.md against a real Kubernetes control plane, with `Kubelet` in place of the
  * nodes. test/release/release.long.test.ts starts it in private network, mount and process namespaces, so the kernel
- * removes all that it leaves.
+ * removes all that it leaves. The short form omits scaling, and the upgrade with slow DNS.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -27,7 +27,8 @@ const CONTROLLERS = 'statefulset,job,garbagecollector,pvc-protection,serviceacco
 const DNS_CACHE_SECONDS = 8;
 const PASSWORD = 'root-password';
 
-const [directory, chart, imageFile] = process.argv.slice(2);
+const [directory, chart, imageFile, form] = process.argv.slice(2);
+assert(form === 'short' || form === 'whole', `the form must be "short" or "whole" (got "${form}")`);
 process.env['TMPDIR'] = directory;
 const image = await unpackImage(imageFile, mkdtempSync(join(directory, 'image-')));
 const network = new Network();
@@ -121,6 +122,31 @@ async function applyManifests(): Promise<void> {
   assert.match(applied, /servicemonitor.monitoring.coreos.com\/store created/);
 }
 
+async function scale(): Promise<void> {
+  // This also restarts the replaced member, whose name now differs from its pod's.
+  await follow('Scale up');
+  await expectVoters('coterie-0', 'coterie-1.2', 'coterie-2', 'coterie-3', 'coterie-4');
+  await follow('Scale down');
+  await expectVoters('coterie-0', 'coterie-1.2', 'coterie-2');
+}
+
+/** Resumes the cluster with the chart of 0.4, and upgrades that while DNS is slow. */
+async function upgradeWithSlowDns(): Promise<void> {
+  await succeed(`
+    helm get values coterie --output yaml | grep -v dnsCacheSeconds > values.yaml
+    helm uninstall coterie
+    kubectl wait --for=delete pod --selector app=coterie --timeout=10m
+    helm install coterie "$ROOT/test/helm/chart-0.4.tgz" --values values.yaml --set image.tag=${VERSION}
+    kubectl rollout status statefulset/coterie`);
+  kubelet.dnsCacheMs = 1000 * DNS_CACHE_SECONDS;
+  await succeed(`
+    helm upgrade coterie "$CHART" --reuse-values --set dnsCacheSeconds=${DNS_CACHE_SECONDS},commonLabels.team=platform
+    kubectl rollout status statefulset/coterie`);
+  assert.deepEqual(kubelet.stoppedTooSoon, []);
+  kubelet.dnsCacheMs = 0;
+  await expectVoters('coterie-0', 'coterie-1.2', 'coterie-2');
+}
+
 async function operate(): Promise<void> {
   await applyManifests();
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
@@ -159,26 +185,10 @@ async function operate(): Promise<void> {
     echo ${PASSWORD} | kubectl exec coterie-0 -- coterie user add root
     kubectl exec coterie-0 -- coterie user grant root root
     kubectl exec coterie-0 -- coterie auth enable`);
-  // This also restarts the replaced member, whose name now differs from its pod's.
-  await follow('Scale up');
-  await expectVoters('coterie-0', 'coterie-1.2', 'coterie-2', 'coterie-3', 'coterie-4');
-  await follow('Scale down');
-  await expectVoters('coterie-0', 'coterie-1.2', 'coterie-2');
-
-  // Resumes the cluster with the chart of 0.4, and upgrades that while DNS is slow.
-  await succeed(`
-    helm get values coterie --output yaml | grep -v dnsCacheSeconds > values.yaml
-    helm uninstall coterie
-    kubectl wait --for=delete pod --selector app=coterie --timeout=10m
-    helm install coterie "$ROOT/test/helm/chart-0.4.tgz" --values values.yaml --set image.tag=${VERSION}
-    kubectl rollout status statefulset/coterie`);
-  kubelet.dnsCacheMs = 1000 * DNS_CACHE_SECONDS;
-  await succeed(`
-    helm upgrade coterie "$CHART" --reuse-values --set dnsCacheSeconds=${DNS_CACHE_SECONDS},commonLabels.team=platform
-    kubectl rollout status statefulset/coterie`);
-  assert.deepEqual(kubelet.stoppedTooSoon, []);
-  kubelet.dnsCacheMs = 0;
-  await expectVoters('coterie-0', 'coterie-1.2', 'coterie-2');
+  if (form === 'whole') {
+    await scale();
+    await upgradeWithSlowDns();
+  }
 
   await follow('Back up');
   {

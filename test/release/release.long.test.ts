@@ -1,7 +1,7 @@
 /**
  * Builds a release, and runs the files that it ships in a Debian root without Node. No container engine, kubelet or
  * systemd is involved. With RELEASE_DIRECTORY set, it tests all files there instead of building them. Otherwise, and
- * outside the hunt, it tests only that the Debian package and the image keep their data.
+ * outside the hunt, it tests only that the Debian package, the image and the chart keep their data.
  */
 
 import assert from 'node:assert/strict';
@@ -67,7 +67,7 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
     release = GIVEN ? resolve(GIVEN) : join(work, 'release');
     // The fastest compression saves CPU time, and changes nothing that is tested.
     const env = { ...process.env, ...REUSE_BUILD, NODE_OPTIONS: undefined, GZIP: '--fast' };
-    const targets = IS_WHOLE ? [] : ['deb', 'images'];
+    const targets = IS_WHOLE ? [] : ['deb', 'image', 'chart'];
     if (!GIVEN)
       await promisify(execFile)('npm', ['run', 'release', '--', ...targets, '--out', release], { cwd: ROOT, env });
   });
@@ -234,16 +234,13 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
     assert.equal(await stop('SIGTERM'), 0);
   });
 
-  wholeTest(
-    'has a chart that installs the image, replaces a member, scales, backs up and restores as documented',
-    async () => {
-      const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
-      const script = [process.execPath, join(ROOT, 'test/helm/operations.ts'), newDirectory()];
-      const files = [join(release, FILES.chart), join(release, FILES.image)];
-      const operations = new Program('unshare', [...namespaces, ...script, ...files]);
-      assert.equal(await operations.ended, 0, operations.complaints);
-    },
-  );
+  test('has a chart that installs the image, replaces a member, backs up and restores as documented', async () => {
+    const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
+    const script = [process.execPath, join(ROOT, 'test/helm/operations.ts'), newDirectory()];
+    const files = [join(release, FILES.chart), join(release, FILES.image)];
+    const operations = new Program('unshare', [...namespaces, ...script, ...files, IS_WHOLE ? 'whole' : 'short']);
+    assert.equal(await operations.ended, 0, operations.complaints);
+  });
 });
 
 describe('npm run release refuses at once', () => {
@@ -254,7 +251,7 @@ describe('npm run release refuses at once', () => {
   };
 
   test('an unknown target', async () => {
-    assert.match(await refusal(['rpm']), /must be one of archive, deb, images, chart \(got "rpm"\)/);
+    assert.match(await refusal(['rpm']), /must be one of archive, deb, image, images, chart \(got "rpm"\)/);
   });
 
   test('an ETCDCTL that is missing, or is another program', { skip: skipWithout('mmdebstrap', 'umoci') }, async () => {
