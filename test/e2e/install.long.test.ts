@@ -122,9 +122,15 @@ function missingFiles(cwd: string): string[] {
 }
 
 for (const toolchain of sample(TOOLCHAINS, (each) => each === STRICTEST)) {
-  const { name, path, skip } = toolchain;
+  const { name, npmMajor, path, skip } = toolchain;
 
   describe(`on ${name}`, { skip }, () => {
+    if (npmMajor !== null) {
+      test(`the npm on the PATH is npm ${npmMajor}`, async () => {
+        assert.match(await shell('npm --version', directory, path), new RegExp(`^${npmMajor}\\.`));
+      });
+    }
+
     test("the README's installation survives 'npm ci' in a copy of the project", async () => {
       const original = (await followReadme(toolchain)).project;
       const copy = await emptyProject();
@@ -148,7 +154,9 @@ for (const toolchain of sample(TOOLCHAINS, (each) => each === STRICTEST)) {
 
     test("'npm test' works in the clone that was packed", async () => {
       const { clone } = await followReadme(toolchain);
-      assert.match(await shell('npm test -- src/kernel/version.test.ts', clone, path), /\bpass [1-9]/);
+      // The second file reads the output of `npm pack --json`, which has another form in npm 12.
+      const files = 'src/kernel/version.test.ts test/shipped-pages.test.ts';
+      assert.match(await shell(`npm test -- ${files}`, clone, path), /\bpass [1-9]/);
     });
 
     test("a fresh clone runs 'npm start' and the studio, and builds nothing", async () => {

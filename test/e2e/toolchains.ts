@@ -6,24 +6,29 @@ import { skipUnless } from '../tools.ts';
 
 export interface Toolchain {
   readonly name: string;
+  /** The major version of npm, or null if any will do. */
+  readonly npmMajor: number | null;
   /** The directories to put first on the PATH. */
   readonly path: readonly string[];
   readonly skip: string | false;
 }
 
-function toolchain(name: string, ...path: readonly string[]): Toolchain {
-  return { name, path, skip: skipUnless(path.every(existsSync), `needs ${name}: .ci/run --install-only`) };
-}
-
 const binOf = (name: string): string => join(ROOT, '.tmp', name, 'node_modules/.bin');
 
+function toolchain(nodeName: string, nodeDirectory: string, npmMajor: number): Toolchain {
+  const name = `${nodeName} with npm ${npmMajor}`;
+  // npm comes first, because Node's directory may hold the npm that is bundled with it.
+  const path = [binOf(`npm-${npmMajor}`), nodeDirectory];
+  return { name, npmMajor, path, skip: skipUnless(path.every(existsSync), `needs ${name}: .ci/run --install-only`) };
+}
+
 /** npm 12 refuses git URLs and blocks install scripts, and Node 22 cannot run a checkout's sources. */
-export const STRICTEST: Toolchain = toolchain('Node 22 with npm 12', binOf('node-22'), binOf('npm-12'));
-export const MACHINE: Toolchain = toolchain("the machine's Node and npm");
+export const STRICTEST: Toolchain = toolchain('Node 22', binOf('node-22'), 12);
+export const MACHINE: Toolchain = { name: "the machine's Node and npm", npmMajor: null, path: [], skip: false };
 
 export const TOOLCHAINS: readonly Toolchain[] = [
   STRICTEST,
-  toolchain('Node 24 with npm 12', dirname(process.execPath), binOf('npm-12')),
-  toolchain('Node 22 with npm 10', binOf('node-22'), binOf('npm-10')),
+  toolchain('Node 24', dirname(process.execPath), 12),
+  toolchain('Node 22', binOf('node-22'), 10),
   MACHINE,
 ];
