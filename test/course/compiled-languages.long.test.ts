@@ -27,8 +27,9 @@ async function run(cwd, program, ...words) {
 
 for (const [language, file] of Object.entries(FILES)) {
   const skip = skipFor(language);
+  const sampledTest = language === 'java' ? test : wideTest;
 
-  wideTest(`a compiler error in ${language} is shown with its place, also to Gradescope`, { skip }, async (t) => {
+  sampledTest(`a compiler error in ${language} is shown with its place, also to Gradescope`, { skip }, async (t) => {
     const directory = await skeleton(t, 'rpc', language);
     edit(join(directory, file), 'ending = message', 'ending = mesage');
     const { code, stdout, stderr } = await coterie([...TEST, '--gradescope'], directory);
