@@ -58,7 +58,7 @@ jobs:
         env:
           PART: ${{ matrix.part }}
 
-  # The README's commands on other systems: the install from git with the smoke test, npm start and npm test.
+  # The README's commands on other systems: the install from a tarball with the smoke test, npm start and npm test.
   systems:
     name: ${{ matrix.system }}
     strategy:
@@ -90,7 +90,7 @@ jobs:
     steps:
       - run: apk add --no-cache bash coreutils git
       - uses: actions/checkout@v4
-      - name: Let npm clone the checkout
+      - name: Let the smoke test clone the checkout
         run: git config --global --add safe.directory '*'
       - run: npm start -- --help
       - run: npm run test:smoke
