@@ -16,7 +16,7 @@ import { codeOf } from './pages.ts';
 
 const OUT = join(ROOT, 'website/dist');
 const BASE = '/some/manual/';
-const skip = skipBrowser || skipUnless(existsSync(join(ROOT, 'website/node_modules')), 'needs VitePress: npm run docs');
+const skip = skipUnless(existsSync(join(ROOT, 'website/node_modules')), 'needs VitePress: npm run docs');
 
 /** Everyday questions, each with the page that must be among the first three results. */
 const QUESTIONS = {
@@ -40,7 +40,35 @@ const QUESTIONS = {
   'can I use it from Go': 'clients/go',
 };
 
-wideSuite('the site, under a sub-path', { skip }, () => {
+let build: Promise<{ stderr: string }> | undefined;
+after(() => build && rmSync(OUT, { recursive: true, force: true }));
+
+/** Builds the site once for all tests. */
+async function buildSite(): Promise<void> {
+  build ??= promisify(execFile)(process.execPath, ['website/main.js', '--base', BASE], { cwd: ROOT });
+  assert.doesNotMatch((await build).stderr, /WARNING/);
+}
+
+test('the site builds under a sub-path, with the target of every link and image', { skip }, async () => {
+  await buildSite();
+  const home = `http://127.0.0.1${BASE}`;
+  const urls = new Set();
+  for (const file of globSync('**/*.html', { cwd: OUT, exclude: ['course/**'] })) {
+    for (const [, link] of readFileSync(join(OUT, file), 'utf8').matchAll(/ (?:href|src)="(?!\w+:)([^"]+)"/g)) {
+      urls.add(new URL(link, home + file).href);
+    }
+  }
+  assert.ok(urls.has(`${home}repository/examples/shop/orders.js.html`));
+  const dead = [...urls].filter((url) => {
+    const [path, anchor] = url.replace(home, '').split('#');
+    const file = join(OUT, path || 'index.html');
+    if (!existsSync(file)) return true;
+    return anchor && path !== 'course/index.html' && !readFileSync(file).includes(`id="${anchor}"`);
+  });
+  assert.deepEqual(dead, []);
+});
+
+wideSuite('the site in a browser', { skip: skip || skipBrowser }, () => {
   const problems = [];
   let server: Server;
   let browser: Browser;
@@ -48,8 +76,7 @@ wideSuite('the site, under a sub-path', { skip }, () => {
   let home: string;
 
   before(async () => {
-    const { stderr } = await promisify(execFile)(process.execPath, ['website/main.js', '--base', BASE], { cwd: ROOT });
-    assert.doesNotMatch(stderr, /WARNING/);
+    await buildSite();
     server = express().use(BASE, express.static(OUT)).listen(0, '127.0.0.1');
     await once(server, 'listening');
     home = `http://127.0.0.1:${server.address().port}${BASE}`;
@@ -69,24 +96,6 @@ wideSuite('the site, under a sub-path', { skip }, () => {
   after(async () => {
     await browser?.close();
     server?.close();
-    rmSync(OUT, { recursive: true, force: true });
-  });
-
-  test('has the target of every link and image', () => {
-    const urls = new Set();
-    for (const file of globSync('**/*.html', { cwd: OUT, exclude: ['course/**'] })) {
-      for (const [, link] of readFileSync(join(OUT, file), 'utf8').matchAll(/ (?:href|src)="(?!\w+:)([^"]+)"/g)) {
-        urls.add(new URL(link, home + file).href);
-      }
-    }
-    assert.ok(urls.has(`${home}repository/examples/shop/orders.js.html`));
-    const dead = [...urls].filter((url) => {
-      const [path, anchor] = url.replace(home, '').split('#');
-      const file = join(OUT, path || 'index.html');
-      if (!existsSync(file)) return true;
-      return anchor && path !== 'course/index.html' && !readFileSync(file).includes(`id="${anchor}"`);
-    });
-    assert.deepEqual(dead, []);
   });
 
   test('draws every diagram', async () => {
