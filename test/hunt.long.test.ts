@@ -6,14 +6,20 @@ import { execute } from './e2e/command.ts';
 import { ROOT } from './support/paths.ts';
 import { temporaryDirectory } from './support/temporary-directory.ts';
 
-/** Files of which CI runs little or nothing, so that only the hunt covers their subjects. */
+/** Files of which CI runs only a sample, so that only the hunt covers all of their subjects. */
 const LEFT_TO_THE_HUNT = [
+  'src/cli/commands/lab/check',
+  'src/cli/commands/lab/counterexamples',
+  'src/cli/commands/lab/sim',
+  'src/lab/histories/consistency/consistency.property',
+  'src/lab/histories/isolation/isolation.property',
   'src/protocols/checks',
   'src/protocols/many-states',
   'src/protocols/mistakes',
   'src/protocols/raft/raft',
   'src/protocols/simulations',
   'src/protocols/sizes',
+  'src/runtimes/check/process/exactness',
   'src/runtimes/check/process/random',
   'src/studio/analysis/search',
   'src/studio/lessons/working-run',
@@ -22,22 +28,30 @@ const LEFT_TO_THE_HUNT = [
   'test/compared',
   'test/course/compiled-languages',
   'test/course/consensus',
+  'test/course/grader',
   'test/course/hidden-state',
   'test/course/libraries',
   'test/course/primary-backup',
   'test/course/rpc',
   'test/course/sharding',
   'test/course/teacher',
+  'test/e2e/browser',
   'test/e2e/catalogue',
+  'test/e2e/external-nodes',
   'test/e2e/install',
   'test/e2e/studio',
   'test/e2e/studio-lab',
   'test/e2e/studio-lessons',
   'test/e2e/studio-pages',
+  'test/manual/lab',
   'test/manual/site',
+  'test/mutate',
   'test/planted-bugs',
   'test/published',
+  'test/questions',
   'test/release/release',
+  'test/stacks/stacks',
+  'test/tutorial',
 ].map((name) => `${name}.long.test.ts`);
 
 function hunt(flag: string, cwd: string) {

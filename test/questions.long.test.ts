@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { readQuestion } from '../examples/questions/read.ts';
 import { importModule } from '../src/cli/modules/import-module.ts';
 import { promised } from './questions/contract.ts';
+import { everyNth, seedCount } from './seeds.ts';
 import { ROOT } from './support/paths.ts';
 
 const APPLICATION = join(ROOT, 'examples/questions');
@@ -93,7 +94,7 @@ const ANSWERS: readonly (readonly [number: number, changes: Written, answer: str
 ];
 
 describe('the answers to the questions are those that one reasons out', () => {
-  for (const [number, changes, answer, why] of ANSWERS) {
+  for (const [number, changes, answer, why] of everyNth(6, ANSWERS)) {
     const changed = Object.keys(changes).length === 0 ? '' : `, with ${JSON.stringify(changes)}`;
     test(`${number}${changed}: ${answer}, as ${why}`, () => assert.equal(verdict(question(number, changes)), answer));
   }
@@ -213,7 +214,7 @@ test('what the checker finds is what the contract of the semantics promises, of 
       const found = possible.map(({ observed }) => JSON.stringify(observed));
       assert.deepEqual(found.sort(), [...promised(question)].sort());
     }),
-    { numRuns: 100, seed: 8 },
+    { numRuns: seedCount(15, 100), seed: 8 },
   );
 });
 
@@ -238,6 +239,6 @@ test("the answers are those of Coterie's own client and server of request-reply,
       const found = answerCalls(question, { states: 100_000 }).possible.map(({ observed }) => JSON.stringify(observed));
       assert.deepEqual(found.sort(), [...observedOfProduct(question)].sort());
     }),
-    { numRuns: 50, seed: 8 },
+    { numRuns: seedCount(5, 50), seed: 8 },
   );
 });

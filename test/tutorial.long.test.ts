@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { blocksOf, patternOf } from './page.ts';
+import { sample } from './seeds.ts';
 import { ROOT } from './support/paths.ts';
 import { temporaryDirectory } from './support/temporary-directory.ts';
 
@@ -27,7 +28,7 @@ describe('the tutorial', () => {
   }
 
   const commands = blocks.entries().filter(([, { language }]) => language === 'sh');
-  for (const [index, { text: command }] of commands) {
+  for (const [index, { text: command }] of sample(commands, ([, { text }]) => text.includes('naive.ts'))) {
     test(`shows the output of ${command.trim()}`, async () => {
       const output = blocks[index + 1];
       assert.equal(output?.language, 'text', 'a command is followed by what it prints');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parseTrace } from '../../src/exports/kernel.ts';
-import { sample } from '../seeds.ts';
+import { everyNth, sample, wideTest } from '../seeds.ts';
 import { coterie, grade, skeleton, solution } from './grading.ts';
 
 const COUNTER = fileURLToPath(new URL('../../examples/labs/counter.ts', import.meta.url));
@@ -53,7 +53,7 @@ test("a teacher's lab is graded in text, JSON and Gradescope's format", async (t
   );
 });
 
-test('a test that passes again loses its old trace', async (t) => {
+wideTest('a test that passes again loses its old trace', {}, async (t) => {
   const [wrong, right] = [await counter(t, { save: '' }), await counter(t)];
   assert.equal((await grade(wrong)).score, 4);
   assert(existsSync(join(wrong, 'failures/restarts.trace')));
@@ -77,7 +77,7 @@ const BROKEN = {
   floods: [{ onRestart: "node.send(node.id, { type: 'echo' })" }, 'flood', /more than .*echo/],
 };
 
-const USUAL = ['throws', 'counts in a global variable', 'exits', 'sends to an unknown node', 'floods'];
+const USUAL = ['throws', 'sends to an unknown node'];
 
 for (const [what, [code, property, message]] of sample(Object.entries(BROKEN), ([name]) => USUAL.includes(name))) {
   test(`a solution that ${what} fails only the test in which it does`, async (t) => {
@@ -88,7 +88,7 @@ for (const [what, [code, property, message]] of sample(Object.entries(BROKEN), (
   });
 }
 
-test('a solution that hangs fails that test, and the next test runs', async (t) => {
+wideTest('a solution that hangs fails that test, and the next test runs', {}, async (t) => {
   const directory = await solution(t, 'rpc', 'typescript', [
     ['state.seq += 1;', "state.seq += 1; while (body.value === '');"],
   ]);
@@ -99,7 +99,7 @@ test('a solution that hangs fails that test, and the next test runs', async (t) 
   assert.equal(tests[1].passed, true);
 });
 
-test('a counterexample is shrunk, is the same every time, and opens without the solution', async (t) => {
+wideTest('a counterexample is shrunk, is the same every time, and opens without the solution', {}, async (t) => {
   const directory = await solution(t, 'rpc', 'typescript', [['if (!isIntact(packet)) return;', '']]);
   const file = join(directory, 'failures/all-faults.trace');
   const first = await grade(directory, '--only', 'all-faults');
@@ -131,7 +131,7 @@ test("a mistake in a test's code is the lab's error, and not the student's", asy
     ["run(c) { c.kill('n'); }", /c\.kill is not a function/],
     ["async run(c) { await 1; c.kill('n'); }", /remove 'async'/],
   ];
-  for (const [index, [run, expected]] of cases.entries()) {
+  for (const [index, [run, expected]] of everyNth(4, cases.entries())) {
     const file = join(directory, `lab${index}.mjs`);
     const test = `{ name: 'a', description: '', points: 1, nodes: { n: { role: 'server' } }, ${run} }`;
     const model = '{ init: () => null, apply: () => null }';

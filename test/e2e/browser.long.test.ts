@@ -9,12 +9,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
+import { sample } from '../seeds.ts';
 import { CHROMIUM, skip } from './studio-process.ts';
 import { tracedSeed } from './traced-seed.ts';
 
 const ROOT = new URL('../../', import.meta.url);
 const SCENARIO = 'scenarios/everything.jsonc';
-const SEEDS = [3, 12];
+const SEEDS = sample([3, 12], (seed) => seed === 3);
 /** Scenarios need this package, and no other. */
 const PARSER = '/node_modules/@humanwhocodes/momoa/dist/momoa.js';
 

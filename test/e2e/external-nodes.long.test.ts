@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
 import { blocksOf, patternOf } from '../page.ts';
+import { sample, wideTest } from '../seeds.ts';
 import { isAlive } from '../support/process-usage.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
@@ -19,7 +20,7 @@ const python = { skip: skipWithout('python3') };
 const directory = temporaryDirectory();
 
 test('the Python example holds, and its planted bug is found', python, async () => {
-  for (const command of ['check', 'sim']) {
+  for (const command of sample(['check', 'sim'], (each) => each === 'check')) {
     assert.equal((await runRecorded([command, LOCK, '--exec', SERVER])).code, 0);
     const { code, stdout } = await runRecorded([command, LOCK, '--exec', `${SERVER} --forgetful`]);
     assert.equal(code, 1);
@@ -27,7 +28,7 @@ test('the Python example holds, and its planted bug is found', python, async () 
   }
 });
 
-test('the Python example runs on real sockets', python, async () => {
+wideTest('the Python example runs on real sockets', python, async () => {
   const finished = Promise.withResolvers<void>();
   const { code } = await runRecorded(['run', LOCK, '--exec', SERVER], {
     write: async (text) => {
@@ -82,7 +83,7 @@ test('a process that leaves the group and keeps stdout open does not block the c
   }
 });
 
-for (const signal of ['SIGINT', 'SIGKILL'] as const) {
+for (const signal of sample(['SIGINT', 'SIGKILL'] as const, (each) => each === 'SIGKILL')) {
   test(`${signal} during a step leaves no process behind`, {
     skip: process.platform !== 'linux' && 'needs Linux',
   }, async () => {

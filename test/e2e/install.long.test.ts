@@ -201,9 +201,9 @@ describe('the tarball', () => {
     assert.deepEqual(unexpected, []);
   });
 
-  test('passes arethetypeswrong', async () => {
+  wideTest('passes arethetypeswrong', {}, async () => {
     // The tool does not expand patterns, so one protocol stands for all.
-    const flags = `--profile esm-only ${IS_WIDE ? '--include-entrypoints' : '--entrypoints .'} protocols/gossip`;
+    const flags = '--profile esm-only --include-entrypoints protocols/gossip';
     await shell(`node_modules/.bin/attw '${tarball}' ${flags}`, ROOT, [dirname(process.execPath)]);
   });
 });
@@ -232,6 +232,11 @@ describe('the installed package', () => {
       const program = "typeof require('coterie').open + ' ' + require('coterie/package.json').version";
       assert.equal(await shell(`node -p "${program}" 2>&1`, project, path), `function ${version}\n`);
     });
+  }
+
+  // Outside the hunt, the commands run only on the oldest Node.
+  for (const { name, node, skip } of sample(NODES, (_, index) => index === 0)) {
+    const path = [dirname(node)];
 
     test(`runs 'npx coterie up' on ${name}`, { skip }, async (t) => {
       const [port] = await freePorts(2); // a member's peer port follows its client port
@@ -281,42 +286,46 @@ test('a clone has LF line endings, also with the default of Git for Windows', as
   assert.doesNotMatch(await shell('git ls-files --eol', join(directory, 'crlf')), /^i\/lf +w\/crlf/m);
 });
 
-test("the installed studio runs a user's module, its workers and the questions", { skip: skipBrowser }, async (t) => {
-  const cwd = project;
-  await cp(join(ROOT, 'examples/lock'), join(cwd, 'lock'), { recursive: true });
-  await writeFile(join(cwd, 'mine.ts'), "import 'coterie/protocols/bully';\nexport * from './lock/naive.ts';\n");
-  const main = join(cwd, 'node_modules/coterie/bin/coterie.cjs');
-  const address = await startStudio(t, ['mine.ts'], { cwd, main });
-  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-  t.after(() => browser.close());
-  const page = await browser.newPage();
-  page.setDefaultTimeout(PATIENCE_MS);
+wideTest(
+  "the installed studio runs a user's module, its workers and the questions",
+  { skip: skipBrowser },
+  async (t) => {
+    const cwd = project;
+    await cp(join(ROOT, 'examples/lock'), join(cwd, 'lock'), { recursive: true });
+    await writeFile(join(cwd, 'mine.ts'), "import 'coterie/protocols/bully';\nexport * from './lock/naive.ts';\n");
+    const main = join(cwd, 'node_modules/coterie/bin/coterie.cjs');
+    const address = await startStudio(t, ['mine.ts'], { cwd, main });
+    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+    t.after(() => browser.close());
+    const page = await browser.newPage();
+    page.setDefaultTimeout(PATIENCE_MS);
 
-  await page.goto(address);
-  await page.getByRole('button', { name: 'Check from here' }).click();
-  await page
-    .locator('.notice')
-    .getByText(/is violated|No violation/)
-    .waitFor();
+    await page.goto(address);
+    await page.getByRole('button', { name: 'Check from here' }).click();
+    await page
+      .locator('.notice')
+      .getByText(/is violated|No violation/)
+      .waitFor();
 
-  await page.goto(new URL('.', address).href);
-  await page.getByRole('button', { name: 'Crash the leader' }).waitFor();
-  await page.getByRole('link', { name: 'Lessons', exact: true }).click();
-  await page.getByRole('link', { name: 'bully', exact: true }).click();
-  await page.locator('.map [data-message]').first().click();
-  assert.match((await page.locator('.steps [aria-current]').textContent()) ?? '', /from n\d/);
-  // The built code has neither types nor comments, but the source panel has both.
-  await page.locator('.source .handler').first().waitFor();
-  await page.locator('.source li', { hasText: 'override onMessage(from: Address' }).first().waitFor();
-  await page.locator('.source .comment').first().waitFor();
+    await page.goto(new URL('.', address).href);
+    await page.getByRole('button', { name: 'Crash the leader' }).waitFor();
+    await page.getByRole('link', { name: 'Lessons', exact: true }).click();
+    await page.getByRole('link', { name: 'bully', exact: true }).click();
+    await page.locator('.map [data-message]').first().click();
+    assert.match((await page.locator('.steps [aria-current]').textContent()) ?? '', /from n\d/);
+    // The built code has neither types nor comments, but the source panel has both.
+    await page.locator('.source .handler').first().waitFor();
+    await page.locator('.source li', { hasText: 'override onMessage(from: Address' }).first().waitFor();
+    await page.locator('.source .comment').first().waitFor();
 
-  await page.goto(new URL('questions.html', address).href);
-  await page.getByRole('button', { name: 'Skip' }).click();
-  await page.getByRole('button', { name: '1', exact: true }).waitFor();
-  await page.getByLabel('Call semantics').selectOption('at least once');
-  await page.getByRole('button', { name: 'Skip' }).click();
-  await page.getByRole('button', { name: '100 new' }).waitFor();
-});
+    await page.goto(new URL('questions.html', address).href);
+    await page.getByRole('button', { name: 'Skip' }).click();
+    await page.getByRole('button', { name: '1', exact: true }).waitFor();
+    await page.getByLabel('Call semantics').selectOption('at least once');
+    await page.getByRole('button', { name: 'Skip' }).click();
+    await page.getByRole('button', { name: '100 new' }).waitFor();
+  },
+);
 
 test("a SIGTERM to 'npm start' stops the server before npm ends", async () => {
   const [client, peer] = await freePorts(2);

@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { TestCluster, TestNode } from '../e2e/cluster.ts';
 import { blocksOf, patternOf } from '../page.ts';
+import { sample, wideTest } from '../seeds.ts';
 import { ROOT } from '../support/paths.ts';
 
 const temporary = mkdtempSync(join(tmpdir(), 'coterie-lab-'));
@@ -49,7 +50,9 @@ test('the start for students finds the bug in its protocol, and its fix holds', 
   await follow(fixed);
 });
 
-for (const name of ['checker', 'simulation', 'scenarios', 'catalogue', 'questions']) {
+const PAGES = ['checker', 'simulation', 'scenarios', 'catalogue', 'questions'];
+
+for (const name of sample(PAGES, (page) => page === 'questions')) {
   test(`the commands of docs/lab/${name}.md print what it shows`, async () => {
     const blocks = blocksIn(`lab/${name}.md`);
     enterEmptyDirectory();
@@ -68,7 +71,7 @@ test('the example of the scenario format is a valid scenario', async () => {
   assert.match(stdout, /^format.jsonc: .* holds/);
 });
 
-test('the calls of docs/lab/request-reply.md print what it shows, and its program runs', async (t) => {
+wideTest('the calls of docs/lab/request-reply.md print what it shows, and its program runs', {}, async (t) => {
   TestNode.servesCalls = true;
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());

@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { simulate } from '../../src/exports/testing.ts';
 import { createSelfSigned } from '../../src/store/admin/certificate-authority.ts';
 import { CALM, simulateTwice, temporaryProject, texts } from '../../src/store/simulated/programs.fixture.ts';
+import { sample } from '../seeds.ts';
 import { skipUnless } from '../tools.ts';
 
 const skip = skipUnless(
@@ -32,6 +33,7 @@ const ADVICE = {
 };
 /** Node cannot run these either. */
 const UNCOMPILED = { decorators: '@Controller() export class App {}', 'path-aliases': `import '@/app';` };
+const USUAL = ['express', 'undici', 'pg', 'decorators'];
 
 describe('the table of stacks', { skip }, () => {
   const { directory: cwd, file, trace } = temporaryProject();
@@ -66,7 +68,7 @@ describe('the table of stacks', { skip }, () => {
     );
   });
 
-  for (const { name, status } of rows) {
+  for (const { name, status } of sample(rows, (row) => USUAL.includes(row.name))) {
     const path =
       name in UNCOMPILED ? file(UNCOMPILED[name], `${name}.ts`) : join(import.meta.dirname, `programs/${name}.js`);
     const runReally = () => promisify(execFile)(process.execPath, [path], { cwd, env });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { everyNth } from '../../../test/seeds.ts';
+import { sample, wideTest } from '../../../test/seeds.ts';
 import { importModule } from '../../cli/modules/import-module.ts';
 import { type Drawing, Replay, type Trace } from '../../exports/kernel.ts';
 import { finish } from '../../lab/scenarios/trial.ts';
@@ -51,7 +51,7 @@ const BUGS = {
   'sharded-store': /left has dropped its write of a/,
 };
 
-for (const [name, bug] of everyNth(4, Object.entries(BUGS))) {
+for (const [name, bug] of sample(Object.entries(BUGS), ([each]) => each === 'lamport-clock')) {
   test(`the picture of ${name} shows its mistake, and no error in a correct run under faults`, async () => {
     const subject = `${name}/mistake`;
     const buggy = await drawingsOf(findCounterexample(subject, await checkedModule(subject, LOADER)));
@@ -63,7 +63,7 @@ for (const [name, bug] of everyNth(4, Object.entries(BUGS))) {
   });
 }
 
-test("the store's picture shows the logs of one group, and then the shards", async () => {
+wideTest("the store's picture shows the logs of one group, and then the shards", {}, async () => {
   const titles = (await drawingsOf(await simulate('shards.jsonc'))).map(({ shapes }) =>
     shapes.flatMap((shape) => (shape.type === 'text' ? [shape.text] : [])).join(' '),
   );

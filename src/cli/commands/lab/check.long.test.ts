@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { sample, wideTest } from '../../../../test/seeds.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { parseTrace } from '../../../exports/kernel.ts';
 import { openLink } from '../../../studio/open.ts';
@@ -96,7 +97,7 @@ export const spec = { invariants: { isKept: (world) => (isLost(world) ? 'it is l
     assert.equal((await check(explicit, '--faults', 'crashes=1')).code, 1);
   });
 
-  it('does not advise a change to the module of a catalogue entry', async () => {
+  wideTest('does not advise a change to the module of a catalogue entry', {}, async () => {
     for (const flags of [[], ['--faults', 'crashes=1']])
       assert.doesNotMatch((await check('transport', ...flags)).stderr, /disk: 'explicit'/);
   });
@@ -146,7 +147,7 @@ export const check = { budgets: { timers: 2 } };`);
     return [...told.matchAll(/^ +coterie (.*)$/gm)].map(([, typed = '']) => typed.split(' '));
   }
 
-  it('suggests how to search further, as commands that work', async () => {
+  wideTest('suggests how to search further, as commands that work', {}, async () => {
     const { stdout } = await check('examples/lock-service.ts', '--states', '2000');
     assert.match(stdout, /`export const score = \(world\) => /);
     const flags = suggestions(stdout).map((typed) => typed.slice(2).join(' '));
@@ -211,8 +212,9 @@ export const spec = { invariants: { any: () => null } };`);
   });
 
   it('exits with the line that shows the violation in the studio, from whichever start it came', async () => {
-    for (const name of ['transport', 'byzantine-generals']) {
-      const { stdout } = await check(name, '--mistake');
+    for (const name of sample(['transport', 'byzantine-generals'], (each) => each === 'transport')) {
+      const { code, stdout } = await check(name, '--mistake');
+      assert.equal(code, 1);
       const [, edits = ''] = /\nto view: .* studio \S+ --mistake --edits '?([^']*?)'?\n$/.exec(stdout) ?? [];
       const link = { ...NO_LINK, run: `${name}/mistake`, edits: parseEdits(edits) };
       const run = await openLink(link, { module: importModule, text: () => Promise.reject() }, () => Promise.reject());
@@ -294,7 +296,7 @@ export const spec = { invariants: { fine: () => ${answer} } };`,
     assert.equal(JSON.parse(stdout).violations[0].steps.length, 6);
   });
 
-  it('searches without reductions on request', async () => {
+  wideTest('searches without reductions on request', {}, async () => {
     const states = async (...flags: string[]) =>
       JSON.parse((await check(LOCK, '--faults', 'timers=1', '--json', ...flags)).stdout).states;
     const reduced = await states();

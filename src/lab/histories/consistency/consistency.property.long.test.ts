@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { IS_WIDE, seedCount, wideTest } from '../../../../test/seeds.ts';
 import { Random } from '../../../exports/kernel.ts';
 import { withoutHints } from '../brute-force.fixture.ts';
 import type { Operation } from '../history.ts';
@@ -78,9 +79,13 @@ for (const [model, { size, runs }] of Object.entries(MODELS) as [ConsistencyMode
         if (verdict !== 'unknown') assert.equal(verdict, expected);
         else assert.equal(holdsByDefinition(history, 'monotonic-reads'), false);
       }),
-      { numRuns: runs },
+      // A small sample could be one-sided by chance, so only the hunt draws new histories.
+      { numRuns: seedCount(runs / 5, runs), ...(!IS_WIDE && { seed: 1 }) },
     );
-    assert.ok(Math.min(verdicts.holds, verdicts.violated) > 20, `one-sided: ${JSON.stringify(verdicts)}`);
+    assert.ok(
+      Math.min(verdicts.holds, verdicts.violated) > (IS_WIDE ? 20 : 0),
+      `one-sided: ${JSON.stringify(verdicts)}`,
+    );
   });
 }
 
@@ -94,7 +99,7 @@ test('sequential: interleavings lead to the same verdict', () => {
         assert.equal(searchInterleavings(history, object, {}).verdict, expected);
       }
     }),
-    { numRuns: 1000 },
+    { numRuns: seedCount(200, 1000) },
   );
 });
 
@@ -112,7 +117,7 @@ const IMPLIED: readonly (readonly [ConsistencyModel, ConsistencyModel])[] = [
 
 test('on histories of 40 operations a model holds where a stronger one does', () => {
   const seen = new Map<ConsistencyModel, Set<string>>();
-  for (let seed = 0; seed < 300; seed += 1) {
+  for (let seed = 0; seed < seedCount(40, 300); seed += 1) {
     const random = new Random(seed);
     const history = replicated(random, { clients: 4, count: 40, keys: 2, lag: random.pick([0, 1, 3, 8]) });
     for (const [strong, weak] of IMPLIED) {
@@ -147,7 +152,7 @@ function replicated(
   });
 }
 
-test('10,000 operations by 30 clients are checked for each model', (t) => {
+wideTest('10,000 operations by 30 clients are checked for each model', {}, (t) => {
   const history = replicated(new Random(1), { clients: 30, count: 10_000, keys: 10, lag: 0 });
   const stale = replicated(new Random(1), { clients: 30, count: 10_000, keys: 10, lag: 12 });
   for (const model of Object.keys(MODELS) as ConsistencyModel[]) {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { IS_WIDE, seedCount, wideTest } from '../../../../test/seeds.ts';
 import { Random } from '../../../exports/kernel.ts';
 import { allowsByDefinition, type DecidableModel } from './brute-force.fixture.ts';
 import { type Discipline, execute } from './database.fixture.ts';
@@ -65,7 +66,7 @@ for (const type of ['append', 'write'] as const) {
   for (const model of DECIDABLE) {
     test(`${type}, ${model}: the verdict is that of the definition, on small random histories`, () => {
       const counts = { holds: 0, violated: 0, unknown: 0 };
-      for (let seed = 0; seed < 200; seed += 1) {
+      for (let seed = 0; seed < seedCount(40, 200); seed += 1) {
         const history = small(seed, type);
         const result = checkIsolation(history, model);
         const expected = allowsByDefinition(history, model) ? 'holds' : 'violated';
@@ -78,7 +79,7 @@ for (const type of ['append', 'write'] as const) {
             `seed ${seed}: ${describeIsolation(result)}\n${JSON.stringify(history, null, 1)}`,
           );
       }
-      assert.ok(Math.min(counts.holds, counts.violated) > 10, `one-sided: ${JSON.stringify(counts)}`);
+      assert.ok(Math.min(counts.holds, counts.violated) > (IS_WIDE ? 10 : 0), `one-sided: ${JSON.stringify(counts)}`);
       assert.equal(counts.unknown, 0);
     });
   }
@@ -92,7 +93,7 @@ test('what a discipline promises holds, on histories of 200 transactions', () =>
     ['none', 'read-uncommitted', 'read-committed'],
   ];
   for (const [discipline, kept, broken] of promises) {
-    for (let seed = 0; seed < 5; seed += 1) {
+    for (let seed = 0; seed < seedCount(1, 5); seed += 1) {
       const load = { discipline, clients: 8, count: 200, keys: 4, length: 4 };
       const history = execute(new Random(seed), { ...load, type: 'append' });
       if (discipline !== 'none') assert.equal(checkIsolation(history, kept).verdict, 'holds', discipline);
@@ -101,7 +102,7 @@ test('what a discipline promises holds, on histories of 200 transactions', () =>
   }
 });
 
-test('10,000 transactions by 30 clients are decided, right or wrong', (t) => {
+wideTest('10,000 transactions by 30 clients are decided, right or wrong', {}, (t) => {
   for (const type of ['append', 'write'] as const) {
     for (const discipline of ['serial', 'snapshot'] as const) {
       const keys = discipline === 'serial' && type === 'write' ? 20 : 500;

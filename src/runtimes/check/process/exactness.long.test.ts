@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sample } from '../../../../test/seeds.ts';
 import type { World } from '../../../exports/kernel.ts';
 import { explore } from '../explore.ts';
 import { lock } from '../testing/lock.fixture.ts';
@@ -45,7 +46,10 @@ const MORE_MODELS: Readonly<Record<string, ProcessModelOptions<null>>> = {
   'channels in order': { ...lock({ clients: 3, naive: false }), network: 'fifo', budgets: { duplicates: 1 } },
 };
 
-for (const [name, options] of Object.entries(MODELS)) {
+const USUAL = ['a naive lock', 'Paxos of one proposer, and a crash', 'a slow disk'];
+const sampleOf = (models: typeof MODELS) => sample(Object.entries(models), ([name]) => USUAL.includes(name));
+
+for (const [name, options] of sampleOf(MODELS)) {
   test(`the states of ${name} are as many as a naive search counts`, () => {
     // `outcomes` has the model take losses at nodes that are down for steps, as the naive search does.
     const { invariants: _, goals: __, ...system } = options;
@@ -54,7 +58,7 @@ for (const [name, options] of Object.entries(MODELS)) {
   });
 }
 
-for (const [name, options] of Object.entries({ ...MODELS, ...MORE_MODELS })) {
+for (const [name, options] of sampleOf({ ...MODELS, ...MORE_MODELS })) {
   test(`the verdict on ${name} is the same with and without reduction`, () => {
     const reduced = explore(processModel(options));
     const full = explore(processModel({ ...options, reduce: false }));
