@@ -239,10 +239,7 @@ export type Request = {
   /** For a large command, the time left until its client gives up. An overloaded leader sheds by it. @internal */
   readonly timeoutMs?: number;
 };
-/**
- * A request from the leader's own node or, in a shared directory, its own machine. The leader queues an exempt command even in an overload, because its memory is
- * that of the caller's own process.
- */
+/** A request from the leader's own node. The leader queues an exempt one even in an overload; see `send-queue.ts`. */
 export type LocalRequest = Request & { readonly isExempt?: true };
 export type Reply = {
   readonly type: 'reply';

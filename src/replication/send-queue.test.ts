@@ -63,6 +63,13 @@ test('one slow reply to a large write does not widen the window of small ones', 
   assert.equal(sent.length, 32);
 });
 
+test('the response time follows reads whose replies are all large and slow', () => {
+  const queue = new SendQueue();
+  for (const nowMs of every(2_500, 10))
+    queue.onReply(queue.add(request(nowMs, 'read', SMALL, nowMs), nowMs), LARGE, nowMs + 2_500);
+  assert.equal(queue.lanes.read.window.responseMs, 2_500);
+});
+
 test('an outage that ends in time sheds nothing', () => {
   assert.deepEqual(serve(every(10, 600), SMALL, 1, 3_500), { inTime: 600, late: 0, shed: 0 });
 });

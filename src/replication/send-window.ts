@@ -89,8 +89,13 @@ export class SendWindow {
     this.options = options;
   }
 
+  /** A request counts as large if its reply probably is. */
+  private fastestFor(bytes: number): Sample {
+    return this.fastest[sizeOf(bytes * this.amplification)];
+  }
+
   private targetMs({ bytes, timeoutMs }: Demand): number {
-    const { ms } = this.fastest[sizeOf(bytes * this.amplification)];
+    const { ms } = this.fastestFor(bytes);
     const usualMs = Math.max(ms + this.options.queueingMs, Math.min(2 * ms, this.options.doublingMsMax));
     return Math.min(usualMs, ms + QUEUEING_SHARE * timeoutMs);
   }
@@ -138,7 +143,7 @@ export class SendWindow {
   enter(bytes: number, nowMs: number, timeoutMs: number = Number.POSITIVE_INFINITY): number {
     this.bytes += bytes;
     const countedMs = Math.min(SAMPLE_MIN.ms, SAMPLE_MIN.share * timeoutMs);
-    const knownMs = this.fastest[sizeOf(bytes)].ms === 0 ? null : this.responseMs;
+    const knownMs = this.fastestFor(bytes).ms === 0 ? null : this.responseMs;
     const sampleMsMax = Math.max(countedMs, 2 * (knownMs ?? slowestTransferMs(bytes)));
     const loadSpanMs = this.oldestAgeMs(nowMs);
     const flight = { bytes, loadBytes: this.bytes, loadSpanMs, sentAtMs: nowMs, timeoutMs, sampleMsMax };

@@ -34,7 +34,7 @@ export class RequestBudget {
 
   /**
    * Counts a request against the budget, and returns the function that releases it.
-   * @param isExempt  whether the request may exceed the budget, because the memory is that of its caller's own process
+   * @param isExempt  whether the request may exceed the budget, because it comes from the program that holds the store
    * @throws OverloadedError  if the budget is used up
    */
   reserve(request: StoreRequest, bytes: number, map: StoreMap, isExempt = false): () => void {

@@ -45,9 +45,9 @@ export function serveElection(registry: ServiceRegistry, member: Member): () => 
     return value?.first ? { revision: value.revision, kv: value.first } : NO_LEADER;
   });
 
-  registry.serverStream(electionService.observe, async function* ({ name }, { signal, principal }) {
+  registry.serverStream(electionService.observe, async function* ({ name }, caller) {
     try {
-      for await (const { revision, first } of observeFirstWaiter(queueStore(member, { signal, principal }), name)) {
+      for await (const { revision, first } of observeFirstWaiter(queueStore(member, caller), name)) {
         if (first !== null) yield headerCache.withHeader(LeaderResponse.of({ revision, kv: first }));
       }
     } catch (error) {

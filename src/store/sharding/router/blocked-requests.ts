@@ -66,7 +66,7 @@ export function findBlockedRequests(router: Router, nowMs: number): BlockedReque
     if (cause === undefined || caller === null) continue;
     const bytes = groupBytes.get(cause.group) ?? 0;
     const isFull = bytes >= BLOCKED_BYTES_MAX.perGroup || totalBytes >= BLOCKED_BYTES_MAX.total;
-    const isOverBudget = isFull && caller.bytes > 0;
+    const isOverBudget = isFull && caller.bytes > 0 && !caller.isExempt;
     if (!isOverBudget) {
       groupBytes.set(cause.group, bytes + caller.bytes);
       totalBytes += caller.bytes;
