@@ -37,7 +37,7 @@ export class OverloadedError extends UnavailableError {
 export class NoLeaderError extends UnavailableError {
   constructor() {
     const why =
-      'no leader was reached in time; check that a majority of the members is running and connected, and not overloaded';
+      'no leader was reached in time; check that a majority of the members is running and connected, and not overloaded, and allow a burst of calls a longer timeout';
     super(`not executed: ${why}`, { why });
   }
 }

@@ -196,7 +196,7 @@ export function wholeNumber(value: number | undefined, what: string): number {
 
 /** Validates an integer that must be at least 1. `what` names the argument in the error. */
 export function positive(value: number, what: string): number {
-  if (wholeNumber(value, what) > 0) return value;
+  if (Number.isSafeInteger(value) && value > 0) return value;
   throw new InvalidArgumentError(`${what} must be a positive integer: got ${describe(value)}`);
 }
 
