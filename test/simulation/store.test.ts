@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FORMAT } from '../../src/kernel/version.ts';
+import { BASE_FORMAT } from '../../src/kernel/version.ts';
 import { assertHolds } from './holds.ts';
 import { everything } from './shipped.ts';
 
@@ -12,8 +12,8 @@ test(`the store is linearizable and loses nothing under every fault at once, in 
   assertHolds('everything', SEEDS);
 });
 
-test('a single group is simulated in the newest format, which its trace records', () => {
-  assert.equal(everything().plan(1).system.format, FORMAT);
+test('a single group is simulated in the format of a new store, which its trace records', () => {
+  assert.equal(everything().plan(1).system.format, BASE_FORMAT);
 });
 
 for (const name of ['bit-rot', 'slow-disk', 'native-clients', 'rolling-restart'])
