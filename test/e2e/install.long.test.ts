@@ -70,7 +70,8 @@ before(async () => {
   directory = await realpath(await mkdtemp(join(tmpdir(), 'coterie-install-')));
   checkout = join(directory, 'checkout');
   for (const name of (await readdir(ROOT)).filter((each) => !NOT_COPIED.test(each))) {
-    const filter = (path: string): boolean => !path.endsWith('node_modules');
+    // Another test builds and deletes the site meanwhile.
+    const filter = (path: string): boolean => !/(?:node_modules|website\/(?:dist|\.pages-[^/]*))$/.test(path);
     await cp(join(ROOT, name), join(checkout, name), { recursive: true, filter });
   }
   const commit = 'git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm test';

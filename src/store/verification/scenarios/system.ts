@@ -71,7 +71,7 @@ export interface StoreGroup {
   readonly quorumReaders?: readonly NodeId[];
   /** Whether the store may become sharded. */
   readonly grows?: boolean;
-  /** The cluster format. Default: the newest. */
+  /** The cluster format. Default: that of a new store, or the newest if it grows. */
   readonly format?: number;
   /** Whether the clients send every kind of request. This is implied by `grows`. */
   readonly hasRequests?: boolean;
