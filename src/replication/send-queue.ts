@@ -17,7 +17,7 @@ import { MEMORY_MS, SendWindow, SMALL_BYTES } from './send-window.ts';
 const WINDOW = { queueingMs: 800, doublingMsMax: 2_000, rebaseMs: MEMORY_MS };
 /** Default for the size of a burst that is sent before its first reply. */
 const BURST_BYTES = 6 << 20;
-/** A request that must wait is shed unless it has this multiple of the response time left. */
+/** In an overload, a request is shed unless it has this multiple of the response time left. */
 const DEADLINE_MARGIN = 1.5;
 const TRIAL_INTERVAL_MS = 250;
 
@@ -152,15 +152,16 @@ function takeFrom(lane: Lane, nowMs: number): QueuedRequest | null {
   const { next, oldest, newest } = held;
   if (next === null || oldest === null || newest === null) return null;
   // A client's turn may come only after its deadline, so the oldest request is checked too.
-  const late = [next, oldest].find((request) => request.deadlineMs - nowMs < neededMs(request, window));
+  const late = [next, oldest].find((request) => request.deadlineMs - nowMs < neededMs(request, lane));
   if (late !== undefined) return shed(late, lane, nowMs);
   if (window.hasRoom(next)) return admit(next, lane, nowMs);
   return newest.access !== 'write' && isTrialDue(window, nowMs) ? admit(newest, lane, nowMs) : null;
 }
 
-/** Returns the time that a held request needs for its reply. It needs more if it must first wait for room. */
-function neededMs(request: QueuedRequest, window: SendWindow): number {
-  return window.expectedMs(request) * (window.hasRoom(request) ? 1 : DEADLINE_MARGIN);
+/** Returns the time that a held request needs for its reply. The few requests behind a burst prove no overload. */
+function neededMs(request: QueuedRequest, { window, held }: Lane): number {
+  const isOverloaded = held.size > window.flights.size && !window.hasRoom(request);
+  return window.expectedMs(request) * (isOverloaded ? DEADLINE_MARGIN : 1);
 }
 
 /**
