@@ -123,9 +123,14 @@ export async function syncDirectory(directory: string): Promise<void> {
 /** Replaces a file atomically and durably: writes and syncs a temporary file, renames it, and syncs the directory. */
 export async function replaceDurably(file: string, text: string): Promise<void> {
   const temporary = `${file}.${randomUUID()}`;
-  await writeFile(temporary, text, { flag: 'wx', flush: true, mode: privateMode(file) });
-  await copyOwner(file, temporary);
-  await rename(temporary, file);
+  try {
+    await writeFile(temporary, text, { flag: 'wx', flush: true, mode: privateMode(file) });
+    await copyOwner(file, temporary);
+    await rename(temporary, file);
+  } catch (error) {
+    await unlink(temporary).catch(() => undefined);
+    throw error;
+  }
   await syncDirectory(dirname(file));
 }
 
@@ -142,6 +147,11 @@ export const FULL_RETRY_MS = 1_000;
 /** Returns whether an error means that the disk is full or its quota is exhausted. */
 export function isFullDisk(error: unknown): boolean {
   return isError(error, 'ENOSPC') || isError(error, 'EDQUOT');
+}
+
+/** Returns whether an error means that this process or the system has no free file descriptor. */
+export function isOutOfDescriptors(error: unknown): boolean {
+  return isError(error, 'EMFILE') || isError(error, 'ENFILE');
 }
 
 export function isError(error: unknown, code: string): boolean {

@@ -1,5 +1,5 @@
 import { access, constants, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { NodeId } from '../../../kernel/address.ts';
 import { count, record, text } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
@@ -9,8 +9,10 @@ import { withoutByteOrderMark } from '../../../kernel/text/text-file.ts';
 import { copyOwner, isMissing, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
 import { describeDenial } from './changed-user.ts';
 import { BASE_FORMAT, FORMAT, OPENED_FORMATS } from './format.ts';
+import { DirectoryGuard, IDENTITY_FILE, WAL_FOLDER } from './guard.ts';
 import { archiveIncarnation, INCARNATION_ARCHIVE_FILE, readArchivedIncarnation } from './incarnation-archive.ts';
 import {
+  currentIncarnation,
   droppedStarts,
   EMPTY_HISTORY,
   type Incarnation,
@@ -62,7 +64,8 @@ const identityFileV4 = record<IdentityFile>({
   history: ['lineage', incarnationHistoryV4],
 });
 
-export const IDENTITY_FILE = 'identity.json';
+export { IDENTITY_FILE };
+
 /** Marks a directory whose storage is incomplete, so that no node starts on it and the next restore may replace it. */
 export const RESTORE_INCOMPLETE_FILE = 'restore-incomplete';
 /** A ballast file, deleted at start-up if the disk is nearly full, so that the node can still start and serve reads. */
@@ -82,12 +85,15 @@ export function setDirectoryMigration(migrate: (path: string) => Promise<void>):
 /** A node's data directory, locked by this process until `close`. */
 export class DataDirectory {
   readonly path: string;
+  /** @internal */
+  readonly guard: DirectoryGuard;
   /** Null if the caller holds the lock. */
   readonly #lock: DirectoryLock | null;
   #identity: IdentityFile;
 
   private constructor(path: string, contents: IdentityFile, lock: DirectoryLock | null) {
     this.path = path;
+    this.guard = DirectoryGuard.create(resolve(path), path);
     this.#identity = contents;
     this.#lock = lock;
   }
@@ -139,6 +145,8 @@ export class DataDirectory {
       await copyOwner(this.file(IDENTITY_FILE), archive);
     }
     await this.#write({ ...this.#identity, history });
+    await makeDirectory(this.file(WAL_FOLDER));
+    this.guard.start(currentIncarnation(history));
   }
 
   /** @internal */
@@ -179,7 +187,11 @@ export class DataDirectory {
   }
 
   async close(): Promise<void> {
-    await this.#lock?.release();
+    try {
+      await this.#lock?.release();
+    } finally {
+      this.guard.close();
+    }
   }
 }
 

@@ -1,0 +1,101 @@
+// Needs its own process: one test replaces `statSync`.
+import assert from 'node:assert/strict';
+import fs, { chmodSync, cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { skipWithoutPosix } from '../../../../test/tools.ts';
+import { DirectoryGuard } from './guard.ts';
+
+/** Longer than a tick of the file system's clock. */
+const TICK_MS = 20;
+
+function createStore(path, incarnation) {
+  mkdirSync(join(path, 'wal'), { recursive: true });
+  writeFileSync(join(path, 'identity.json'), JSON.stringify({ incarnation }));
+  writeFileSync(join(path, 'wal', 'segment'), '');
+}
+
+async function guarded(t) {
+  const path = join(temporaryDirectory(t), 'data');
+  createStore(path, 'aaaaaaaaaaaa');
+  const guard = DirectoryGuard.create(path, './.data');
+  guard.start('aaaaaaaaaaaa');
+  t.after(() => guard.close());
+  guard.check();
+  await sleep(TICK_MS);
+  return { path, guard };
+}
+
+const LOSSES = {
+  'is deleted': (path) => rmSync(path, { recursive: true }),
+  'is moved': (path) => renameSync(path, `${path}.old`),
+  'is replaced by a new store': (path) => {
+    rmSync(path, { recursive: true });
+    createStore(path, 'bbbbbbbbbbbb');
+  },
+  'is replaced by a copy of itself': (path) => {
+    renameSync(path, `${path}.old`);
+    cpSync(`${path}.old`, path, { recursive: true, preserveTimestamps: true });
+  },
+  "is overwritten with another store's files": (path) => createStore(path, 'bbbbbbbbbbbb'),
+};
+for (const [name, lose] of Object.entries(LOSSES)) {
+  test(`a check fails when the directory ${name}`, { skip: skipWithoutPosix() }, async (t) => {
+    const { path, guard } = await guarded(t);
+    lose(path);
+    assert.throws(() => guard.check(), {
+      code: 'directoryLost',
+      message: /"\.\/\.data" was deleted, moved or replaced/,
+    });
+  });
+}
+
+test('a check passes after a change of mode, and while identity.json is saved again', async (t) => {
+  const { path, guard } = await guarded(t);
+  const file = join(path, 'identity.json');
+  const identity = readFileSync(file);
+  const steps = [
+    () => chmodSync(file, 0o600),
+    () => rmSync(file),
+    () => writeFileSync(file, ''),
+    () => writeFileSync(file, identity),
+  ];
+  for (const step of steps) {
+    step();
+    assert.equal(guard.isOwn(), true, String(step));
+  }
+});
+
+test('a deleted file is a loss, which another thread sees too', { skip: skipWithoutPosix() }, async (t) => {
+  const { path, guard } = await guarded(t);
+  const segment = join(path, 'wal', 'segment');
+  const descriptor = fs.openSync(segment, 'r');
+  t.after(() => fs.closeSync(descriptor));
+  const other = new DirectoryGuard(structuredClone(guard.shared));
+  other.checkFile(descriptor, segment);
+  rmSync(segment);
+  assert.throws(() => other.checkFile(descriptor, segment), { code: 'directoryLost' });
+  assert.equal(guard.isOwn(), false);
+});
+
+test(
+  'where inode numbers are unstable, a check passes until the directory is replaced',
+  skipWithoutPosix,
+  async (t) => {
+    const { path, guard } = await guarded(t);
+    const { statSync } = fs;
+    t.mock.method(fs, 'statSync', (...words) => Object.assign(statSync(...words), { ino: 1n }));
+    syncBuiltinESMExports();
+    t.after(() => {
+      t.mock.restoreAll();
+      syncBuiltinESMExports();
+    });
+    assert.equal(guard.isOwn(), true);
+    rmSync(path, { recursive: true });
+    createStore(path, 'aaaaaaaaaaaa');
+    assert.equal(guard.isOwn(), false);
+  },
+);
