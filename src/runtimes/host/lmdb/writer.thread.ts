@@ -80,7 +80,7 @@ function erase(database: Database<Uint8Array, Uint8Array>, start: Uint8Array): v
 }
 
 /**
- * Works around a bug in lmdb 3.5.6: a compacted copy has no free list, and a commit that creates the list while freeing
+ * Works around a bug in lmdb 3.5.9: a compacted copy has no free list, and a commit that creates the list while freeing
  * hundreds of pages fails or aborts the process. This small commit creates the list by freeing a single page.
  */
 function beginFreeList(): void {

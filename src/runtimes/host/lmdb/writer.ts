@@ -55,8 +55,7 @@ export class LmdbWriter {
       turnEndMs = performance.now() + TURN_MS;
     }
     for (let attempt = 1; ; attempt += 1) {
-      // Check the free space first: running out of it during a commit can corrupt memory in lmdb 3.5.6 and crash the
-      // process.
+      // Check the free space first: a commit that runs out of it takes the space that the write-ahead log needs.
       if ((await this.#freeBytes()) >= neededBytes) {
         try {
           return await this.#commit(thread, storage);
