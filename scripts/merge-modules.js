@@ -16,8 +16,8 @@ const STAGES = {
   member: ['store/client/backends/embedded.js', 'store/client/embedded/development-tools.js', 'store/server/index.js'],
 };
 
-/** This thread needs only a few small modules. They are not merged, so that the thread loads no bundle. */
-const WRITER_THREAD = 'runtimes/host/lmdb/writer.thread.js';
+/** These threads need only a few small modules. They are not merged, so that the threads load no bundle. */
+const SMALL_THREADS = ['runtimes/host/lmdb/writer.thread.js', 'runtimes/host/disk-thread/disk.thread.js'];
 
 /** The modules of the store that the studio's page may import. Their bundles must not import Node's modules. */
 const PURE_STORE = /^store\/(?:machine\/|sharding\/|api\/[^/]*$)/;
@@ -59,7 +59,7 @@ export async function mergeModules(output) {
     writeFileSync(file, getBuiltIns(readFileSync(file, 'utf8')));
 }
 
-/** Returns the name of each merged module's bundle by the module's path, and the modules of the writer thread. */
+/** Returns the name of each merged module's bundle by the module's path, and the modules of the small threads. */
 function assignBundles(output) {
   const seen = new Set();
   /** Returns the modules that `path` loads, and that no earlier call has returned. */
@@ -69,7 +69,7 @@ function assignBundles(output) {
     const imports = [...readFileSync(join(output, path), 'utf8').matchAll(STATIC_IMPORT)];
     return [path, ...imports.flatMap(([, name]) => newModules(posix.join(posix.dirname(path), name)))];
   };
-  const unmerged = newModules(WRITER_THREAD);
+  const unmerged = SMALL_THREADS.flatMap(newModules);
   const merged = Object.entries(STAGES).flatMap(([stage, roots]) =>
     roots.flatMap(newModules).map((path) => [path, `${folderOf(path)}/${stage}`]),
   );

@@ -32,12 +32,20 @@ performance.now = () => {
 
 /** While this is pending, the writes of an embedded store's log are not acknowledged. */
 let diskStall = Promise.resolve();
+// Up to 0.7, the log is written with `fs.write`.
 const { write } = fs;
 fs.write = (...words) => {
   const done = words.pop();
   write(...words, (...result) => void diskStall.then(() => done(...result)));
 };
 syncBuiltinESMExports();
+// Later releases send arrays to the disk thread.
+const { postMessage } = MessagePort.prototype;
+MessagePort.prototype.postMessage = function (message, transferred) {
+  const post = () => postMessage.call(this, message, transferred);
+  if (Array.isArray(message)) void diskStall.then(post);
+  else post();
+};
 
 /** Another process's disk is out of reach, so that process is paused instead. */
 function beginStall(): () => void {

@@ -1,17 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { close as closeDescriptor, constants, fdatasync, open, write, writeSync } from 'node:fs';
-import {
-  type FileHandle,
-  lchown,
-  mkdir,
-  open as openHandle,
-  readdir,
-  readFile,
-  stat,
-  statfs,
-  unlink,
-  writeFile,
-} from 'node:fs/promises';
+import { closeSync, constants, fsyncSync, lchownSync, openSync, statSync } from 'node:fs';
+import { mkdir, open as openHandle, readdir, readFile, stat, statfs, unlink, writeFile } from 'node:fs/promises';
 import { dirname, resolve as resolvePath } from 'node:path';
 import { isError as isAnyError } from '../../kernel/realms.ts';
 import { privateMode } from './file-modes.ts';
@@ -47,15 +36,8 @@ export interface Disk {
   syncDirectory(directory: string): Promise<void>;
 }
 
-/**
- * On Linux, a write to a file opened with O_DSYNC behaves as if followed by fdatasync (open(2)). That needs one trip to
- * the thread pool instead of two: 0.21 ms instead of 0.24 ms, as measured. On other systems, notably macOS, only an
- * explicit fdatasync reaches the medium.
- */
-const WRITES_ARE_DURABLE = process.platform === 'linux';
-const DSYNC = WRITES_ARE_DURABLE ? constants.O_DSYNC : 0;
-
-export const localDisk: Disk = {
+/** The operations with which a log is recovered. They use Node's thread pool, so a running node has a `ThreadDisk`. */
+export const localDisk: Pick<Disk, 'makeDirectory' | 'list' | 'read' | 'sync' | 'roomIn' | 'remove'> = {
   makeDirectory,
   list: (directory) => readdir(directory),
   read: (path) => readFile(path),
@@ -63,17 +45,8 @@ export const localDisk: Disk = {
     await using handle = await openHandle(path, constants.O_RDWR);
     await handle.sync();
   },
-  lengthOf: async (path) => (await stat(path)).size,
   roomIn: async (directory) => spaceOf(await statfs(directory)).freeBytes,
-  create: async (path) => {
-    const file = await openDurable(path, constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC);
-    await copyOwner(dirname(path), path);
-    return file;
-  },
-  open: (path) => openDurable(path, constants.O_RDWR),
-  rename,
   remove: unlink,
-  syncDirectory,
 };
 
 /** The fields of `statfs` that give a file system's size. Older versions of Node do not report `frsize`. */
@@ -120,12 +93,22 @@ export async function syncDirectory(directory: string): Promise<void> {
   await handle.sync();
 }
 
+export function syncDirectoryNow(directory: string): void {
+  if (process.platform === 'win32') return;
+  const descriptor = openSync(directory, 'r');
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
 /** Replaces a file atomically and durably: writes and syncs a temporary file, renames it, and syncs the directory. */
 export async function replaceDurably(file: string, text: string): Promise<void> {
   const temporary = `${file}.${randomUUID()}`;
   try {
     await writeFile(temporary, text, { flag: 'wx', flush: true, mode: privateMode(file) });
-    await copyOwner(file, temporary);
+    copyOwner(file, temporary);
     await rename(temporary, file);
   } catch (error) {
     await unlink(temporary).catch(() => undefined);
@@ -159,63 +142,12 @@ export function isError(error: unknown, code: string): boolean {
 }
 
 /** Lets the service's user still use a file that root has created during an offline command. */
-export async function copyOwner(from: string, to: string): Promise<void> {
+export function copyOwner(from: string, to: string): void {
   if (process.getuid?.() !== 0) return;
-  await stat(from)
-    .then(({ uid, gid }) => lchown(to, uid, gid))
-    .catch(() => undefined);
-}
-
-async function openDurable(path: string, flags: number): Promise<DurableFile> {
-  const cached = await openHandle(path, flags, privateMode(path));
   try {
-    return new LocalFile(await openDescriptor(path, constants.O_RDWR | DSYNC), cached);
-  } catch (error) {
-    await cached.close();
-    throw error;
-  }
-}
-
-function openDescriptor(path: string, flags: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    open(path, flags, (error, descriptor) => (error === null ? resolve(descriptor) : reject(error)));
-  });
-}
-
-class LocalFile implements DurableFile {
-  readonly #descriptor: number;
-  /** A second handle on the same file, without O_DSYNC. */
-  readonly #cached: FileHandle;
-
-  constructor(descriptor: number, cached: FileHandle) {
-    this.#descriptor = descriptor;
-    this.#cached = cached;
-  }
-
-  async note(bytes: Uint8Array, at: number): Promise<void> {
-    // Synchronous, because copying a few bytes to the page cache is much cheaper than a trip through the thread pool.
-    writeSync(this.#cached.fd, bytes, 0, bytes.length, at);
-  }
-
-  write(bytes: Uint8Array, at: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const step = (from: number): void => {
-        write(this.#descriptor, bytes, from, bytes.length - from, at + from, (error, written) => {
-          if (error !== null) reject(error);
-          else if (from + written < bytes.length)
-            step(from + written); // short write: continue with the rest
-          else if (WRITES_ARE_DURABLE) resolve();
-          else fdatasync(this.#descriptor, (failed) => (failed === null ? resolve() : reject(failed)));
-        });
-      };
-      step(0);
-    });
-  }
-
-  async close(): Promise<void> {
-    await this.#cached.close();
-    await new Promise<void>((resolve, reject) => {
-      closeDescriptor(this.#descriptor, (error) => (error == null ? resolve() : reject(error)));
-    });
+    const { uid, gid } = statSync(from);
+    lchownSync(to, uid, gid);
+  } catch {
+    // `from` does not exist yet, or the file system has no owners.
   }
 }

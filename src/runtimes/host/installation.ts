@@ -13,6 +13,7 @@ import { brandErrors } from '../../kernel/error-brand.ts';
 const THREADS = {
   member: 'store/client/backends/member.thread',
   owner: 'store/client/shared/owner.thread',
+  disk: 'runtimes/host/disk-thread/disk.thread',
   lmdbWriter: 'runtimes/host/lmdb/writer.thread',
   bcrypt: 'store/server/services/auth/bcrypt.thread',
   children: 'lab/external/child/children.thread',

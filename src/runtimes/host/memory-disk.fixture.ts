@@ -84,7 +84,7 @@ export class MemoryDisk implements Disk {
 
   #file(path: string): Buffer {
     const content = this.files.get(path);
-    if (content === undefined) throw new Error(`ENOENT: ${path}`);
+    if (content === undefined) throw Object.assign(new Error(`ENOENT: ${path}`), { code: 'ENOENT' });
     return content;
   }
 }

@@ -3,7 +3,7 @@ import { describeDenial } from './directory/changed-user.ts';
 import { DataDirectory, DirectoryError, IDENTITY_FILE } from './directory/directory.ts';
 import { KnownPeers } from './directory/known-peers.ts';
 import { checkLookAlike } from './directory/look-alike.ts';
-import { isError } from './disk.ts';
+import { isError, isOutOfDescriptors } from './disk.ts';
 import { closeToOthers } from './file-modes.ts';
 import type { HostOptions } from './host-options.ts';
 import { LazyEngine } from './lazy-engine.ts';
@@ -47,11 +47,7 @@ export async function openNodeData(
   walCallbacks: Pick<WalOptions, 'onDurable' | 'onFailed' | 'onWritten'>,
 ): Promise<{ data: NodeData; records: RecoveredRecords }> {
   const { node, cluster, clusterId = '', initialFormat: format, onLog } = options;
-  const onFull = (): void =>
-    onLog?.(`the disk of "${path}" is full: writes are blocked until you free some space`, {
-      level: 'error',
-      event: 'diskFull',
-    });
+  const onFull = (cause?: unknown): void => onLog?.(...describeShortage(path, cause));
   const onSlow = (ms: number): void =>
     onLog?.(`the disk of "${path}" is slow: one write to the write-ahead log took ${ms} ms`, {
       level: 'warn',
@@ -83,7 +79,7 @@ export async function openNodeData(
       onTailDiscarded: (tail) => reportDiscardedTail(tail, options),
       ...walCallbacks,
       ...(options.segmentBytes === undefined ? {} : { segmentBytes: options.segmentBytes }),
-      ...(options.disk === undefined ? {} : { disk: options.disk }),
+      disk: options.disk ?? directory.disk,
     });
     opened.push(wal);
     // Check that storage/, if it exists, has its database file. Skip the check only if an earlier start wrote nothing
@@ -101,6 +97,17 @@ export async function openNodeData(
     const message = `cannot use "${path}" as the data directory: ${errorMessage(error)}. ${denial}`;
     throw new DirectoryError('directoryUnusable', message, error);
   }
+}
+
+function describeShortage(path: string, cause: unknown): [string, LogFields] {
+  if (!isOutOfDescriptors(cause)) {
+    const line = `the disk of "${path}" is full: writes are blocked until you free some space`;
+    return [line, { level: 'error', event: 'diskFull' }];
+  }
+  const line =
+    `the store in "${path}" cannot open a file, because there are no free file descriptors (${errorMessage(cause)}). ` +
+    'Writes may wait until some are closed: look for a leak of files or sockets, or raise the limit (ulimit -n)';
+  return [line, { level: 'error', event: 'outOfDescriptors' }];
 }
 
 function closeOwnEntries(directory: DataDirectory, options: HostOptions): void {

@@ -3,8 +3,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'node:test';
 import { skipWithoutPosix } from '../../../test/tools.ts';
-import { localDisk } from './disk.ts';
-import { renameSync } from './rename.ts';
+import { rename as renameAsync, renameSync } from './rename.ts';
 import { pretendWindows } from './windows.fixture.ts';
 
 /** Makes the next renames fail with these codes, and the later ones succeed. Returns the mock. */
@@ -27,7 +26,7 @@ function failWith(t, codes) {
 }
 
 for (const [name, rename] of Object.entries({
-  rename: () => localDisk.rename('a', 'b'),
+  rename: () => renameAsync('a', 'b'),
   renameSync: async () => renameSync('a', 'b'),
 })) {
   test(`on Windows, ${name} outlasts a program that has the file open`, async (t) => {

@@ -26,7 +26,7 @@ export interface Thread {
   readonly ended: Promise<Error>;
 }
 
-interface ThreadOptions<Message> extends Pick<WorkerOptions, 'resourceLimits'> {
+export interface ThreadOptions<Message> extends Pick<WorkerOptions, 'resourceLimits' | 'transferList'> {
   /** Names the thread in errors and debuggers. */
   readonly name: string;
   readonly data: unknown;
@@ -46,7 +46,8 @@ export function startThread<Message>(
   const file = threadFile(script);
   const { port1: port, port2 } = new MessageChannel();
   const workerData: ThreadData<unknown> = { port: port2, data };
-  const settings = { ...options, workerData, transferList: [port2], env: threadEnvironment(), execArgv: [] };
+  const transferList = [port2, ...(options.transferList ?? [])];
+  const settings = { ...options, workerData, transferList, env: threadEnvironment(), execArgv: [] };
   // Avoid writing `new Worker(…)`, because bundlers detect that and try to compile the script as an entry point.
   const worker: Worker = Reflect.construct(Worker, [file, settings]);
   if (onMessage !== undefined) port.on('message', onMessage).unref();

@@ -7,6 +7,7 @@ import { isRecord } from '../../../kernel/is-object.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { withoutByteOrderMark } from '../../../kernel/text/text-file.ts';
 import { copyOwner, isMissing, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
+import { ThreadDisk } from '../disk-thread/thread-disk.ts';
 import { describeDenial } from './changed-user.ts';
 import { BASE_FORMAT, FORMAT, OPENED_FORMATS } from './format.ts';
 import { DirectoryGuard, IDENTITY_FILE, WAL_FOLDER } from './guard.ts';
@@ -87,6 +88,8 @@ export class DataDirectory {
   readonly path: string;
   /** @internal */
   readonly guard: DirectoryGuard;
+  /** @internal */
+  readonly disk: ThreadDisk;
   /** Null if the caller holds the lock. */
   readonly #lock: DirectoryLock | null;
   #identity: IdentityFile;
@@ -94,6 +97,7 @@ export class DataDirectory {
   private constructor(path: string, contents: IdentityFile, lock: DirectoryLock | null) {
     this.path = path;
     this.guard = DirectoryGuard.create(resolve(path), path);
+    this.disk = new ThreadDisk(this.guard);
     this.#identity = contents;
     this.#lock = lock;
   }
@@ -142,7 +146,7 @@ export class DataDirectory {
     if (oldest !== undefined && !history.incarnations.includes(oldest)) {
       const archive = this.file(INCARNATION_ARCHIVE_FILE);
       await archiveIncarnation(archive, droppedStarts(before) + 1, oldest);
-      await copyOwner(this.file(IDENTITY_FILE), archive);
+      copyOwner(this.file(IDENTITY_FILE), archive);
     }
     await this.#write({ ...this.#identity, history });
     await makeDirectory(this.file(WAL_FOLDER));
@@ -187,6 +191,7 @@ export class DataDirectory {
   }
 
   async close(): Promise<void> {
+    await this.disk.close();
     try {
       await this.#lock?.release();
     } finally {

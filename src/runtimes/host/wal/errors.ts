@@ -1,4 +1,5 @@
 import { errorMessage } from '../../../kernel/realms.ts';
+import { isError, isFullDisk, isOutOfDescriptors } from '../disk.ts';
 
 /** The location and nature of corruption in the write-ahead log. `at` is a byte offset in `file`. */
 export interface Damage {
@@ -61,7 +62,12 @@ export class WalMissingError extends Error {
   }
 }
 
-const DISK_REMEDY = 'The node stops because it cannot make writes durable: free some space or repair the disk';
+function remedyFor(cause: unknown): string {
+  const stops = 'The node stops because it cannot make writes durable';
+  if (isFullDisk(cause)) return `${stops}: free some disk space`;
+  if (isOutOfDescriptors(cause)) return `${stops}: close some files or sockets, or raise the limit (ulimit -n)`;
+  return isError(cause, 'EIO') ? `${stops}: repair the disk` : `${stops}: remove this cause, and start it again`;
+}
 
 /**
  * A write to the log failed. It is unknown whether the last records are durable, so they are not acknowledged and the
@@ -71,7 +77,7 @@ export class WalWriteError extends Error {
   override readonly name = 'WalWriteError';
   readonly code = 'walWrite';
 
-  constructor(what: string, cause: unknown, remedy: string = DISK_REMEDY) {
+  constructor(what: string, cause: unknown, remedy: string = remedyFor(cause)) {
     super(`cannot ${what}: ${errorMessage(cause)}. ${remedy}`, { cause });
   }
 }

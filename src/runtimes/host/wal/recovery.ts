@@ -94,7 +94,7 @@ const DECODERS: WalDecoders = { decodeSegmentHeader, decodeBatchHead, decodeReco
  * @throws WalCorruptError if data that was once durable is missing or unreadable
  */
 export async function recover(
-  disk: Disk,
+  disk: Pick<Disk, 'list' | 'remove' | 'sync' | 'read'>,
   directory: string,
   owner: number,
   decoders: WalDecoders = DECODERS,

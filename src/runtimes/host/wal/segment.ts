@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import type { Disk, DurableFile } from '../disk.ts';
+import { type Disk, type DurableFile, isMissing } from '../disk.ts';
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, type SegmentHeader } from './format.ts';
 
 export interface Segment {
@@ -25,7 +25,7 @@ export function segmentName(number: number): string {
  * Returns the segment numbers in a directory in ascending order, and deletes unfinished and retired files left by a
  * crash.
  */
-export async function findSegments(disk: Disk, directory: string): Promise<number[]> {
+export async function findSegments(disk: Pick<Disk, 'list' | 'remove'>, directory: string): Promise<number[]> {
   const names = await disk.list(directory);
   for (const name of names) if (name.endsWith(UNFINISHED)) await disk.remove(join(directory, name));
   const numbers = names.filter((name) => name.endsWith(SUFFIX)).map((name) => Number.parseInt(name, 10));
@@ -54,24 +54,28 @@ export async function createSegment(
   const path = join(directory, segmentName(number));
   const isNew = filling === 'zeros' || filling === 'hole';
   const unfinished = isNew ? path + UNFINISHED : filling;
-  const file = isNew ? await disk.create(unfinished) : await disk.open(unfinished);
+  let file: DurableFile | null = null;
   try {
+    file = isNew ? await disk.create(unfinished) : await disk.open(unfinished);
     await file.write(encodeSegmentHeader(header), 0);
     if (isNew) await writeZeros(file, filling === 'zeros' ? SEGMENT_HEADER_BYTES : bytes - 1, bytes);
     await disk.rename(unfinished, path);
     await disk.syncDirectory(directory);
+    return { header, path, file };
   } catch (error) {
-    await file.close();
-    if (isNew) await disk.remove(unfinished).catch(() => undefined); // free the space, since the disk may be full
+    await file?.close();
+    await disk.remove(unfinished).catch(() => undefined); // free the space, since the disk may be full
     throw error;
   }
-  return { header, path, file };
 }
 
-/** Removes a segment from the log by renaming it. Returns the new path, for reuse or deletion. */
+/**
+ * Removes a segment from the log by renaming it. Returns the new path, for reuse or deletion. After a failure, it can be
+ * called again.
+ */
 export async function retireSegment(disk: Disk, directory: string, number: number): Promise<RetiredPath> {
   const path = join(directory, segmentName(number));
-  await disk.rename(path, path + UNFINISHED);
+  await disk.rename(path, path + UNFINISHED).catch((error) => (isMissing(error) ? undefined : Promise.reject(error)));
   await disk.syncDirectory(directory);
   return `${path}${UNFINISHED}`;
 }

@@ -182,6 +182,45 @@ test('a full disk makes the log wait, and it resumes when space is free', async 
   assert.deepEqual((await open(disk)).records, { a: ['kept', ...expected] });
 });
 
+/** Makes one call of a disk's method fail for lack of descriptors, after `skipped` calls. */
+function failOnce(t, disk, method, skipped) {
+  const { mock } = t.mock.method(disk, method);
+  const shortage = Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' });
+  mock.mockImplementationOnce(() => Promise.reject(shortage), skipped);
+}
+
+test('without a free descriptor for the next segment, the log waits, and loses nothing', async (t) => {
+  const disk = new MemoryDisk();
+  const { log, wal } = await open(disk);
+  const shortage = Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' });
+  const { mock } = t.mock.method(disk, 'create', () => Promise.reject(shortage));
+  const expected = Array.from({ length: 20 }, (_, index) => `${index}${'x'.repeat(100)}`);
+  for (const text of expected) log.append('a', text);
+  await log.full;
+  mock.restore();
+  await log.durable();
+  await wal.close();
+  assert.deepEqual((await open(disk)).records, { a: expected });
+});
+
+test('a moment without descriptors, at any step of creating or deleting segments, leaves no file behind', async (t) => {
+  for (const [method, skipped] of ['create', 'open', 'syncDirectory'].flatMap((name) =>
+    [0, 1, 2, 3].map((n) => [name, n]),
+  )) {
+    const disk = new MemoryDisk();
+    const { log, wal } = await open(disk);
+    failOnce(t, disk, method, skipped);
+    for (let round = 0; round < 100; round += 1) {
+      log.checkpoint('a', [`${round}${'x'.repeat(100)}`]);
+      await log.durable();
+      await turn();
+    }
+    await wal.close();
+    assert.ok(disk.files.size <= 2, `${method} ${skipped}: ${[...disk.files.keys()]}`);
+    assert.deepEqual((await open(disk)).records, { a: [`99${'x'.repeat(100)}`] });
+  }
+});
+
 test('a log that waits for disk space can be closed', async () => {
   const disk = new MemoryDisk();
   const { log, wal } = await open(disk);

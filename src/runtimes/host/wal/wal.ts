@@ -11,8 +11,8 @@
  * contain no live record. So that an idle process does not retain an old segment, small sets of live records are copied
  * forward as a checkpoint whenever a new segment starts.
  *
- * While the disk is full, writes wait and retry. Any other write error is final, because the file's state is then
- * unknown: the log calls `onFailed`, and nothing more becomes durable.
+ * While the disk is full or no file descriptor is free, writes wait and retry. Any other write error is final, because
+ * the file's state is then unknown: the log calls `onFailed`, and nothing more becomes durable.
  *
  * See format.ts for the bytes, and recovery.ts for what happens after a crash.
  */
@@ -20,9 +20,10 @@ import { dirname, join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import { unpooled } from '../../../kernel/data/unpooled.ts';
+import { asError } from '../../../kernel/realms.ts';
 import { describeDenial } from '../directory/changed-user.ts';
 import { IDENTITY_FILE } from '../directory/directory.ts';
-import { type Disk, FULL_RETRY_MS, isFullDisk, localDisk } from '../disk.ts';
+import { type Disk, FULL_RETRY_MS, isError, isFullDisk, isOutOfDescriptors } from '../disk.ts';
 import { type UnreadableTail, WalCorruptError, WalMissingError, WalWriteError } from './errors.ts';
 import {
   BATCH_HEAD_BYTES,
@@ -48,8 +49,8 @@ export interface WalOptions {
   readonly mustExist?: boolean;
   /** Called when all records up to this position are durable. */
   readonly onDurable: (position: number) => void;
-  /** Called when a write starts waiting for free disk space. */
-  readonly onFull?: () => void;
+  /** Called when a write starts waiting for free disk space, or for a free file descriptor. */
+  readonly onFull?: (cause: unknown) => void;
   /** Called with the duration of each synced write. */
   readonly onWritten?: (ms: number) => void;
   /** Called when a write took longer than `SLOW_MS`. */
@@ -57,9 +58,9 @@ export interface WalOptions {
   /** Called if recovery discarded an unreadable batch at the end of the log. */
   readonly onTailDiscarded?: (tail: UnreadableTail) => void;
   /** Called when a write has failed. Nothing more will become durable. */
-  readonly onFailed: (error: WalWriteError) => void;
+  readonly onFailed: (error: Error) => void;
   readonly segmentBytes?: number;
-  readonly disk?: Disk;
+  readonly disk: Disk;
 }
 
 const SEGMENT_BYTES_DEFAULT = 16 * 1024 * 1024;
@@ -139,7 +140,7 @@ export class Wal {
    * @throws WalCorruptError, WalMissingError or WalWriteError
    */
   static async open(options: WalOptions): Promise<{ wal: Wal; records: ReadonlyMap<string, readonly Uint8Array[]> }> {
-    const disk = options.disk ?? localDisk;
+    const { disk } = options;
     const owner = crc32(options.owner);
     try {
       await disk.makeDirectory(options.directory);
@@ -153,8 +154,7 @@ export class Wal {
     } catch (error) {
       if (error instanceof WalCorruptError || error instanceof WalMissingError) throw error;
       const denial = describeDenial(dirname(options.directory), IDENTITY_FILE, error) ?? undefined;
-      const cause = denial !== undefined && error instanceof WalWriteError ? error.cause : error;
-      throw new WalWriteError(`open the write-ahead log in "${options.directory}"`, cause, denial);
+      throw new WalWriteError(`open the write-ahead log in "${options.directory}"`, causeOf(error), denial);
     }
   }
 
@@ -219,7 +219,8 @@ export class Wal {
     await this.#segment.file.close();
     const next = await this.#next?.catch(() => null);
     await next?.file.close();
-    for (const path of this.#recyclable) await this.#disk.remove(path);
+    // The next start deletes a file that is left.
+    for (const path of this.#recyclable) await this.#disk.remove(path).catch(() => undefined);
   }
 
   #assertOpen(): void {
@@ -260,8 +261,7 @@ export class Wal {
       if (this.#state === 'open') this.#awaitIdle();
     } catch (error) {
       this.#state = 'failed';
-      const { path } = this.#segment;
-      this.#options.onFailed(error instanceof WalWriteError ? error : new WalWriteError(`write to "${path}"`, error));
+      this.#options.onFailed(explainFailure(error, this.#segment.path));
     } finally {
       this.#running = null;
     }
@@ -302,7 +302,7 @@ export class Wal {
     const { file } = this.#segment;
     const encoded = this.#encodeBatch(kind, batch, bytes);
     const begunAt = performance.now();
-    await this.#retryWhileDiskFull(() => file.write(encoded, this.#at)); // a write to a sparse segment can run out of space
+    await this.#retryDuringShortage(() => file.write(encoded, this.#at)); // a write to a sparse segment can run out of space
     const ms = performance.now() - begunAt;
     this.#options.onWritten?.(ms);
     if (ms > SLOW_MS) this.#options.onSlow?.(Math.round(ms));
@@ -361,7 +361,7 @@ export class Wal {
   }
 
   /**
-   * Returns the preallocated segment if it is large enough. Otherwise creates one, waiting for disk space if necessary.
+   * Returns the preallocated segment if it is large enough. Otherwise creates one, and waits out a shortage if necessary.
    */
   async #nextSegment(bytesMin: number): Promise<Segment> {
     const number = this.#segment.header.number + 1;
@@ -369,17 +369,17 @@ export class Wal {
     this.#next = null;
     if (prepared && prepared.header.bytes >= bytesMin) return prepared;
     await prepared?.file.close();
-    return this.#retryWhileDiskFull(() => this.#create(number, bytesMin));
+    return this.#retryDuringShortage(() => this.#create(number, bytesMin));
   }
 
-  async #retryWhileDiskFull<X>(work: () => Promise<X>): Promise<X> {
+  async #retryDuringShortage<X>(work: () => Promise<X>): Promise<X> {
     for (let attempt = 1; ; attempt += 1) {
       try {
         return await work();
       } catch (error) {
-        const cause = error instanceof WalWriteError ? error.cause : error;
-        if (!isFullDisk(cause) || this.#state === 'closing') throw error;
-        if (attempt === 1) this.#options.onFull?.();
+        const cause = causeOf(error);
+        if (!(isFullDisk(cause) || isOutOfDescriptors(cause)) || this.#state === 'closing') throw error;
+        if (attempt === 1) this.#options.onFull?.(cause);
         await wait(FULL_RETRY_MS, undefined, { ref: false });
       }
     }
@@ -461,7 +461,7 @@ export class Wal {
    * an acknowledged batch from a torn write.
    */
   #writeUnsyncedMark(): Promise<void> {
-    return this.#retryWhileDiskFull(() => this.#segment.file.note(this.#encodeBatch('mark', [], 0), this.#at));
+    return this.#retryDuringShortage(() => this.#segment.file.note(this.#encodeBatch('mark', [], 0), this.#at));
   }
 
   /**
@@ -480,6 +480,16 @@ export class Wal {
 }
 
 const OVERHEAD_BYTES = SEGMENT_HEADER_BYTES + 2 * BATCH_HEAD_BYTES;
+
+function causeOf(error: unknown): unknown {
+  return error instanceof WalWriteError ? error.cause : error;
+}
+
+function explainFailure(error: unknown, segmentPath: string): Error {
+  const cause = causeOf(error);
+  if (isError(cause, 'directoryLost')) return asError(cause);
+  return error instanceof WalWriteError ? error : new WalWriteError(`write to "${segmentPath}"`, error);
+}
 
 function segmentBytes({ segmentBytes: bytesMax = SEGMENT_BYTES_DEFAULT }: WalOptions, number: number): number {
   return Math.min(bytesMax, FIRST_SEGMENT_BYTES * 2 ** (number - 1));

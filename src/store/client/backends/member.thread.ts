@@ -2,8 +2,7 @@
  * The worker thread of `ThreadedBackend`. It runs the member, so that the application's CPU work cannot delay
  * heartbeats or replication. Each request from the main thread gets one response.
  */
-import { workerData } from 'node:worker_threads';
-import type { ThreadData } from '../../../runtimes/host/thread.ts';
+import { enterNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
@@ -24,7 +23,7 @@ const backups = new Map<number, AsyncGenerator<BackupPart>>();
 /** The cancellable calls in flight, by request id. */
 const calls = new Map<number, AbortController>();
 
-const { port, data: options }: ThreadData<ThreadOptions> = workerData;
+const { port, data: options } = enterNodeThread<ThreadOptions>();
 const post = (message: ThreadMessage): void => port.postMessage(message);
 let consoleUrl: string | null = null;
 const instance = startInstance({

@@ -1,8 +1,9 @@
 import { resolve as absolutePath } from 'node:path';
 import { printable } from '../../../kernel/text/printable.ts';
 import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
+import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
 import { requireInstallation } from '../../../runtimes/host/installation.ts';
-import { startThread, type Thread } from '../../../runtimes/host/thread.ts';
+import type { Thread } from '../../../runtimes/host/thread.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import { type StoreRefusal, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
@@ -75,7 +76,7 @@ export class ThreadedBackend implements Backend {
   #ended: Error | null = null;
 
   private constructor(options: ThreadOptions) {
-    this.#thread = startThread('member', {
+    this.#thread = startNodeThread('member', {
       name: `member ${options.name}`,
       data: options,
       onMessage: (message: ThreadMessage) => this.#onMessage(message, options.name),

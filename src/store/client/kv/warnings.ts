@@ -13,6 +13,7 @@ export type WarningCode =
   | 'mostlyHistory'
   | 'walTailDiscarded'
   | 'dataReadable'
+  | 'outOfDescriptors'
   | 'corrupt'
   | 'backupsProtected'
   | 'lookAlikeDirectory'
@@ -44,6 +45,7 @@ export function isWarningEvent(event: unknown): event is WarningCode {
     event === 'mostlyHistory' ||
     event === 'walTailDiscarded' ||
     event === 'dataReadable' ||
+    event === 'outOfDescriptors' ||
     event === 'leaderDomainAbsent'
   );
 }

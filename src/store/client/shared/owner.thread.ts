@@ -1,15 +1,14 @@
 /** The thread in which the owner of a shared directory runs the member, so that its own work stalls no other opener. */
 import { once } from 'node:events';
-import { workerData } from 'node:worker_threads';
 import { errorMessage } from '../../../kernel/realms.ts';
-import type { ThreadData } from '../../../runtimes/host/thread.ts';
+import { enterNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
 import type { Listener, ServerParts } from '../../server/index.ts';
 import { startSharedServer } from '../../server/shared-server.ts';
 import { serializeError } from '../backends/thread-errors.ts';
 import { isWarningEvent } from '../kv/warnings.ts';
 import type { OwnerMessage, OwnerOptions } from './owner.ts';
 
-const { port, data: options }: ThreadData<OwnerOptions> = workerData;
+const { port, data: options } = enterNodeThread<OwnerOptions>();
 const post = (message: OwnerMessage): void => port.postMessage(message);
 const NO_LISTENER: Listener = { close: async () => {} };
 let consoleUrl: string | null = null;

@@ -1,5 +1,6 @@
 import type { DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
-import { startThread, type Thread } from '../../../runtimes/host/thread.ts';
+import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
+import type { Thread } from '../../../runtimes/host/thread.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import type { MemberSettings } from '../backends/embedded.ts';
 import { deserializeError, type SerializedError } from '../backends/thread-errors.ts';
@@ -36,7 +37,7 @@ export class Owner {
 
   constructor(lock: DirectoryLock, options: OwnerOptions) {
     this.#isCommand = options.occasion === 'command';
-    this.#thread = startThread('owner', {
+    this.#thread = startNodeThread('owner', {
       name: `member ${options.name}`,
       data: options,
       onMessage: (message: OwnerMessage) => this.#onMessage(message),

@@ -3,6 +3,9 @@
  * member. Its write-ahead log records and storage rows are copied unchanged.
  */
 import { join } from 'node:path';
+import { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
+import { isFullDisk } from '../../../runtimes/host/disk.ts';
+import { ThreadDisk } from '../../../runtimes/host/disk-thread/thread-disk.ts';
 import { withNewStorages } from '../../../runtimes/host/new-storage.ts';
 import { Wal } from '../../../runtimes/host/wal/wal.ts';
 import { type HostData, openStorage } from './member-data.ts';
@@ -23,17 +26,16 @@ function requestReplyRecords(node: string, records: HostData['records']): HostDa
   return client === undefined ? records : new Map([[node, client]]);
 }
 
-export async function convertHost(
-  { path, cluster, node, records }: HostData,
-  staging: string,
-  fullDiskError: Error,
-): Promise<void> {
+async function convertLog({ cluster, node, records }: HostData, staging: string, fullDiskError: Error): Promise<void> {
+  const disk = new ThreadDisk(DirectoryGuard.create(staging));
+  await using _closing = { [Symbol.asyncDispose]: () => disk.close() };
   const failed = Promise.withResolvers<never>();
   const { wal } = await Wal.open({
     directory: join(staging, 'wal'),
     owner: `${cluster}/${node}`,
+    disk,
     onDurable: () => {},
-    onFull: () => failed.reject(fullDiskError),
+    onFull: (cause) => failed.reject(isFullDisk(cause) ? fullDiskError : cause),
     onFailed: failed.reject,
   });
   for (const [process, own] of cluster === REQUEST_REPLY ? requestReplyRecords(node, records) : records)
@@ -42,8 +44,11 @@ export async function convertHost(
       own.map((record) => [record]),
     );
   await Promise.race([failed.promise, wal.close()]);
+}
 
-  await using source = openStorage(path);
+export async function convertHost(host: HostData, staging: string, fullDiskError: Error): Promise<void> {
+  await convertLog(host, staging, fullDiskError);
+  await using source = openStorage(host.path);
   await withNewStorages(join(staging, 'storage'), fullDiskError, async (storageOf) => {
     for (const process of source.processes) {
       const target = storageOf(process);

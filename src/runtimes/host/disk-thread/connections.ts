@@ -1,0 +1,99 @@
+/**
+ * Starts and ends the disk thread. A thread costs memory, so all nodes of a process share one, and it runs only while
+ * one of them is open. A thread of the application that opens a store has its own.
+ */
+import { MessageChannel, type MessagePort, workerData } from 'node:worker_threads';
+import type { SharedGuard } from '../directory/guard.ts';
+import { isError } from '../disk.ts';
+import type { ThreadScript } from '../installation.ts';
+import { startThread, type Thread, type ThreadData, type ThreadOptions } from '../thread.ts';
+import { acceptConnection, type Connection } from './service.ts';
+
+/** The thread keeps no object for longer than one operation. */
+const THREAD_LIMITS = { maxYoungGenerationSizeMb: 1 };
+
+export interface DiskConnection {
+  readonly port: MessagePort;
+  /** Resolves with the cause if the disk thread ends. */
+  readonly ended: Promise<Error>;
+  close(): void;
+}
+
+/** Whatever accepts connections for this thread. */
+interface Acceptor {
+  readonly accept: (connection: Connection) => void;
+  readonly ended: Promise<Error>;
+  readonly stop: () => void;
+  connections: number;
+}
+
+let current: Acceptor | null = null;
+
+/** Without a guard, the connection's port accepts further connections. */
+export function connectToDiskThread(guard: SharedGuard | null): DiskConnection {
+  current ??= startAcceptor();
+  const acceptor = current;
+  const { port1: port, port2 } = new MessageChannel();
+  acceptor.accept({ port: port2, guard });
+  acceptor.connections += 1;
+  const close = (): void => {
+    port.close();
+    acceptor.connections -= 1;
+    if (acceptor.connections === 0) acceptor.stop();
+  };
+  return { port, ended: acceptor.ended, close };
+}
+
+/** The data of a thread that runs a node. */
+interface NodeThreadData<Data> {
+  readonly data: Data;
+  readonly diskPort: MessagePort;
+}
+
+/** Starts a thread that runs a node, and shares the disk thread with it. It must begin with `enterNodeThread`. */
+export function startNodeThread<Message>(script: ThreadScript, options: ThreadOptions<Message>): Thread {
+  const { port: diskPort, close } = connectToDiskThread(null);
+  const data: NodeThreadData<unknown> = { data: options.data, diskPort };
+  try {
+    const thread = startThread(script, { ...options, data, transferList: [diskPort] });
+    void thread.ended.then(close);
+    return thread;
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+/** Returns the port and the data that `startNodeThread` has given to this thread. */
+export function enterNodeThread<Data>(): ThreadData<Data> {
+  const { port, data: shared }: ThreadData<NodeThreadData<Data>> = workerData;
+  const ended = Promise.withResolvers<Error>();
+  shared.diskPort.on('close', () => ended.resolve(new Error('the thread that writes the log has ended')));
+  const accept = (connection: Connection): void => send(shared.diskPort, connection);
+  current = { accept, ended: ended.promise, stop: () => {}, connections: 0 };
+  return { port, data: shared.data };
+}
+
+function startAcceptor(): Acceptor {
+  let thread: Thread;
+  try {
+    thread = startThread('disk', { name: 'log writer', data: null, resourceLimits: THREAD_LIMITS });
+  } catch (error) {
+    if (!isError(error, 'bundled') && !isError(error, 'ERR_ACCESS_DENIED')) throw error;
+    // A node that uses no storage needs no other thread, so it must also run in a bundle and without --allow-worker.
+    return { accept: acceptConnection, ended: new Promise(() => {}), stop: () => {}, connections: 0 };
+  }
+  thread.worker.unref();
+  const stop = (): void => {
+    if (current === acceptor) current = null;
+    thread.port.close();
+  };
+  const accept = (connection: Connection): void => send(thread.port, connection);
+  const acceptor: Acceptor = { accept, ended: thread.ended, stop, connections: 0 };
+  void thread.ended.then(stop);
+  return acceptor;
+}
+
+function send(port: MessagePort, connection: Connection): void {
+  port.postMessage(connection, [connection.port]);
+}

@@ -1,0 +1,139 @@
+/** The file operations of one node, as blocking calls. Each first checks that the data directory is still the node's. */
+import { randomUUID } from 'node:crypto';
+import {
+  closeSync,
+  constants,
+  fdatasyncSync,
+  openSync,
+  statfsSync,
+  statSync,
+  unlinkSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
+import { dirname } from 'node:path';
+import { assert } from '../../../kernel/assert.ts';
+import type { DirectoryGuard } from '../directory/guard.ts';
+import { copyOwner, spaceOf, syncDirectoryNow } from '../disk.ts';
+import { privateMode } from '../file-modes.ts';
+import { renameSync } from '../rename.ts';
+
+/**
+ * On Linux, a write to a file opened with O_DSYNC behaves as if followed by fdatasync (open(2)). On other systems,
+ * notably macOS, only an explicit fdatasync reaches the medium.
+ */
+const WRITES_ARE_DURABLE = process.platform === 'linux';
+const DSYNC = WRITES_ARE_DURABLE ? constants.O_DSYNC : 0;
+
+/** Two descriptors of one file. Any thread of the process can use them. */
+export interface Descriptors {
+  readonly synced: number;
+  /** Without O_DSYNC. */
+  readonly cached: number;
+}
+
+export class DiskOperations {
+  readonly #guard: DirectoryGuard;
+  /** The open files, by their synced descriptor. */
+  readonly #files = new Map<number, { path: string; readonly cached: number }>();
+
+  constructor(guard: DirectoryGuard) {
+    this.#guard = guard;
+  }
+
+  lengthOf(path: string): number {
+    this.#guard.check();
+    return statSync(path).size;
+  }
+
+  roomIn(directory: string): number {
+    this.#guard.check();
+    return spaceOf(statfsSync(directory)).freeBytes;
+  }
+
+  create(path: string): Descriptors {
+    const descriptors = this.#open(path, constants.O_CREAT | constants.O_TRUNC);
+    copyOwner(dirname(path), path);
+    return descriptors;
+  }
+
+  open(path: string): Descriptors {
+    return this.#open(path, 0);
+  }
+
+  write(descriptor: number, bytes: Uint8Array, at: number): void {
+    this.#guard.checkFile(descriptor, this.#file(descriptor).path);
+    for (let from = 0; from < bytes.length; )
+      from += writeSync(descriptor, bytes, from, bytes.length - from, at + from);
+    if (!WRITES_ARE_DURABLE) fdatasyncSync(descriptor);
+  }
+
+  close(descriptor: number): void {
+    const { cached } = this.#file(descriptor);
+    this.#files.delete(descriptor);
+    closeSync(cached);
+    closeSync(descriptor);
+  }
+
+  closeAll(): void {
+    for (const descriptor of this.#files.keys()) this.close(descriptor);
+  }
+
+  rename(from: string, to: string): void {
+    this.#guard.check();
+    renameSync(from, to);
+    for (const file of this.#files.values()) if (file.path === from) file.path = to;
+  }
+
+  remove(path: string): void {
+    this.#guard.check();
+    unlinkSync(path);
+  }
+
+  syncDirectory(directory: string): void {
+    this.#guard.check();
+    syncDirectoryNow(directory);
+  }
+
+  /** Replaces a file atomically and durably: writes and syncs a temporary file, renames it, and syncs the directory. */
+  replace(file: string, text: string): void {
+    this.#guard.check();
+    const temporary = `${file}.${randomUUID()}`;
+    try {
+      writeFileSync(temporary, text, { flag: 'wx', flush: true, mode: privateMode(file) });
+      copyOwner(file, temporary);
+      this.rename(temporary, file);
+    } catch (error) {
+      tryRemove(temporary);
+      throw error;
+    }
+    this.syncDirectory(dirname(file));
+  }
+
+  #open(path: string, flags: number): Descriptors {
+    this.#guard.check();
+    const cached = openSync(path, constants.O_RDWR | flags, privateMode(path));
+    try {
+      const synced = openSync(path, constants.O_RDWR | DSYNC);
+      this.#files.set(synced, { path, cached });
+      return { synced, cached };
+    } catch (error) {
+      closeSync(cached);
+      throw error;
+    }
+  }
+
+  #file(descriptor: number): { readonly path: string; readonly cached: number } {
+    const file = this.#files.get(descriptor);
+    assert(file !== undefined, `descriptor ${descriptor} is not an open file of this disk`);
+    return file;
+  }
+}
+
+function tryRemove(path: string): void {
+  try {
+    unlinkSync(path);
+  } catch {
+    // The file was never created.
+  }
+}

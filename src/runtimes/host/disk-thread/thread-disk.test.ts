@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { skipWithoutPosix } from '../../../../test/tools.ts';
+import { DirectoryGuard } from '../directory/guard.ts';
+import { ThreadDisk } from './thread-disk.ts';
+
+function openDisk(t) {
+  const path = join(temporaryDirectory(t), 'data');
+  mkdirSync(join(path, 'wal'), { recursive: true });
+  const guard = DirectoryGuard.create(path);
+  guard.start('aaaaaaaaaaaa');
+  const disk = new ThreadDisk(guard);
+  t.after(() => disk.close().then(() => guard.close()));
+  return { path, disk };
+}
+
+test('a file is written at the given offsets, also after a rename, and the caller keeps its buffer', async (t) => {
+  const { path, disk } = openDisk(t);
+  const bytes = Buffer.from('..abcdef..');
+  const file = await disk.create(join(path, 'old'));
+  await file.write(bytes.subarray(2, 8), 0);
+  await disk.rename(join(path, 'old'), join(path, 'new'));
+  await file.write(bytes.subarray(2, 4), 6);
+  await file.note(Buffer.from('X'), 1);
+  await file.close();
+  assert.equal(readFileSync(join(path, 'new'), 'utf8'), 'aXcdefab');
+  assert.equal(await disk.lengthOf(join(path, 'new')), 8);
+  assert.equal(bytes.toString(), '..abcdef..');
+});
+
+test('a failure keeps its code and path, and fails no other operation', async (t) => {
+  const { path, disk } = openDisk(t);
+  const missing = join(path, 'missing');
+  const [failed, written] = [disk.open(missing), disk.replace(join(path, 'small'), 'text')];
+  await assert.rejects(failed, { code: 'ENOENT', path: missing });
+  await written;
+  assert.equal(readFileSync(join(path, 'small'), 'utf8'), 'text');
+});
+
+test('a failed replacement leaves no temporary file', async (t) => {
+  const { path, disk } = openDisk(t);
+  await assert.rejects(disk.replace(join(path, 'wal'), 'text'), { syscall: 'rename' });
+  assert.deepEqual(readdirSync(path), ['wal']);
+});
+
+test('closing waits for earlier operations, and leaves other disks working', async (t) => {
+  const [first, second] = [openDisk(t), openDisk(t)];
+  void first.disk.replace(join(first.path, 'small'), 'text');
+  await first.disk.close();
+  assert.equal(readFileSync(join(first.path, 'small'), 'utf8'), 'text');
+  await assert.rejects(first.disk.roomIn(first.path), { message: 'the data directory is closed' });
+  assert.ok((await second.disk.roomIn(second.path)) > 0);
+});
+
+test('no operation touches a directory that has been replaced', { skip: skipWithoutPosix() }, async (t) => {
+  const { path, disk } = openDisk(t);
+  const name = join(path, 'wal', 'segment');
+  const file = await disk.create(name);
+  rmSync(path, { recursive: true });
+  mkdirSync(join(path, 'wal'), { recursive: true });
+  writeFileSync(name, 'theirs');
+  for (const operation of [
+    () => disk.create(name),
+    () => disk.open(name),
+    () => disk.rename(name, `${name}.old`),
+    () => disk.remove(name),
+    () => disk.replace(name, 'ours'),
+    () => file.write(Buffer.from('ours'), 0),
+  ])
+    await assert.rejects(operation, { code: 'directoryLost' }, String(operation));
+  await file.close();
+  assert.deepEqual(readdirSync(join(path, 'wal')), ['segment']);
+  assert.equal(readFileSync(name, 'utf8'), 'theirs');
+});
+
+test('a write to a file that was deleted by itself fails', { skip: skipWithoutPosix() }, async (t) => {
+  const { path, disk } = openDisk(t);
+  const name = join(path, 'wal', 'segment');
+  const file = await disk.create(name);
+  rmSync(name);
+  await assert.rejects(file.write(Buffer.from('lost'), 0), { code: 'directoryLost' });
+});

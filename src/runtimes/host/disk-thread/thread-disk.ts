@@ -1,0 +1,121 @@
+/**
+ * The disk of a running node. Its operations run as blocking calls on the disk thread, which does nothing else.
+ *
+ * They cannot use Node's thread pool, because the whole process shares it: four password hashes of the application would
+ * stall every write. Nor can they block the node's own thread, because a slow disk would then delay reads and
+ * heartbeats. Only the operations of a start use the pool, and so overlap with the start of the thread.
+ */
+import { writeSync } from 'node:fs';
+import { assert } from '../../../kernel/assert.ts';
+import type { DirectoryGuard } from '../directory/guard.ts';
+import { type Disk, type DurableFile, localDisk } from '../disk.ts';
+import { keepProcess } from '../time.ts';
+import { connectToDiskThread, type DiskConnection } from './connections.ts';
+import type { Descriptors, DiskOperations } from './operations.ts';
+import type { DiskReply, DiskRequest, OperationName } from './service.ts';
+
+interface PendingRequest {
+  resolve(result: unknown): void;
+  reject(error: Error): void;
+}
+
+export class ThreadDisk implements Disk {
+  readonly makeDirectory: Disk['makeDirectory'] = localDisk.makeDirectory;
+  readonly list: Disk['list'] = localDisk.list;
+  readonly read: Disk['read'] = localDisk.read;
+  readonly sync: Disk['sync'] = localDisk.sync;
+  readonly #connection: DiskConnection;
+  /** Replies arrive in the order of the requests. */
+  readonly #pending: PendingRequest[] = [];
+  #failure: Error | null = null;
+  #closed: Promise<void> | null = null;
+
+  constructor(guard: DirectoryGuard) {
+    this.#connection = connectToDiskThread(guard.shared);
+    this.#connection.port.on('message', (reply: DiskReply) => this.#onReply(reply)).unref();
+    this.#connection.port.on('close', () => void this.#onDisconnected());
+  }
+
+  lengthOf(path: string): Promise<number> {
+    return this.#call(['lengthOf', path]);
+  }
+
+  roomIn(directory: string): Promise<number> {
+    return this.#call(['roomIn', directory]);
+  }
+
+  async create(path: string): Promise<DurableFile> {
+    return this.#fileOf(await this.#call(['create', path]));
+  }
+
+  async open(path: string): Promise<DurableFile> {
+    return this.#fileOf(await this.#call(['open', path]));
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.#call(['rename', from, to]);
+  }
+
+  remove(path: string): Promise<void> {
+    return this.#call(['remove', path]);
+  }
+
+  syncDirectory(directory: string): Promise<void> {
+    return this.#call(['syncDirectory', directory]);
+  }
+
+  /** Replaces a small file atomically and durably. */
+  replace(file: string, text: string): Promise<void> {
+    return this.#call(['replace', file, text]);
+  }
+
+  /** Waits for the operations that have begun, and closes the files that are still open. Never rejects. */
+  close(): Promise<void> {
+    this.#closed ??= this.#call(['closeAll'])
+      .catch(() => undefined)
+      .then(() => this.#connection.close());
+    this.#failure ??= new Error('the data directory is closed');
+    return this.#closed;
+  }
+
+  #fileOf({ synced, cached }: Descriptors): DurableFile {
+    return {
+      write: (bytes, at) => {
+        const copy = new Uint8Array(bytes); // `bytes` is a part of a large buffer, all of which would be cloned
+        return this.#call(['write', synced, copy, at], [copy.buffer]);
+      },
+      // Copying a few bytes to the page cache is much cheaper than a message to the thread.
+      note: async (bytes, at) => void writeSync(cached, bytes, 0, bytes.length, at),
+      // If the thread has ended, the file is closed already.
+      close: () => (this.#failure === null ? this.#call(['close', synced]) : Promise.resolve()),
+    };
+  }
+
+  #call<Name extends OperationName>(
+    request: DiskRequest<Name>,
+    transferred: ArrayBuffer[] = [],
+  ): Promise<ReturnType<DiskOperations[Name]>> {
+    return new Promise((resolve, reject) => {
+      if (this.#failure !== null) throw this.#failure;
+      const { port } = this.#connection;
+      port.postMessage(request, transferred);
+      if (this.#pending.push({ resolve, reject }) === 1) port.ref();
+    });
+  }
+
+  #onReply(reply: DiskReply): void {
+    const request = this.#pending.shift();
+    assert(request !== undefined, 'the disk thread replied, but no request is pending');
+    if (this.#pending.length === 0) this.#connection.port.unref();
+    if (Array.isArray(reply)) request.resolve(reply[0]);
+    else request.reject(Object.assign(new Error(reply.message), reply));
+  }
+
+  async #onDisconnected(): Promise<void> {
+    if (this.#closed !== null && this.#pending.length === 0) return;
+    const release = keepProcess();
+    const cause = await this.#connection.ended.finally(release);
+    this.#failure ??= cause;
+    for (const request of this.#pending.splice(0)) request.reject(cause);
+  }
+}
