@@ -5,11 +5,13 @@
 import {
   MessageChannel,
   type MessagePort,
+  workerData as ownData,
   receiveMessageOnPort,
   Worker,
   type WorkerOptions,
 } from 'node:worker_threads';
 import { asError } from '../../kernel/realms.ts';
+import { addGate, closeGate, createGate, type ExitGate, removeGate, runInsideGates } from './exit-gate.ts';
 import { type ThreadScript, threadFile } from './installation.ts';
 
 /** The `workerData` of each of our threads. */
@@ -17,6 +19,12 @@ export interface ThreadData<Data> {
   readonly port: MessagePort;
   readonly data: Data;
 }
+
+/** The threads that may run an LMDB transaction, or start one that does. Node may terminate the others at any moment. */
+const GATED_SCRIPTS: readonly ThreadScript[] = ['member', 'owner', 'lmdbWriter'];
+
+/** The gates between this thread and the nearest ancestor that is the application's. */
+const ancestorGates: readonly ExitGate[] = ownData?.coterieExitGates ?? [];
 
 export interface Thread {
   /** Keeps the process alive until `unref` is called. */
@@ -45,11 +53,13 @@ export function startThread<Message>(
 ): Thread {
   const file = threadFile(script);
   const { port1: port, port2 } = new MessageChannel();
-  const workerData: ThreadData<unknown> = { port: port2, data };
+  const gate = GATED_SCRIPTS.includes(script) ? createGate() : null;
+  const workerData = { port: port2, data, coterieExitGates: gate === null ? [] : [...ancestorGates, gate] };
   const transferList = [port2, ...(options.transferList ?? [])];
   const settings = { ...options, workerData, transferList, env: threadEnvironment(), execArgv: [] };
   // Avoid writing `new Worker(…)`, because bundlers detect that and try to compile the script as an entry point.
   const worker: Worker = Reflect.construct(Worker, [file, settings]);
+  if (gate !== null) addGate(gate);
   if (onMessage !== undefined) port.on('message', onMessage).unref();
 
   const ended = Promise.withResolvers<Error>();
@@ -58,12 +68,22 @@ export function startThread<Message>(
     failure ??= asError(error);
   });
   worker.once('exit', (code) => {
+    if (gate !== null) removeGate(gate);
     // The exit can overtake the thread's last messages.
     for (let left = receiveMessageOnPort(port); left !== undefined; left = receiveMessageOnPort(port))
       onMessage?.(left.message);
     ended.resolve(failure ?? new Error(`the thread "${options.name}" exited with code ${code}`));
   });
-  return { worker, port, ended: ended.promise };
+  const terminate = async (): Promise<number> => {
+    if (gate !== null) await closeGate(gate);
+    return worker.terminate();
+  };
+  return { worker: { ref: () => worker.ref(), unref: () => worker.unref(), terminate }, port, ended: ended.promise };
+}
+
+/** Runs `work` in one of our threads. An exit of the threads above waits for it, and keeps it from starting. */
+export function runBeforeExit<Result>(work: () => Result): Result {
+  return runInsideGates(ancestorGates, work);
 }
 
 function threadEnvironment(): NodeJS.ProcessEnv {

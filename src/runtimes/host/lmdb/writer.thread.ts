@@ -6,15 +6,16 @@
 import { workerData } from 'node:worker_threads';
 import type { Database } from 'lmdb';
 import { errorMessage } from '../../../kernel/realms.ts';
-import type { ThreadData } from '../thread.ts';
+import { runBeforeExit, type ThreadData } from '../thread.ts';
 import { openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './environment.ts';
 import { withSafeSplits } from './large-pages.ts';
 import { breakPages } from './pages.ts';
+import { transact } from './transaction.ts';
 import { unpackWrites, type WriterInput, type WriterOutput } from './writes.ts';
 
 const ERASED_AT_ONCE = 4096;
 const { port, data: directory }: ThreadData<string> = workerData;
-const root = openEnvironment(directory);
+const root = runBeforeExit(() => openEnvironment(directory));
 const databases = new Map<string, Database<Uint8Array, Uint8Array>>();
 const pendingSlices = new Map<string, Uint8Array[]>();
 
@@ -24,7 +25,7 @@ port.on('message', (input: WriterInput) => {
       slicesOf(input.storage).push(input.bytes);
       break;
     case 'commit':
-      port.postMessage(runAndReply(() => commit(input.storage)));
+      port.postMessage(runAndReply(() => runBeforeExit(() => commit(input.storage))));
       break;
     case 'close':
       void root.close().then(() => process.exit()); // ends this thread only
@@ -46,8 +47,8 @@ function slicesOf(storage: string): Uint8Array[] {
  */
 function commit(storage: string): void {
   const database = databaseOf(storage);
-  root.transactionSync(beginFreeList);
-  root.transactionSync(() => {
+  transact(root, beginFreeList);
+  transact(root, () => {
     const { pageSize } = root.getStats() as { pageSize: number };
     const rows = withSafeSplits(database, pageSize);
     for (const slice of slicesOf(storage)) {

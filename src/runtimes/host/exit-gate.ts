@@ -1,0 +1,72 @@
+/**
+ * Delays the exit of a thread until the threads below it have left LMDB's write transaction.
+ *
+ * When a thread exits, Node terminates the threads that it has started, and waits for them. A thread that is terminated
+ * inside a transaction may never end: see lmdb/transaction.ts. So a parent has a gate for each thread that may run one,
+ * or that may start another thread that does. A transaction passes the gates of all its ancestors, and an exit closes
+ * the gates and waits until they are empty.
+ */
+import { realSleep } from './time.ts';
+
+/** A commit usually takes a fraction of a second. Abandoning it loses nothing, because its writes are in the log. */
+const WAIT_MS_MAX = 5_000;
+const POLL_MS = 5;
+const [IS_CLOSED, INSIDE] = [0, 1];
+
+/** In shared memory: whether the gate is closed, and how many threads are inside. */
+export type ExitGate = Int32Array;
+
+/** The gates of the running threads that this thread has started. */
+const gates = new Set<ExitGate>();
+
+export function createGate(): ExitGate {
+  return new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));
+}
+
+/** Makes the exit of this thread close the gate. */
+export function addGate(gate: ExitGate): void {
+  // Run first, because a listener that throws, or that calls `process.exit`, skips those after it.
+  if (gates.size === 0) process.prependListener('exit', closeAllGates);
+  gates.add(gate);
+}
+
+export function removeGate(gate: ExitGate): void {
+  gates.delete(gate);
+  if (gates.size === 0) process.off('exit', closeAllGates);
+}
+
+/** Closes the gate of a thread that is about to be terminated, and waits until it is empty, within the time limit. */
+export async function closeGate(gate: ExitGate): Promise<void> {
+  Atomics.store(gate, IS_CLOSED, 1);
+  for (let waitedMs = 0; Atomics.load(gate, INSIDE) > 0 && waitedMs < WAIT_MS_MAX; waitedMs += POLL_MS)
+    await realSleep(POLL_MS);
+}
+
+/** Runs `work` inside the gates. While one of them is closed, blocks until this thread is terminated. */
+export function runInsideGates<Result>(ancestors: readonly ExitGate[], work: () => Result): Result {
+  for (;;) {
+    // Enter before looking, so that either this thread sees the closed gate, or its ancestor sees this thread.
+    for (const gate of ancestors) Atomics.add(gate, INSIDE, 1);
+    const closed = ancestors.find((gate) => Atomics.load(gate, IS_CLOSED) === 1);
+    try {
+      if (closed === undefined) return work();
+    } finally {
+      for (const gate of ancestors) Atomics.sub(gate, INSIDE, 1);
+    }
+    Atomics.wait(closed, IS_CLOSED, 1, POLL_MS);
+  }
+}
+
+function closeAllGates(): void {
+  const closing = [...gates];
+  for (const gate of closing) Atomics.store(gate, IS_CLOSED, 1);
+  let waitedMs = 0;
+  for (const gate of closing) {
+    for (; Atomics.load(gate, INSIDE) > 0 && waitedMs < WAIT_MS_MAX; waitedMs += POLL_MS)
+      Atomics.wait(gate, IS_CLOSED, 1, POLL_MS);
+  }
+  // This runs only if the program has emitted the event itself, or has kept the exit from happening.
+  setImmediate(() => {
+    for (const gate of closing) Atomics.store(gate, IS_CLOSED, 0);
+  }).unref();
+}
