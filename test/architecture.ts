@@ -485,6 +485,8 @@ const EXEMPT_FROM_SIMULATION = [
   'src/store/server/maintenance/backup-file.ts',
   // The report saves a trace with it.
   'src/runtimes/host/rename.ts',
+  // A `Store` only uses it for the path of a backup.
+  'src/runtimes/host/given-path.ts',
   // A member only formats addresses with it.
   'src/runtimes/host/net/endpoint.ts',
 ];

@@ -3,6 +3,7 @@ import { isIPv6 } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { address } from '../kernel/address.ts';
 import * as protocol from '../protocols/request-reply/protocol.ts';
+import { type DataPath, dataPath } from '../runtimes/host/directory/data-path.ts';
 import { type Endpoint, formatEndpoint, resolveEndpoint } from '../runtimes/host/net/endpoint.ts';
 import { type CallOptions, type ClientInterceptor, chain, type OutgoingCall } from './call.ts';
 import { type CallError, CancelledError, DeadlineError, ReceivedRejection, UnreachableError } from './errors.ts';
@@ -62,9 +63,11 @@ export class RpcClient implements Caller {
    */
   static async open(options: RpcClientOptions): Promise<RpcClient> {
     const agreement = resolveAgreement(options.agreement);
+    const directory = identityDirectory(options);
     const { host, port } = await resolveServer(options.server);
     const server = address(`udp:${formatEndpoint({ host, port })}`);
     const parts = await openClientParts(options, {
+      directory,
       server: formatEndpoint(options.server),
       transports: [udp(anyPortFor(host))],
       process: (identity) => new protocol.RequestClient({ ...identity, server, agreement }),
@@ -137,6 +140,8 @@ export function anyPortFor(host: string): Endpoint {
 interface Route {
   /** The server's address for error messages. */
   readonly server: string;
+  /** The result of `identityDirectory`. */
+  readonly directory: DataPath | null;
   readonly transports: readonly Transport[];
   readonly process: (identity: { readonly client: string; readonly life: number }) => protocol.RequestClient;
 }
@@ -148,11 +153,17 @@ export interface ClientParts {
   readonly messageBytesMax: number;
 }
 
+/** Call it before the first `await`. */
+export function identityDirectory({ identity }: Pick<RpcClientOptions, 'identity'>): DataPath | null {
+  const directory = identity?.directory ?? null;
+  return directory === null ? null : dataPath(directory);
+}
+
 export async function openClientParts(
   options: Pick<RpcClientOptions, 'key' | 'interceptors' | 'identity'>,
-  { server, transports, process }: Route,
+  { directory, server, transports, process }: Route,
 ): Promise<ClientParts> {
-  const { key, interceptors = [], identity: { name, directory } = { name: 'client', directory: null } } = options;
+  const { key, interceptors = [], identity: { name } = { name: 'client' } } = options;
   const client = `${name}-${randomBytes(NAME_BYTES).toString('base64url')}`;
   if (Buffer.byteLength(client) > NAME_BYTES_MAX) {
     throw new OptionError(

@@ -1,6 +1,7 @@
 import { type Address, nodeOf } from '../kernel/address.ts';
 import type { AnyProcess, Message } from '../kernel/process.ts';
 import type * as protocol from '../protocols/request-reply/protocol.ts';
+import type { DataPath } from '../runtimes/host/directory/data-path.ts';
 import { Host } from '../runtimes/host/host.ts';
 import { ownerAfterMigration } from '../store/migrations/index.ts';
 import { type Channel, type NetworkCounters, openChannel } from './channel.ts';
@@ -26,7 +27,7 @@ export interface NodeOptions {
   readonly process: (life: number) => AnyProcess;
   readonly transports: readonly Transport[];
   readonly key: Uint8Array | undefined;
-  readonly directory: string | null;
+  readonly directory: DataPath | null;
   readonly onOutput: (output: unknown) => void;
   readonly onFatal: (error: Error) => void;
 }
@@ -61,7 +62,8 @@ export async function openNode(options: NodeOptions): Promise<RpcNode> {
     host = await Host.open({
       node: name,
       cluster: 'request-reply',
-      directory,
+      directory: directory?.name ?? null,
+      dataPath: directory ?? undefined,
       segmentBytes: SEGMENT_BYTES,
       definition: ({ life }) => new Map([[name, process(life)]]),
       listen: null,

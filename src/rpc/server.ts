@@ -1,5 +1,6 @@
 import { unpooled } from '../kernel/data/unpooled.ts';
 import * as protocol from '../protocols/request-reply/protocol.ts';
+import { dataPath } from '../runtimes/host/directory/data-path.ts';
 import type { Endpoint } from '../runtimes/host/net/endpoint.ts';
 import { chain, type ServerInterceptor, type ServiceDefinition } from './call.ts';
 import { CancelledError, DeadlineError } from './errors.ts';
@@ -153,7 +154,7 @@ export async function openServerParts(
     process: (life) => process({ life, agreement, methods, cacheBytesMax }),
     transports,
     key,
-    directory,
+    directory: directory === null ? null : dataPath(directory),
     onOutput: (given) => {
       const output = given as protocol.ServerOutput;
       if (output.type === 'execute') void execute(output);

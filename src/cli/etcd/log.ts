@@ -1,5 +1,6 @@
 import { appendFileSync } from 'node:fs';
 import { errorMessage } from '../../kernel/realms.ts';
+import { givenPath } from '../../runtimes/host/given-path.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import type { FlagValues } from '../../store/etcd/flag-values.ts';
 import { createLogger } from '../output/logger.ts';
@@ -46,14 +47,15 @@ function parseLevel(values: FlagValues): (typeof LEVELS)[number] {
 function writerOf(output: string, values: FlagValues, terminal: Terminal): (line: string) => void {
   if (output === 'stderr') return (line) => terminal.warn(line);
   if (output === 'stdout' || output === '/dev/stdout') return lossyLines((text) => terminal.write(text));
+  const { path } = givenPath(output);
   try {
-    appendFileSync(output, '');
+    appendFileSync(path, '');
   } catch (error) {
     throw values.error('log-outputs', `has a file that cannot be written: ${errorMessage(error)}`);
   }
   return (line) => {
     try {
-      appendFileSync(output, `${line}\n`);
+      appendFileSync(path, `${line}\n`);
     } catch {
       terminal.warn(line); // a full disk must not stop the member, or lose the line that reports it
     }

@@ -1,4 +1,5 @@
 /** Opens a data directory for a command. Client commands import this lazily, because it loads the storage engine. */
+import { dataPath } from '../../runtimes/host/directory/data-path.ts';
 import { acceptsConnections, findPrivateSocket } from '../../runtimes/host/directory/private-socket.ts';
 import { findOtherUser, requireStore } from '../../store/client/shared/directory-checks.ts';
 import { openForCommand } from '../../store/client/shared/open-shared.ts';
@@ -45,9 +46,10 @@ export async function openDirectory(
  * Whether the directory has an owner that is not a command.
  * @throws DirectoryError if it has no store that this user may use
  */
-export async function isSharedByProgram(directory: string): Promise<boolean> {
+export async function isSharedByProgram(given: string): Promise<boolean> {
+  const directory = dataPath(given);
   await findOtherUser(directory);
   await requireStore(directory);
-  const at = await findPrivateSocket(directory);
+  const at = await findPrivateSocket(directory.path);
   return at !== null && !at.isCommand && (await acceptsConnections(at));
 }

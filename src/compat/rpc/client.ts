@@ -7,6 +7,7 @@ import {
   type ClientParts,
   RpcClient as CurrentClient,
   type RpcClientOptions as CurrentOptions,
+  identityDirectory,
   openClientParts,
   resolveServer,
 } from '../../rpc/client.ts';
@@ -51,6 +52,7 @@ export class RpcClient extends CurrentClient {
   protected static async openParts(options: RpcClientOptions): Promise<ClientParts> {
     checkOptions(options);
     const agreement = withoutCrashRule(options.agreement);
+    const directory = identityDirectory(options);
     const given = [options.server].flat();
     const transports = new Map<string, Transport>();
     const [server, ...others] = (await resolveAll(given)).map((endpoint) => {
@@ -61,6 +63,7 @@ export class RpcClient extends CurrentClient {
     if (server === undefined)
       throw new OptionError('outOfRange', 'the server option must contain at least one endpoint: got an empty list');
     return await openClientParts(options, {
+      directory,
       server: given.map(formatEndpoint).join(', '),
       transports: [...transports.values()],
       process: (identity) => {

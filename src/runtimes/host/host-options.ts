@@ -1,5 +1,6 @@
 import type { Address, NodeId } from '../../kernel/address.ts';
 import type { Message, NodeDefinition } from '../../kernel/process.ts';
+import type { DataPath } from './directory/data-path.ts';
 import type { Disk } from './disk.ts';
 import type { StorageEngine } from './durable-storage.ts';
 import type { Endpoint } from './net/endpoint.ts';
@@ -21,6 +22,8 @@ export interface HostOptions extends PeerOptions {
   readonly leaves?: boolean;
   /** The data directory, created if missing. If null, all data stays in memory and counts as durable at once. */
   readonly directory: string | null;
+  /** Where `directory` was found, if the caller was given it earlier. Default: it is found now. @internal */
+  readonly dataPath?: DataPath | undefined;
   /** Whether the caller holds the directory's lock, and will release it. Default: false. @internal */
   readonly isLocked?: boolean | undefined;
   /** The format of a new directory, until `Host.upgrade` raises it. Default: `BASE_FORMAT`. @internal */

@@ -7,11 +7,14 @@ import { asError, errorMessage } from '../../kernel/realms.ts';
 import type { PendingTimer } from '../../kernel/timers.ts';
 import { Activity } from './activity.ts';
 import { Alarm } from './alarm.ts';
+import { type DataPath, dataPath, pathBeside } from './directory/data-path.ts';
 import type { DataDirectory } from './directory/directory.ts';
 import { FORMAT } from './directory/format.ts';
+import type { DirectoryGuard } from './directory/guard.ts';
 import { Dispatcher, type QueuedEvent } from './dispatcher.ts';
 import type { DurableStorage } from './durable-storage.ts';
 import { watchEventLoop } from './event-loop-watch.ts';
+import { type GivenPath, givenPath } from './given-path.ts';
 import { Histogram } from './histogram.ts';
 import type { HostOptions } from './host-options.ts';
 import { inMemoryEngine, type LazyEngine } from './lazy-engine.ts';
@@ -84,11 +87,12 @@ export class Host {
    *   NodeStartError or ListenError
    */
   static async open(options: HostOptions): Promise<Host> {
-    return options.directory === null ? Host.#openInMemory(options) : Host.#openIn(options.directory, options);
+    if (options.directory === null) return Host.#openInMemory(options);
+    return Host.#openIn(options.dataPath ?? dataPath(options.directory), options);
   }
 
   static async #openInMemory(options: HostOptions): Promise<Host> {
-    const host = new Host(options, null);
+    const host = new Host(options, null, options.recording && givenPath(options.recording.directory));
     try {
       await host.#start(new Map());
     } catch (error) {
@@ -98,9 +102,10 @@ export class Host {
     return host;
   }
 
-  static async #openIn(path: string, options: HostOptions): Promise<Host> {
+  static async #openIn(directory: DataPath, options: HostOptions): Promise<Host> {
+    const recordingPath = options.recording && pathBeside(directory, options.recording.directory);
     let host: Host | null = null;
-    const { data, records } = await openNodeData(path, options, {
+    const { data, records } = await openNodeData(directory, options, {
       onWritten: (ms) => {
         host?.logWrites.observe(ms);
         options.onLogWritten?.();
@@ -113,7 +118,7 @@ export class Host {
       },
     });
     try {
-      host = new Host(options, data);
+      host = new Host(options, data, recordingPath);
       await host.#start(records);
       return host;
     } catch (error) {
@@ -123,7 +128,7 @@ export class Host {
     }
   }
 
-  private constructor(options: HostOptions, data: NodeData | null) {
+  private constructor(options: HostOptions, data: NodeData | null, recordingPath: GivenPath | undefined) {
     this.node = options.node;
     this.#options = options;
     this.#data = data;
@@ -133,7 +138,10 @@ export class Host {
     this.#recorder =
       recording === undefined
         ? null
-        : new FlightRecorder(options.node, { onFull: () => this.record(), ...recording }, onLog);
+        : new FlightRecorder(options.node, { onFull: () => this.record(), ...recording }, onLog, {
+            path: recordingPath?.path,
+            guard: data?.directory.guard,
+          });
     this.#dispatcher = new Dispatcher({
       onEnqueue: () => this.activity.onEvent(),
       handle: (queued) => this.#handle(queued),
@@ -177,6 +185,11 @@ export class Host {
   /** The address on which this node accepts peers, with the assigned port if 0 was requested. Null if not listening. */
   get endpoint(): Endpoint | null {
     return this.#endpoint;
+  }
+
+  /** Null for a node without a data directory. @internal */
+  get guard(): DirectoryGuard | null {
+    return this.#data?.directory.guard ?? null;
   }
 
   /** Counters of the traffic with all peers. */

@@ -1,5 +1,6 @@
 import { errorMessage } from '../../kernel/realms.ts';
 import { describeDenial } from './directory/changed-user.ts';
+import type { DataPath } from './directory/data-path.ts';
 import { DataDirectory, DirectoryError, IDENTITY_FILE } from './directory/directory.ts';
 import { KnownPeers } from './directory/known-peers.ts';
 import { checkLookAlike } from './directory/look-alike.ts';
@@ -42,27 +43,28 @@ export type RecoveredRecords = ReadonlyMap<string, readonly Uint8Array[]>;
  * has opened. The records are returned separately because they keep whole log segments in memory.
  */
 export async function openNodeData(
-  path: string,
+  given: DataPath,
   options: HostOptions,
   walCallbacks: Pick<WalOptions, 'onDurable' | 'onFailed' | 'onWritten'>,
 ): Promise<{ data: NodeData; records: RecoveredRecords }> {
+  const { path, name } = given;
   const { node, cluster, clusterId = '', initialFormat: format, onLog } = options;
-  const onFull = (cause?: unknown): void => onLog?.(...describeShortage(path, cause));
+  const onFull = (cause?: unknown): void => onLog?.(...describeShortage(name, cause));
   const onSlow = (ms: number): void =>
-    onLog?.(`the disk of "${path}" is slow: one write to the write-ahead log took ${ms} ms`, {
+    onLog?.(`the disk of "${name}" is slow: one write to the write-ahead log took ${ms} ms`, {
       level: 'warn',
       event: 'diskSlow',
       ms,
     });
   const onPeersNotSaved = ({ message }: Error): void =>
-    onLog?.(`cannot save peers.json in "${path}", which detects peers that have lost data: ${message}`, {
+    onLog?.(`cannot save peers.json in "${name}", which detects peers that have lost data: ${message}`, {
       level: 'error',
       event: 'peersNotNoted',
     });
 
-  const misspelling = await checkLookAlike(path);
+  const misspelling = await checkLookAlike(given);
   if (misspelling !== null) warn(misspelling, { level: 'warn', event: 'lookAlikeDirectory' }, options);
-  const directory = await DataDirectory.open(path, { node, cluster, clusterId, format }, options.isLocked);
+  const directory = await DataDirectory.open(given, { node, cluster, clusterId, format }, options.isLocked);
   const opened: { close(): Promise<void> }[] = [directory];
   try {
     closeOwnEntries(directory, options);
@@ -94,18 +96,18 @@ export async function openNodeData(
     // The log and the storage explain a denial in errors of their own.
     const denial = isError(error, 'EACCES') ? describeDenial(path, IDENTITY_FILE, error) : null;
     if (denial === null) throw error;
-    const message = `cannot use "${path}" as the data directory: ${errorMessage(error)}. ${denial}`;
+    const message = `cannot use "${name}" as the data directory: ${errorMessage(error)}. ${denial}`;
     throw new DirectoryError('directoryUnusable', message, error);
   }
 }
 
-function describeShortage(path: string, cause: unknown): [string, LogFields] {
+function describeShortage(name: string, cause: unknown): [string, LogFields] {
   if (!isOutOfDescriptors(cause)) {
-    const line = `the disk of "${path}" is full: writes are blocked until you free some space`;
+    const line = `the disk of "${name}" is full: writes are blocked until you free some space`;
     return [line, { level: 'error', event: 'diskFull' }];
   }
   const line =
-    `the store in "${path}" cannot open a file, because there are no free file descriptors (${errorMessage(cause)}). ` +
+    `the store in "${name}" cannot open a file, because there are no free file descriptors (${errorMessage(cause)}). ` +
     'Writes may wait until some are closed: look for a leak of files or sockets, or raise the limit (ulimit -n)';
   return [line, { level: 'error', event: 'outOfDescriptors' }];
 }
@@ -113,7 +115,7 @@ function describeShortage(path: string, cause: unknown): [string, LogFields] {
 function closeOwnEntries(directory: DataDirectory, options: HostOptions): void {
   const [failure] = OWN_ENTRIES.flatMap((name) => closeToOthers(directory.file(name)));
   if (failure === undefined) return;
-  const line = `other users may be able to read the data in "${directory.path}" (${failure}): as the files' owner, run chmod -R o-rwx on it`;
+  const line = `other users may be able to read the data in "${directory.name}" (${failure}): as the files' owner, run chmod -R o-rwx on it`;
   warn(line, { level: 'warn', event: 'dataReadable' }, options);
 }
 

@@ -1,4 +1,7 @@
 /** The options of `open()`, and their validation. */
+
+import { workingDirectory } from '../../runtimes/host/given-path.ts';
+import type { GivenTlsOptions } from '../../runtimes/host/tls/certificates.ts';
 import { monitoredNamespacesProblem } from '../api/namespace-prefix.ts';
 import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
 import type { SecurityOptions } from '../api/security/options.ts';
@@ -131,7 +134,7 @@ export interface OpenRequest {
   /** Undefined for the default, which depends on the kind of store. */
   readonly timeoutMs: number | undefined;
   readonly listen: string | undefined;
-  readonly access: ConnectOptions & SecurityOptions;
+  readonly access: ConnectOptions & SecurityOptions & GivenTlsOptions;
   readonly keepHistory: ReturnType<typeof toRetentionPolicy>;
   readonly memoryBytes: number;
   readonly hasDefaultMemory: boolean;
@@ -175,7 +178,7 @@ export function parseOpenOptions(directory: string, options: OpenOptions): OpenR
     isShared: shared,
     timeoutMs: timeoutMs === undefined ? undefined : positive(timeoutMs, 'timeoutMs'),
     listen,
-    access,
+    access: { ...access, workingDirectory: workingDirectory() },
     keepHistory: toRetentionPolicy(keepHistory),
     console: toConsoleSettings(consoleOption, cluster !== undefined),
     memoryBytes: toMemoryBytes(memory),

@@ -1,4 +1,6 @@
+import { errorMessage } from '../../kernel/realms.ts';
 import { printable } from '../../kernel/text/printable.ts';
+import { type DataPath, dataPath } from '../../runtimes/host/directory/data-path.ts';
 import { type Endpoint, formatEndpoint, schemesOf } from '../../runtimes/host/net/endpoint.ts';
 import { WITHOUT_TLS } from '../api/security/options.ts';
 import { checkName, checkNewName } from '../machine/member-checks.ts';
@@ -66,12 +68,14 @@ async function openAlone(request: OpenRequest): Promise<Store> {
   refuseName(checkName(request.name));
   const simulated = simulatedConnect();
   if (simulated) return simulated.open(simulatedSettings(request, null));
-  if (request.directory !== MEMORY) await checkDirectory(request.directory);
-  return new BackedStore(await (request.isShared ? startShared(request) : startEmbedded(request)));
+  if (request.directory === MEMORY) return new BackedStore(await startEmbedded(request, null));
+  const directory = findDirectory(request);
+  await checkDirectory(directory);
+  return new BackedStore(await (request.isShared ? startShared : startEmbedded)(request, directory));
 }
 
-async function startEmbedded(request: OpenRequest): Promise<Backend> {
-  const { directory, name, keepHistory, memoryBytes, monitoredNamespaces, consensus, timeoutMs } = request;
+async function startEmbedded(request: OpenRequest, directory: DataPath | null): Promise<Backend> {
+  const { name, keepHistory, memoryBytes, monitoredNamespaces, consensus, timeoutMs } = request;
   // A program that only connects never loads the code that runs a member.
   const { EmbeddedBackend, openFailure } = await import('./backends/embedded.ts');
   const listeners = [];
@@ -81,15 +85,15 @@ async function startEmbedded(request: OpenRequest): Promise<Backend> {
     listeners.push(await listener.catch((error) => Promise.reject(openFailure(error))));
   }
   const settings = { keepHistory, memoryBytes, monitoredNamespaces, timeoutMs, ...consensus };
-  return await EmbeddedBackend.start(directory === MEMORY ? null : directory, name, settings, listeners);
+  return await EmbeddedBackend.start(directory, name, settings, listeners);
 }
 
-async function startShared(request: OpenRequest): Promise<Backend> {
+async function startShared(request: OpenRequest, directory: DataPath): Promise<Backend> {
   const { keepHistory, memoryBytes, hasDefaultMemory, monitoredNamespaces, consensus } = request;
   const settings = { keepHistory, memoryBytes, hasDefaultMemory, monitoredNamespaces, ...consensus };
-  const { directory, name, console, onConsole, signal, timeoutMs } = request;
-  const { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts } = request.access;
-  const access = { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts }; // an unknown option may not be cloneable
+  const { name, console, onConsole, signal, timeoutMs } = request;
+  const { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory } = request.access;
+  const access = { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory }; // an unknown option may not be cloneable
   const { openShared } = await import('./shared/open-shared.ts');
   return await openShared({ directory, name, settings, console, access, onConsole }, signal, timeoutMs);
 }
@@ -97,7 +101,7 @@ async function startShared(request: OpenRequest): Promise<Backend> {
 /** For an instance whose name is not in `cluster`. */
 async function openClient(request: OpenRequest, { members, tls }: Cluster, name: string | undefined): Promise<Store> {
   const { directory, access, timeoutMs } = request;
-  if (await hasData(directory)) {
+  if (!simulatedConnect() && (await hasData(findDirectory(request)))) {
     const which = name === undefined ? '"name" is not set' : `the name "${name}" is not in "cluster"`;
     const remedy = `set "name" to its member (one of ${[...members.keys()].join(', ')}), or use another directory for a client`;
     throw new InvalidArgumentError(`"${directory}" contains a member's data, but ${which}: ${remedy}`);
@@ -114,15 +118,24 @@ async function openClient(request: OpenRequest, { members, tls }: Cluster, name:
 /** Starts this instance's member in a thread, and waits until it has joined the cluster. */
 async function openInstance(request: OpenRequest, { members, tls }: Cluster, address: Endpoint): Promise<Store> {
   const { signal, onConsole, listen, ...instance } = request;
-  const { directory, name, access } = instance;
+  const { name, access } = instance;
   checkInstanceOptions(request, tls);
   const simulated = simulatedConnect();
-  if (!simulated) await checkDirectory(directory);
+  if (simulated) {
+    refuseName(checkNewName(name));
+    return simulated.open(simulatedSettings(request, members));
+  }
+  const directory = findDirectory(request);
+  await checkDirectory(directory);
   // The stricter rules for new names do not apply to an existing directory, which keeps its name.
   if (!(await hasData(directory))) refuseName(checkNewName(name));
   signal?.throwIfAborted();
-  if (simulated) return simulated.open(simulatedSettings(request, members));
-  const options = { ...instance, cluster: members, listen: listen === undefined ? address : toEndpoint(listen) };
+  const options = {
+    ...instance,
+    directory,
+    cluster: members,
+    listen: listen === undefined ? address : toEndpoint(listen),
+  };
   const { ThreadedBackend } = await import('./backends/threaded.ts');
   const backend = await ThreadedBackend.start(options, signal, onConsole);
   if (access.cert === undefined) process.emitWarning(printable(`instance "${name}" ${WITHOUT_TLS}`), 'Coterie');
@@ -162,19 +175,29 @@ function simulatedSettings(request: OpenRequest, cluster: OpenSettings['cluster'
   };
 }
 
-async function hasData(directory: string): Promise<boolean> {
-  if (simulatedConnect()) return false;
+/** Must run before the first `await` of `open()`. */
+function findDirectory({ directory }: OpenRequest): DataPath {
+  try {
+    return dataPath(directory);
+  } catch (cause) {
+    throw unusable(cause);
+  }
+}
+
+function unusable(cause: unknown): DirectoryError {
+  return new DirectoryError('directoryUnusable', errorMessage(cause), { cause });
+}
+
+async function hasData(directory: DataPath): Promise<boolean> {
   const { ownerAfterMigration } = await import('../migrations/index.ts');
   return (await ownerAfterMigration(directory)) !== null;
 }
 
 /** Runs before a member joins a cluster, which it would otherwise do with an empty directory. */
-async function checkDirectory(directory: string): Promise<void> {
+async function checkDirectory(directory: DataPath): Promise<void> {
   const { checkLookAlike } = await import('../../runtimes/host/directory/look-alike.ts');
-  const warning = await checkLookAlike(directory).catch((cause: Error) => {
-    throw new DirectoryError('directoryUnusable', cause.message, { cause });
-  });
-  if (warning !== null) warnOnce('lookAlikeDirectory', directory, warning);
+  const warning = await checkLookAlike(directory).catch((cause) => Promise.reject(unusable(cause)));
+  if (warning !== null) warnOnce('lookAlikeDirectory', directory.name, warning);
   const { warnOfDevelopmentTools } = await import('./embedded/development-tools.ts');
   await warnOfDevelopmentTools(directory);
 }

@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { errorMessage } from '../../kernel/realms.ts';
+import { dataPath } from '../../runtimes/host/directory/data-path.ts';
 import { makeDirectory } from '../../runtimes/host/disk.ts';
 import { isWildcard, withoutRootDot } from '../../runtimes/host/net/endpoint.ts';
 import { CertificateError, checkIdentity, readIdentity } from '../../runtimes/host/tls/certificates.ts';
@@ -21,7 +22,7 @@ export async function provideSelfSigned(
   config: EtcdConfig,
   side: 'client' | 'peer',
 ): Promise<CertificateFiles> {
-  const directory = join(config.directory, 'fixtures', side);
+  const directory = join(dataPath(config.directory).path, 'fixtures', side);
   const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
   const given = values.integer('self-signed-cert-validity');
   if (given === 0 && !values.isFromFile) throw values.error('self-signed-cert-validity', 'must be at least 1 year');

@@ -1,5 +1,6 @@
 /** Starts a member as etcd's flags describe it. */
 
+import { type DataPath, dataPath } from '../../runtimes/host/directory/data-path.ts';
 import { DirectoryError } from '../../runtimes/host/directory/directory.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import { isLoopback } from '../../runtimes/host/net/endpoint.ts';
@@ -36,6 +37,7 @@ import { formatUrl, type Url } from './urls.ts';
 interface PreparedMember {
   readonly values: FlagValues;
   readonly config: EtcdConfig;
+  readonly directory: DataPath;
   readonly advertised: NonNullable<MemberDescription['advertised']>;
   readonly initial: Awaited<ReturnType<typeof bootstrap>>;
   readonly clientTls: ServerTls | null;
@@ -84,6 +86,7 @@ export async function prepareMember(
   };
   const problem = checkAdvertised(advertised);
   if (problem !== null) throw new EtcdConfigError(problem);
+  const directory = dataPath(config.directory);
   await checkParentDirectory(config);
   const clientTls = await loadTls(values, config, 'client');
   const peerTls = await loadTls(values, config, 'peer');
@@ -96,15 +99,15 @@ export async function prepareMember(
   const dualStack = await checkListeners(config, values.warnings);
   logWarnings(values, config, onLog);
   for (const tls of [clientTls, peerTls]) if (tls !== null) tls.credentials.onLog = onLog;
-  return { values, config, advertised, initial, clientTls, peerTls, dialTls, dualStack, onLog };
+  return { values, config, directory, advertised, initial, clientTls, peerTls, dialTls, dualStack, onLog };
 }
 
 /** Starts the member and its listeners. It is ready for clients once the caller has published `advertised`. */
 export async function startEtcdMember(
-  { values, config, advertised, initial, clientTls, peerTls, dialTls, dualStack, onLog }: PreparedMember,
+  { values, config, directory, advertised, initial, clientTls, peerTls, dialTls, dualStack, onLog }: PreparedMember,
   { memoryBytes, hasDefaultMemory, console, audit, monitoredNamespaces, onFailed }: StartOptions,
 ): Promise<EtcdServer> {
-  const { name, directory, peerListeners, metricsListeners } = config;
+  const { name, peerListeners, metricsListeners } = config;
   const boundPorts = new Map<Url, number>();
   const open: Listen = async (server, url) => {
     const listener = await listen(server, bindAddressOf(url, dualStack), tlsOf(url, clientTls));
@@ -114,7 +117,8 @@ export async function startEtcdMember(
   const server = await startServer({
     ...initial,
     ...config.member,
-    directory,
+    directory: directory.name,
+    dataPath: directory,
     memoryBytes,
     hasDefaultMemory,
     audit,
@@ -135,7 +139,7 @@ export async function startEtcdMember(
     onLog,
     onFailed,
   });
-  await blockEtcd(directory);
+  await blockEtcd(directory.path);
   if (initial.name !== name)
     onLog(`is called "${initial.name}" in Coterie's own logs and commands`, {
       level: 'info',

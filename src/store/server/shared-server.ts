@@ -1,4 +1,5 @@
 /** Runs the member of a shared directory, and serves it on the directory's private socket. */
+import type { DataPath } from '../../runtimes/host/directory/data-path.ts';
 import { DirectoryError } from '../../runtimes/host/directory/directory.ts';
 import { listenPrivately } from '../../runtimes/host/directory/private-socket.ts';
 import { acceptsNativeClients } from './keyspace/cluster-format.ts';
@@ -9,6 +10,7 @@ import { trust } from './transport/origin.ts';
 export interface SharedServerOptions extends Omit<ServerOptions, 'cluster'> {
   /** The caller holds its lock. */
   readonly directory: string;
+  readonly dataPath: DataPath;
   readonly raisesFormat: boolean;
   readonly isCommand: boolean;
 }
@@ -27,7 +29,7 @@ export function startSharedServer(options: SharedServerOptions): Promise<Server>
 
 async function serveSocket(
   { member, monitor }: ServerParts,
-  { directory, raisesFormat, isCommand }: SharedServerOptions,
+  { directory, dataPath, raisesFormat, isCommand }: SharedServerOptions,
 ): Promise<Listener> {
   requireSingleMember(member, directory);
   // A restarted member waits for its last leader lease to expire. The services load meanwhile.
@@ -35,7 +37,7 @@ async function serveSocket(
   // No process can be the client of a store without the native protocol, so an upgrade locks none out.
   const needsUpgrade = !acceptsNativeClients(member.core.learner.membership);
   const server = createMemberServer(member, undefined, undefined, monitor, { servesGateway: false });
-  const stopListening = await listenPrivately(directory, isCommand, (socket) => server.accept(trust(socket)));
+  const stopListening = await listenPrivately(dataPath, isCommand, (socket) => server.accept(trust(socket)));
   if (raisesFormat || needsUpgrade) member.subscribe(upgradeClusterWhenReady(member));
   return {
     close: async () => {

@@ -1,6 +1,7 @@
 import { assert } from '../../kernel/assert.ts';
 import { print } from '../../kernel/data/print.ts';
 import { printable } from '../../kernel/text/printable.ts';
+import { givenPath } from '../../runtimes/host/given-path.ts';
 import { replacePlatform } from '../../runtimes/programs/platform.ts';
 import { currentProgram } from '../../runtimes/programs/program.ts';
 import { FAULT_KINDS } from '../../runtimes/sim/swarm.ts';
@@ -79,12 +80,14 @@ export async function simulate<R>(
   checkArguments(options, program);
   const settings = pointSettingsOf(options);
   const summary = new PointSummary();
+  const tracePath = options.trace === undefined ? undefined : givenPath(options.trace).path;
   const run = async (seed: number): Promise<R> => {
     const seeded = { ...options, seed };
     const { record, result } = await runReplaced(seeded, program, null);
-    if (record.failure !== null) throw await errorOf(record, seeded, program);
-    if (options.trace !== undefined) await saveTrace(record, options.trace);
-    if (settings !== null) await tryPoints(record, settings, summary, (point) => tryPoint(point, seeded, program));
+    if (record.failure !== null) throw await errorOf(record, seeded, program, tracePath);
+    if (tracePath !== undefined) await saveTrace(record, tracePath);
+    if (settings !== null)
+      await tryPoints(record, settings, summary, (point) => tryPoint(point, seeded, program, tracePath));
     return result as R;
   };
   const { seed: first = 1, seeds = options.seed === undefined && settings === null ? DEFAULT_SEED_COUNT : 1 } = options;
@@ -126,9 +129,14 @@ async function tryPoints(
 }
 
 /** Resolves with false if the test has ended before the fault could start. */
-async function tryPoint(point: FaultPoint, options: SimulateOptions, program: TestFunction<unknown>): Promise<boolean> {
+async function tryPoint(
+  point: FaultPoint,
+  options: SimulateOptions,
+  program: TestFunction<unknown>,
+  tracePath: string | undefined,
+): Promise<boolean> {
   const { record } = await runReplaced(options, program, { faults: undefined, point });
-  if (record.failure !== null) throw await errorOf(record, options, program, point);
+  if (record.failure !== null) throw await errorOf(record, options, program, tracePath, point);
   if (record.tracked?.hasReachedPoint)
     return record.events.some((event) => event.type === 'fault' && 'point' in event.fault);
   const problem = `this test does not repeat: a later run of the same seed did not come to ${printable(point.callText)}`;
@@ -140,6 +148,7 @@ async function errorOf(
   record: RunRecord,
   options: SimulateOptions,
   program: TestFunction<unknown>,
+  tracePath: string | undefined,
   point?: FaultPoint,
 ): Promise<SimulationError> {
   const { failure } = record;
@@ -147,7 +156,7 @@ async function errorOf(
   const explanation = await explainFailure(record, {
     rerun: async (faults) => (await runReplaced(options, program, { faults, point })).record,
     shrinkRunsMax: options.shrink === false || point !== undefined ? 0 : SHRINK_RUNS_MAX,
-    tracePath: options.trace,
+    tracePath,
   });
   const headline = `seed ${options.seed}, after ${failure.atMs} ms: ${failure.summary}`;
   const note = options.faultPoints && point === undefined ? ['the test fails before any fault point is tried'] : [];

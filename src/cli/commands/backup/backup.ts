@@ -1,5 +1,6 @@
 import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
+import { asGiven, type GivenPath, givenPath } from '../../../runtimes/host/given-path.ts';
 import { downloadBackup } from '../../../store/admin/maintenance.ts';
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';
 import { describeUrl, UPLOAD_EXAMPLE } from '../../../store/api/backup-target.ts';
@@ -68,7 +69,8 @@ Example:
       await writeToStdout(given, terminal, signal);
       return EXIT.ok;
     }
-    const once = (): Promise<void> => saveToPath(given, terminal, keep, signal);
+    const target = givenPath(given.at(0));
+    const once = (): Promise<void> => saveToPath(target, given, terminal, keep, signal);
     await once();
     if (everyMs === null) return EXIT.ok;
     await repeatBackups(once, everyMs, signal, (why) => {
@@ -91,20 +93,23 @@ function checkTarget(given: Arguments, { isTty }: Terminal): void {
 }
 
 async function saveToPath(
+  target: GivenPath,
   given: Arguments,
   terminal: Terminal,
   keep: number | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  const path = given.at(0);
-  const location = await prepareLocation(path, given.has('every') || given.has('keep'));
+  const location = await prepareLocation(target, given.has('every') || given.has('keep'));
   if (location === null) {
-    const problem = `PATH must be a regular file or a directory: "${path}" is a device or a pipe`;
+    const problem = `PATH must be a regular file or a directory: "${target.name}" is a device or a pipe`;
     throw new UsageError(`${problem}. Give - to write to standard output`);
   }
-  const { file, revision, bytes, takenAt, removed, warnings } = await saveBackupAt(location, keep, (newFile) =>
+  const saved = await saveBackupAt(location, keep, (newFile) =>
     take(given, terminal, signal, (chunks, onProgress) => saveBackup(chunks, newFile, onProgress)),
   );
+  const { revision, bytes, takenAt, warnings } = saved;
+  const file = asGiven(saved.file, target);
+  const removed = saved.removed.map((old) => asGiven(old, target));
   for (const warning of warnings) printWarning(given, terminal, warning);
   const lines = [`saved revision ${revision} in ${file}, ${bytes} bytes`, ...removed.map((old) => `removed ${old}`)];
   const text = `${lines.map(printable).join('\n')}\n`;

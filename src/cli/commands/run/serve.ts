@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { printable } from '../../../kernel/text/printable.ts';
+import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { type Endpoint, formatEndpoint, isWildcard, schemesOf } from '../../../runtimes/host/net/endpoint.ts';
 import { flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { addressTowards, freeClientPort, storedLocalAddress } from '../../../store/admin/local-address.ts';
@@ -157,14 +158,14 @@ Example:
     const form = given.has('json') ? 'json' : 'text';
     const onLog = createLogger(options.name, form, (line) => terminal.warn(line), streamLines(process.stderr));
     if (tls !== undefined) tls.credentials.onLog = onLog;
-    const recording = recordingOf(given, options.directory);
+    const recording = recordingOf(given, options.dataPath.path);
     const listeners: ((parts: ServerParts) => Promise<Listener>)[] = [
       (parts) => serveEtcd({ ...parts, console, tls, allowedHosts, advertised: options.clientAddress, ...client }),
     ];
     if (metrics !== null) listeners.push(({ member, monitor }) => serveMetrics(member, metrics, monitor));
     if (requestReply !== null) {
       const { serveRequestReply } = await import('../../../compat/store/request-reply.ts');
-      const udp = { directory: options.directory, onFailed: failed.resolve, ...requestReply };
+      const udp = { directory: options.dataPath.path, onFailed: failed.resolve, ...requestReply };
       listeners.push(({ member, monitor }) => serveRequestReply({ member, calls: monitor.calls, ...udp }));
     }
     tuneGarbageCollector();
@@ -198,7 +199,7 @@ Example:
   },
 };
 
-type DurableOptions = MemberOptions & { readonly directory: string };
+type DurableOptions = MemberOptions & { readonly directory: string; readonly dataPath: DataPath };
 
 /**
  * Checks that the http:// or https:// in each address flag agrees with the certificate flags, which alone decide
@@ -243,7 +244,7 @@ async function optionsOf(given: Arguments, access: ConnectOptions, security: Sec
   if (given.has('replace')) throw new UsageError('--replace requires --join with the client address of a member');
   const data = given.text('data');
   const name = typed ?? (data === undefined ? null : await ownerAfterMigration(data))?.node ?? 'a';
-  const directory = data ?? `./coterie-data/${name}`;
+  const directory = dataPath(data ?? `./coterie-data/${name}`);
   const client = await parseListenAddress(given.text('client') ?? DEFAULT_ENDPOINT, '--client');
   const clusterText = given.text('cluster');
   const cluster = clusterText === undefined ? null : parseCluster(clusterText);
@@ -260,7 +261,7 @@ async function optionsOf(given: Arguments, access: ConnectOptions, security: Sec
   const clientAddress = formatEndpoint(reachableFrom(client, advertised));
   const peerAddress =
     listen === undefined || cluster !== null ? {} : { peerAddress: reachableFrom(listen, advertised) };
-  const options = { name, directory, cluster, clientAddress, ...peerAddress };
+  const options = { name, directory: directory.name, dataPath: directory, cluster, clientAddress, ...peerAddress };
   const requestReply = await parseRequestReply(given, client.host, advertised);
   return { options: listen === undefined ? options : { ...options, listen }, client, requestReply };
 }
@@ -286,7 +287,7 @@ async function joiningOptionsOf(
   if (schemesOf(url).includes('https') && !security.tls)
     throw new UsageError('joining a cluster over TLS requires --cert, --key and --ca');
   const through = parseHostPort(url, '--join');
-  const directory = given.text('data') ?? `./coterie-data/${typedName || 'joined'}`;
+  const directory = dataPath(given.text('data') ?? `./coterie-data/${typedName || 'joined'}`);
   const advertised = advertisedHost(given);
   const [typedClient, typedPeer] = await Promise.all(
     ['client', 'peer'].map((flag) =>
@@ -298,7 +299,7 @@ async function joiningOptionsOf(
     if (!isMember) throw error;
     // A member must restart even if the name in --join is gone.
     const hosts = [typedClient, typedPeer].flatMap((at) => (at && isWildcard(at.host) ? advertised : at?.host) ?? []);
-    return hosts[1] ?? storedLocalAddress(directory, hosts); // with both hosts given, `own` is not used
+    return hosts[1] ?? storedLocalAddress(directory.path, hosts); // with both hosts given, `own` is not used
   });
   const client = typedClient ?? { host: own, port: await freeClientPort(own) };
   const listen = typedPeer ?? { host: own, port: client.port + 1 };
@@ -313,7 +314,7 @@ async function joiningOptionsOf(
   const onLost = (member: string): never => {
     const what =
       `member "${member}" already has the peer address ${formatEndpoint(peerAddress)}, but its data is not in ` +
-      `"${directory}"`;
+      `"${directory.name}"`;
     const typed = `${programName()} serve ${given.commandLine({ replace: member })}`;
     throw new CommandFailure(`${what}. Start it with its own data directory or, if the data is lost, run: ${typed}`);
   };
@@ -330,7 +331,17 @@ async function joiningOptionsOf(
     host: advertised ?? (isWildcard(client.host) ? own : client.host),
   });
   const { name, clusterId: joins, cluster } = joined;
-  return { options: { name, directory, cluster, joins, listen, peerAddress, clientAddress }, client, requestReply };
+  const options = {
+    name,
+    directory: directory.name,
+    dataPath: directory,
+    cluster,
+    joins,
+    listen,
+    peerAddress,
+    clientAddress,
+  };
+  return { options, client, requestReply };
 }
 
 async function announceReady(

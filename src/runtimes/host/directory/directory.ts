@@ -1,5 +1,5 @@
 import { access, constants, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import type { NodeId } from '../../../kernel/address.ts';
 import { count, record, text } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
@@ -9,6 +9,8 @@ import { withoutByteOrderMark } from '../../../kernel/text/text-file.ts';
 import { copyOwner, isMissing, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
 import { ThreadDisk } from '../disk-thread/thread-disk.ts';
 import { describeDenial } from './changed-user.ts';
+import { type DataPath, dataPath } from './data-path.ts';
+import { DirectoryError, type DirectoryErrorCode } from './directory-error.ts';
 import { BASE_FORMAT, FORMAT, OPENED_FORMATS } from './format.ts';
 import { DirectoryGuard, IDENTITY_FILE, WAL_FOLDER } from './guard.ts';
 import { archiveIncarnation, INCARNATION_ARCHIVE_FILE, readArchivedIncarnation } from './incarnation-archive.ts';
@@ -23,18 +25,7 @@ import {
 } from './incarnations.ts';
 import { DirectoryHeldError, DirectoryLock, findHolder } from './lock.ts';
 
-export type DirectoryErrorCode = 'directoryUnusable' | 'directoryForeign' | 'directoryFormat';
-
-/** A data directory is not writable, belongs to another node or cluster, or has a damaged or unsupported format. */
-export class DirectoryError extends Error {
-  override readonly name = 'DirectoryError';
-  readonly code: DirectoryErrorCode;
-
-  constructor(code: DirectoryErrorCode, message: string, cause?: unknown) {
-    super(message, { cause });
-    this.code = code;
-  }
-}
+export { DirectoryError, type DirectoryErrorCode };
 
 /** The node and cluster that own a data directory. */
 export interface Identity {
@@ -73,19 +64,22 @@ export const RESTORE_INCOMPLETE_FILE = 'restore-incomplete';
 const RESERVE_FILE = 'reserve';
 const RESERVE_BYTES = 1024 * 1024;
 
-let migration: ((path: string) => Promise<void>) | null = null;
+let migration: ((directory: DataPath) => Promise<void>) | null = null;
 
 /**
  * Registers the function that migrates a directory from an older format before it is opened. It is injected because the
  * readers of those formats are in a higher layer.
  */
-export function setDirectoryMigration(migrate: (path: string) => Promise<void>): void {
+export function setDirectoryMigration(migrate: (directory: DataPath) => Promise<void>): void {
   migration = migrate;
 }
 
 /** A node's data directory, locked by this process until `close`. */
 export class DataDirectory {
+  /** Absolute, and without symbolic links. */
   readonly path: string;
+  /** The directory as its user gave it, for messages. */
+  readonly name: string;
   /** @internal */
   readonly guard: DirectoryGuard;
   /** @internal */
@@ -94,9 +88,10 @@ export class DataDirectory {
   readonly #lock: DirectoryLock | null;
   #identity: IdentityFile;
 
-  private constructor(path: string, contents: IdentityFile, lock: DirectoryLock | null) {
+  private constructor({ path, name }: DataPath, contents: IdentityFile, lock: DirectoryLock | null) {
     this.path = path;
-    this.guard = DirectoryGuard.create(resolve(path), path);
+    this.name = name;
+    this.guard = DirectoryGuard.create(path, name);
     this.disk = new ThreadDisk(this.guard);
     this.#identity = contents;
     this.#lock = lock;
@@ -109,12 +104,13 @@ export class DataDirectory {
    * @throws DirectoryError if the directory is unusable or belongs to another node
    * @throws DirectoryHeldError if it is locked
    */
-  static async open(path: string, identity: RequestedIdentity, isLocked = false): Promise<DataDirectory> {
-    await ensureWritable(path);
-    await migration?.(path);
-    const lock = isLocked ? null : await lockDirectory(path, false);
+  static async open(given: string | DataPath, identity: RequestedIdentity, isLocked = false): Promise<DataDirectory> {
+    const directory = dataPath(given);
+    await ensureWritable(directory);
+    await migration?.(directory);
+    const lock = isLocked ? null : await lockDirectory(directory, false);
     try {
-      return new DataDirectory(path, await loadOrCreateIdentity(path, identity), lock);
+      return new DataDirectory(directory, await loadOrCreateIdentity(directory, identity), lock);
     } catch (error) {
       await lock?.release();
       throw error;
@@ -166,7 +162,7 @@ export class DataDirectory {
     const known = this.#identity.clusterId;
     if (known === clusterId) return;
     if (known !== '' && !leaves) {
-      const message = `the data directory "${this.path}" belongs to cluster ${known}, but its contents belong to cluster ${clusterId}`;
+      const message = `the data directory "${this.name}" belongs to cluster ${known}, but its contents belong to cluster ${clusterId}`;
       throw new DirectoryError(
         'directoryForeign',
         `${message}: its files seem to come from different directories. Restore the whole directory from a single copy`,
@@ -207,10 +203,15 @@ export class DataDirectory {
  * @throws DirectoryHeldError instead of `DirectoryError`, if another process has locked the directory
  */
 export async function ownerOf(path: string): Promise<Identity | null> {
+  return await readOwner(dataPath(path));
+}
+
+/** `ownerOf` for a directory that was given earlier. */
+export async function readOwner(directory: DataPath): Promise<Identity | null> {
   try {
-    return await readIdentityFile(path);
+    return await readIdentityFile(directory);
   } catch (error) {
-    if (error instanceof DirectoryError) throw (await findHolder(path).catch(() => null)) ?? error;
+    if (error instanceof DirectoryError) throw (await findHolder(directory).catch(() => null)) ?? error;
     return null;
   }
 }
@@ -224,27 +225,27 @@ export function writeInitialIdentity(
   return writeIdentityFile(path, { ...identity, format: BASE_FORMAT, history });
 }
 
-export async function ensureWritable(path: string): Promise<void> {
+export async function ensureWritable(directory: DataPath): Promise<void> {
   try {
-    await makeDirectory(path);
-    await access(path, constants.R_OK | constants.W_OK | constants.X_OK);
+    await makeDirectory(directory.path);
+    await access(directory.path, constants.R_OK | constants.W_OK | constants.X_OK);
   } catch (error) {
-    throw unusable(path, error);
+    throw unusable(directory, error);
   }
 }
 
-export async function lockDirectory(path: string, isShared: boolean): Promise<DirectoryLock> {
-  await useOrMakeReserve(path);
+export async function lockDirectory(directory: DataPath, isShared: boolean): Promise<DirectoryLock> {
+  await useOrMakeReserve(directory.path);
   try {
-    return await DirectoryLock.take(path, isShared);
+    return await DirectoryLock.take(directory, isShared);
   } catch (error) {
-    throw error instanceof DirectoryHeldError ? error : unusable(path, error);
+    throw error instanceof DirectoryHeldError ? error : unusable(directory, error);
   }
 }
 
-function unusable(path: string, error: unknown): DirectoryError {
+function unusable({ path, name }: DataPath, error: unknown): DirectoryError {
   const remedy = describeDenial(path, IDENTITY_FILE, error) ?? 'Choose a directory that this user can write to';
-  const message = `cannot use "${path}" as the data directory: ${errorMessage(error)}. ${remedy}`;
+  const message = `cannot use "${name}" as the data directory: ${errorMessage(error)}. ${remedy}`;
   return new DirectoryError('directoryUnusable', message, error);
 }
 
@@ -254,20 +255,20 @@ async function useOrMakeReserve(path: string): Promise<void> {
   else await writeFile(file, Buffer.alloc(RESERVE_BYTES), { flag: 'wx' }).catch(() => undefined); // an error usually means that the file already exists
 }
 
-async function loadOrCreateIdentity(path: string, requested: RequestedIdentity): Promise<IdentityFile> {
-  const found = await readIdentityFile(path);
+async function loadOrCreateIdentity(directory: DataPath, requested: RequestedIdentity): Promise<IdentityFile> {
+  const found = await readIdentityFile(directory);
   if (found === null) {
-    await mustBeEmpty(path);
+    await mustBeEmpty(directory);
     const { format = BASE_FORMAT } = requested;
     const contents = { clusterId: '', ...requested, format, history: EMPTY_HISTORY };
-    await writeIdentityFile(path, contents);
+    await writeIdentityFile(directory.path, contents);
     return contents;
   }
   const isSameCluster = found.clusterId !== '' || found.cluster === requested.cluster;
   if (isSameCluster && found.node === requested.node) return found;
   throw new DirectoryError(
     'directoryForeign',
-    `the data directory "${path}" belongs to node "${found.node}" of cluster "${found.cluster}", but node "${requested.node}" ` +
+    `the data directory "${directory.name}" belongs to node "${found.node}" of cluster "${found.cluster}", but node "${requested.node}" ` +
       `of cluster "${requested.cluster}" was asked to use it. Start the node that it belongs to, or use another directory`,
   );
 }
@@ -275,25 +276,25 @@ async function loadOrCreateIdentity(path: string, requested: RequestedIdentity):
 /**
  * Refuses a log or storage that has no identity file, because it could belong to any node. Unrelated files are ignored.
  */
-async function mustBeEmpty(path: string): Promise<void> {
-  const names = await readdir(path);
+async function mustBeEmpty(directory: DataPath): Promise<void> {
+  const names = await readdir(directory.path);
   if (names.includes(RESTORE_INCOMPLETE_FILE)) {
-    const message = `a restore or copy into the data directory "${path}" did not finish: run it again`;
+    const message = `a restore or copy into the data directory "${directory.name}" did not finish: run it again`;
     throw new DirectoryError('directoryFormat', message);
   }
   const data = names.filter((name) => name === 'wal' || name === 'storage');
   if (data.length === 0) return;
   const message =
-    `cannot identify the owner of the data directory "${path}": it contains ${data.join(' and ')}, but no ${IDENTITY_FILE}. Put that file ` +
+    `cannot identify the owner of the data directory "${directory.name}": it contains ${data.join(' and ')}, but no ${IDENTITY_FILE}. Put that file ` +
     'back, or use another directory';
   throw new DirectoryError('directoryFormat', message);
 }
 
-export async function readIdentityFile(path: string): Promise<IdentityFile | null> {
-  const file = join(path, IDENTITY_FILE);
+export async function readIdentityFile(given: string | DataPath): Promise<IdentityFile | null> {
+  const { path, name } = dataPath(given);
   let text: string;
   try {
-    text = await readFile(file, 'utf8');
+    text = await readFile(join(path, IDENTITY_FILE), 'utf8');
   } catch (error) {
     if (isMissing(error)) return null;
     throw error;
@@ -306,8 +307,8 @@ export async function readIdentityFile(path: string): Promise<IdentityFile | nul
   const problem = found === null || mismatch === null ? 'it is not a JSON object' : describeMismatch(mismatch);
   const message =
     typeof format === 'number' && !isKnown
-      ? describeOtherVersion(path, format)
-      : `cannot identify the owner of the data directory "${path}": ${file} is damaged. Restore that file from a backup (${problem})`;
+      ? describeOtherVersion(name, format)
+      : `cannot identify the owner of the data directory "${name}": ${join(name, IDENTITY_FILE)} is damaged. Restore that file from a backup (${problem})`;
   throw new DirectoryError('directoryFormat', message);
 }
 

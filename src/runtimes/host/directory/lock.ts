@@ -30,12 +30,13 @@ import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { readdir, readFile, unlink, writeFile } from 'node:fs/promises';
 import type { Server } from 'node:net';
 import { hostname } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 import { isMissing } from '../disk.ts';
 import { privateMode } from '../file-modes.ts';
 import { isStorageOpen, wasStorageOpenedSince } from '../lmdb/users.ts';
 import { realSleep } from '../time.ts';
+import { type DataPath, dataPath } from './data-path.ts';
 import {
   type Claim,
   claimName,
@@ -131,22 +132,23 @@ export class DirectoryLock {
    * @param isShared  tells other processes that the holder is about to serve them
    * @throws DirectoryHeldError
    */
-  static async take(path: string, isShared = false): Promise<DirectoryLock> {
+  static async take(given: string | DataPath, isShared = false): Promise<DirectoryLock> {
+    const { path, name } = dataPath(given);
     const here = await locate(path);
-    const directory = { path: resolve(path), id: here.directoryId };
+    const directory = { path, id: here.directoryId };
     const self = { ...here, pid: process.pid, start: processStartId(process.pid), isWorker: !isMainThread };
     for (let attempt = 1; ; attempt += 1) {
-      const found = (await lookForContender(directory, here)) ?? (await DirectoryLock.#contend(path, directory, self));
+      const found = (await lookForContender(directory, here)) ?? (await DirectoryLock.#contend(name, directory, self));
       if (found instanceof DirectoryLock) {
         // Best effort: the description is not needed for safety, and a full disk must not prevent a start.
         await writeFile(found.#claimPath, describeSelf() + (isShared ? SHARED_SUFFIX : '')).catch(() => undefined);
         return found;
       }
       if (found !== null && (found.description !== null || attempt >= ATTEMPTS_MAX))
-        throw new DirectoryHeldError(path, found.pid, found.description ?? NO_DESCRIPTION, found);
+        throw new DirectoryHeldError(name, found.pid, found.description ?? NO_DESCRIPTION, found);
       if (attempt >= ATTEMPTS_MAX)
         throw new Error(
-          `cannot lock "${path}": the lock files are deleted as soon as they are created. Check whether another program is cleaning this directory`,
+          `cannot lock "${name}": the lock files are deleted as soon as they are created. Check whether another program is cleaning this directory`,
         );
       await realSleep(Math.random() * attempt * BACKOFF_STEP_MS);
     }
@@ -157,7 +159,7 @@ export class DirectoryLock {
    * other process, or null if its own files were deleted.
    */
   static async #contend(
-    path: string,
+    directoryName: string,
     directory: LockDirectory,
     self: Omit<Claim, 'token' | 'hasSocket'>,
   ): Promise<DirectoryLock | Contender | null> {
@@ -173,7 +175,7 @@ export class DirectoryLock {
       const { contender, stale } = await inspect(directory, self, others);
       if (contender !== null || !lock.#isIntact) return contender;
       if (isStorageOpen(directory.path))
-        throw new DirectoryHeldError(path, 0, 'it has the storage open, but its lock files are gone');
+        throw new DirectoryHeldError(directoryName, 0, 'it has the storage open, but its lock files are gone');
       isHeld = true;
       // Best effort: another user's files must not prevent a start.
       await Promise.allSettled(stale.map((name) => unlink(join(directory.path, name))));
@@ -203,11 +205,12 @@ export class DirectoryLock {
 }
 
 /** Returns an error that describes the live holder of the directory, or null if none is confirmed. Read-only. */
-export async function findHolder(path: string): Promise<DirectoryHeldError | null> {
+export async function findHolder(given: string | DataPath): Promise<DirectoryHeldError | null> {
+  const { path, name } = dataPath(given);
   const here = await locate(path);
-  const { contender } = await inspect({ path: resolve(path), id: here.directoryId }, here, await readdir(path));
+  const { contender } = await inspect({ path, id: here.directoryId }, here, await readdir(path));
   if (contender === null || contender.description === null || contender.unverifiedFile) return null;
-  return new DirectoryHeldError(path, contender.pid, contender.description, contender);
+  return new DirectoryHeldError(name, contender.pid, contender.description, contender);
 }
 
 /** Returns null only in a turn of the event loop in which it has listed no lock files but those of dead owners. */

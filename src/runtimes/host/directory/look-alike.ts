@@ -3,9 +3,11 @@
  * CRLF line ends adds a carriage return to a path, a config file in Latin-1 garbles its accents, `docker --env-file` keeps
  * its quotes, and editors add spaces, byte order marks and decomposed accents.
  */
+
 import { statSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
-import { join, normalize, parse, sep } from 'node:path';
+import { join, normalize, parse, resolve, sep } from 'node:path';
+import { type DataPath, dataPath } from './data-path.ts';
 import { DirectoryError, IDENTITY_FILE } from './directory.ts';
 
 const INVISIBLE = /[\p{Cc}\p{Default_Ignorable_Code_Point}]/gu;
@@ -17,14 +19,16 @@ const NEVER_INTENDED = /[\r\ufeff\ufffd]/;
 const STORE_ENTRIES = [IDENTITY_FILE, join('member', 'snap')];
 
 /**
- * Returns a warning if `path` holds a store but seems to be misspelled. Otherwise returns null.
- * @throws DirectoryError  if `path` holds no store, and seems to be misspelled
+ * Returns a warning if the directory holds a store but seems to be misspelled. Otherwise returns null.
+ * @throws DirectoryError  if it holds no store, and seems to be misspelled
  */
-export async function checkLookAlike(path: string): Promise<string | null> {
-  const isUsed = await holdsStore(path);
+export async function checkLookAlike(given: string | DataPath): Promise<string | null> {
+  const directory = dataPath(given);
+  const path = directory.name;
+  const isUsed = await holdsStore(directory.path);
   const cleaned = clean(path);
   if (isUsed && path === cleaned && /^[ -~]*$/.test(path)) return null; // spares an ordinary start the listings
-  const other = await findLookAlike(path, cleaned);
+  const other = await findLookAlike(directory, cleaned);
   const isSuspect = NEVER_INTENDED.test(path) || (isUsed && path !== path.trim());
   if (other === null && !isSuspect) return null;
   const cause = describeCause(path + (other ?? ''));
@@ -46,21 +50,24 @@ function clean(path: string): string {
   return visible.replace(/^(["'])(.+)\1$/, '$2');
 }
 
-/** Returns a path that looks like `path`, and holds another store. */
-async function findLookAlike(path: string, cleaned: string): Promise<string | null> {
+/** Returns a path that looks like the directory's name, and holds another store. */
+async function findLookAlike(directory: DataPath, cleaned: string): Promise<string | null> {
+  const absolute = (path: string): string => resolve(directory.base, path);
   const { root } = parse(cleaned);
   let candidates = [root];
   for (const name of normalize(cleaned).slice(root.length).split(sep)) {
     const next: string[] = [];
     for (const parent of candidates) {
-      const names = new Set([name, ...(await entriesLike(parent, name))]);
+      const names = new Set([name, ...(await entriesLike(absolute(parent), name))]);
       next.push(...[...names].map((each) => join(parent, each)));
     }
     candidates = next;
   }
   // A setting that ends in a slash turns its carriage return into a subdirectory.
   for (const candidate of candidates.flatMap((each) => [each, join(each, '\r')])) {
-    if ((await holdsStore(candidate)) && !isSameDirectory(candidate, path)) return candidate;
+    const path = absolute(candidate);
+    if (!(await holdsStore(path))) continue;
+    if (!isSameDirectory(path, absolute(directory.name)) && !isSameDirectory(path, directory.path)) return candidate;
   }
   return null;
 }
@@ -68,7 +75,7 @@ async function findLookAlike(path: string, cleaned: string): Promise<string | nu
 async function entriesLike(directory: string, name: string): Promise<string[]> {
   const wanted = appearanceOf(name);
   const withoutAccents = (text: string): string => text.replace(/[^ -~]+/g, GARBLED);
-  const entries = await readdir(directory || '.').catch(() => []);
+  const entries = await readdir(directory).catch(() => []);
   return entries.filter((entry) => {
     const found = appearanceOf(entry);
     return (found + wanted).includes(GARBLED) ? withoutAccents(found) === withoutAccents(wanted) : found === wanted;
@@ -85,13 +92,13 @@ async function holdsStore(directory: string): Promise<boolean> {
 }
 
 /**
- * Whether two paths lead to one directory now. Another process may have created the store since an earlier look. The
+ * Whether two absolute paths lead to one directory now. Another process may have created the store since an earlier look. The
  * directories are compared, and not their identity files, because each start replaces that file.
  */
 function isSameDirectory(one: string, other: string): boolean {
-  if (normalize(one) === normalize(other)) return true; // inodes are unstable on some mounts
+  if (one === other) return true; // inodes are unstable on some mounts
   const idOf = (path: string): string => {
-    const { dev, ino } = statSync(normalize(path), { bigint: true });
+    const { dev, ino } = statSync(path, { bigint: true });
     return `${dev}:${ino}`;
   };
   try {

@@ -7,12 +7,14 @@
  * Windows has a named pipe instead. By default, only its creator and administrators can write to a pipe ("Named Pipe
  * Security and Access Rights", Microsoft). An empty file publishes the random name once the pipe exists.
  */
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { chmod, lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { errorMessage } from '../../../kernel/realms.ts';
+import type { GivenPath } from '../given-path.ts';
 import { adviseChown } from './changed-user.ts';
 import { DirectoryError } from './directory.ts';
 import { withAddress } from './lock-socket.ts';
@@ -35,11 +37,11 @@ export interface PrivateSocket {
  * @throws DirectoryError if the file system has no sockets, or does not keep them private
  */
 export async function listenPrivately(
-  directory: string,
+  directory: GivenPath,
   isCommand: boolean,
   onConnection: (socket: Socket) => void,
 ): Promise<() => Promise<void>> {
-  const folder = join(directory, FOLDER);
+  const folder = join(directory.path, FOLDER);
   const name = `${isCommand ? 'command' : 'program'}-${process.pid}-${randomBytes(8).toString('hex')}`;
   const file = join(folder, name);
   const server = createServer(onConnection);
@@ -50,7 +52,7 @@ export async function listenPrivately(
   } catch (error) {
     server.close();
     if (error instanceof DirectoryError) throw error;
-    const problem = `cannot share "${directory}", because it cannot hold a private socket: ${errorMessage(error)}`;
+    const problem = `cannot share "${directory.name}", because it cannot hold a private socket: ${errorMessage(error)}`;
     const remedy = 'Move it to a local file system, or use it without sharing';
     throw new DirectoryError('directoryUnusable', `${problem}. ${remedy}`, error);
   }
@@ -61,7 +63,7 @@ export async function listenPrivately(
   };
 }
 
-async function preparePrivateFolder(directory: string, folder: string): Promise<void> {
+async function preparePrivateFolder(directory: GivenPath, folder: string): Promise<void> {
   const isNew = (await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined;
   if (process.platform !== 'win32') {
     const found = await lstat(folder);
@@ -69,8 +71,8 @@ async function preparePrivateFolder(directory: string, folder: string): Promise<
     // If a new folder has another owner, the file system ignores owners, and `chown` would not help. The folder
     // is not new at a later start, but that start has already been refused for the owner of the identity file.
     if (found.isDirectory() && !isOwn && !isNew) {
-      const problem = `cannot share "${directory}", because its folder "${FOLDER}" belongs to uid ${found.uid}`;
-      throw new DirectoryError('directoryUnusable', `${problem}. ${adviseChown(directory)}`);
+      const problem = `cannot share "${directory.name}", because its folder "${FOLDER}" belongs to uid ${found.uid}`;
+      throw new DirectoryError('directoryUnusable', `${problem}. ${adviseChown(directory.path)}`);
     }
     if (!found.isDirectory() || !isOwn) throw new Error(`"${folder}" is not a folder of this user`);
     await chmod(folder, 0o700);

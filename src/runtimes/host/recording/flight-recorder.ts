@@ -10,6 +10,7 @@ import { digestOf } from '../../../kernel/traces/recording.ts';
 import { saveState } from '../../../kernel/traces/saved-state.ts';
 import type { NodeStep } from '../../../kernel/traces/trace.ts';
 import { VERSION } from '../../../kernel/version.ts';
+import type { DirectoryGuard } from '../directory/guard.ts';
 import type { Log, LogFields } from '../log.ts';
 import { type PackedStep, type PauseReason, type RecordingHead, RecordingRing } from './recording-ring.ts';
 
@@ -30,6 +31,13 @@ export interface RecordingOptions {
    * `Host.record`. Default: start each file immediately.
    */
   readonly onFull?: () => void;
+}
+
+interface RecordingPlace {
+  /** The absolute path of `RecordingOptions.directory`. */
+  readonly path?: string | undefined;
+  /** The guard of the node's data directory, which may contain the recording. */
+  readonly guard?: DirectoryGuard | undefined;
 }
 
 /** Target number of files, so that deleting the oldest loses only a small part of the recording. */
@@ -83,11 +91,16 @@ export class FlightRecorder {
   #pause: { readonly delayMs: number; readonly timeout: NodeJS.Timeout } | null = null;
 
   /** @throws if the directory cannot be created or read */
-  constructor(node: NodeId, options: RecordingOptions, onLog: Log) {
+  constructor(
+    node: NodeId,
+    options: RecordingOptions,
+    onLog: Log,
+    { path = options.directory, guard }: RecordingPlace = {},
+  ) {
     this.#node = node;
     this.#options = options;
     this.#onLog = onLog;
-    this.#ring = new RecordingRing(options.directory, options.bytesMax);
+    this.#ring = new RecordingRing(path, options.bytesMax, guard);
   }
 
   /** Wraps a process's storage so that its reads are recorded. Returns it unchanged if the process is not recorded. */

@@ -8,6 +8,7 @@ import type { Event, Message } from '../../../kernel/process.ts';
 import type { FoundRow } from '../../../kernel/storage/observed-storage.ts';
 import type { RecordedStep } from '../../../kernel/traces/recording.ts';
 import type { NodeStep } from '../../../kernel/traces/trace.ts';
+import type { DirectoryGuard } from '../directory/guard.ts';
 import { CorruptFrameError, FRAME_HEAD_BYTES, FrameReader, sealFrame } from '../net/frame.ts';
 
 /**
@@ -73,6 +74,7 @@ const PAUSE_BYTES = 512;
 export class RecordingRing {
   readonly #directory: string;
   readonly #bytesMax: number;
+  readonly #guard: DirectoryGuard | undefined;
   /** Oldest first. If a file is open, it is the last one. */
   readonly #files: RingFile[];
   #next: number;
@@ -83,10 +85,12 @@ export class RecordingRing {
   #used = FRAME_HEAD_BYTES;
   readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
 
-  constructor(directory: string, bytesMax: number) {
+  constructor(directory: string, bytesMax: number, guard?: DirectoryGuard) {
+    guard?.check();
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     this.#directory = directory;
     this.#bytesMax = bytesMax;
+    this.#guard = guard;
     const paths = recordingFiles(directory);
     this.#files = paths.map((path) => ({ path, bytes: statSync(path).size }));
     this.#next = numberOf(paths.at(-1) ?? '0') + 1;
@@ -105,6 +109,7 @@ export class RecordingRing {
     this.end();
     const path = join(this.#directory, `${String(this.#next).padStart(NUMBER_DIGITS, '0')}${EXTENSION}`);
     this.#next += 1;
+    this.#guard?.check();
     this.#descriptor = openSync(path, 'wx', 0o600);
     this.#files.push({ path, bytes: 0 });
     this.#limitBytes = this.#bytesMax - (head.paused === undefined ? PAUSE_BYTES : 0);
@@ -158,7 +163,12 @@ export class RecordingRing {
     this.#descriptor = null;
     this.#used = FRAME_HEAD_BYTES;
     closeSync(descriptor);
-    if (isEmpty) rmSync((this.#files.pop() as RingFile).path, { force: true });
+    if (isEmpty) this.#remove(this.#files.pop() as RingFile);
+  }
+
+  #remove({ path }: RingFile): void {
+    this.#guard?.check();
+    rmSync(path, { force: true });
   }
 
   /** Deletes the oldest files to make room. Deletes none if the open file alone would exceed the limit. */
@@ -167,7 +177,7 @@ export class RecordingRing {
     let all = this.#files.reduce((sum, file) => sum + file.bytes, bytes);
     while (all > this.#limitBytes) {
       const oldest = this.#files.shift() as RingFile;
-      rmSync(oldest.path, { force: true });
+      this.#remove(oldest);
       all -= oldest.bytes;
     }
     return true;

@@ -6,6 +6,7 @@ import { errorMessage } from '../../../kernel/realms.ts';
 import { KEY_NOT_SHOWN, looksLikeKey } from '../../../kernel/text/key-material.ts';
 import { splitLines } from '../../../kernel/text/text-file.ts';
 import { decodeText } from '../decode-text.ts';
+import { absolutePath, workingDirectory } from '../given-path.ts';
 import { withoutRootDot } from '../net/endpoint.ts';
 
 /** TLS settings. Each is either PEM content or the path of a PEM file, which is reloaded when it changes. */
@@ -18,6 +19,12 @@ export interface TlsOptions {
   readonly key?: string | Uint8Array | undefined;
   /** Certificate revocation lists. If set, there must be a list for every authority. */
   readonly crl?: string | Uint8Array | undefined;
+}
+
+/** TLS settings that are loaded some time after they were given, or in another thread. */
+export interface GivenTlsOptions extends TlsOptions {
+  /** The working directory at the time when the paths were given. Default: the current one. */
+  readonly workingDirectory?: string | undefined;
 }
 
 /** A configured certificate, key or revocation list is unusable. The message says which one and why. */
@@ -44,16 +51,18 @@ export const USAGE = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5
 
 const LABELS = { ca: 'CERTIFICATE', cert: 'CERTIFICATE', key: 'PRIVATE KEY', crl: 'X509 CRL' } as const;
 
-export function readIdentity(options: TlsOptions): Identity | null {
-  const [cert, key] = [readBlocks(options, 'cert').join('\n'), readBlocks(options, 'key').join('\n')];
+/** @param base  the directory at which relative paths start */
+export function readIdentity(options: TlsOptions, base: string = workingDirectory()): Identity | null {
+  const [cert, key] = [readBlocks(options, 'cert', base).join('\n'), readBlocks(options, 'key', base).join('\n')];
   if (cert === '' && key === '') return null;
   if (cert === '' || key === '')
     throw new CertificateError('the TLS options cert and key must be set together, but only one of them is set');
   return { cert, key };
 }
 
-export function readTrust(options: TlsOptions): Trust | null {
-  const [ca, crl] = [readBlocks(options, 'ca'), readBlocks(options, 'crl')];
+/** @param base  the directory at which relative paths start */
+export function readTrust(options: TlsOptions, base: string): Trust | null {
+  const [ca, crl] = [readBlocks(options, 'ca', base), readBlocks(options, 'crl', base)];
   if (ca.length === 0 && crl.length > 0)
     throw new CertificateError('crl requires ca: set ca to the authority that signed the revocation list');
   return ca.length === 0 ? null : { ca, crl };
@@ -194,10 +203,11 @@ function readRevocationLists(given: string | Uint8Array): string {
   return [`-----BEGIN ${LABELS.crl}-----`, ...lines, `-----END ${LABELS.crl}-----`].join('\n');
 }
 
-function readBlocks(options: TlsOptions, which: keyof TlsOptions): string[] {
+function readBlocks(options: TlsOptions, which: keyof TlsOptions, base: string): string[] {
   const given = options[which];
   if (given === undefined) return [];
-  const text = parsing(options, which, () => (which === 'crl' ? readRevocationLists(given) : readPem(given)));
+  const source = isPath(given) ? absolutePath(given, base) : given;
+  const text = parsing(options, which, () => (which === 'crl' ? readRevocationLists(source) : readPem(source)));
   // OpenSSL would silently accept the first half of a bundle that is still being written.
   if (blocksOf(text, '').length < text.split('-----BEGIN').length - 1)
     throw unusable(options, which, 'is truncated: a PEM block has no END line');

@@ -2,12 +2,14 @@ import { constants, X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, SecureContext, SecureContextOptions, TLSSocket } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { errorMessage } from '../../../kernel/realms.ts';
+import { workingDirectory } from '../given-path.ts';
 import type { Log } from '../log.ts';
 import {
   authoritiesOf,
   CertificateError,
   checkIdentity,
   checkMember,
+  type GivenTlsOptions,
   type Identity,
   parsing,
   readIdentity,
@@ -56,6 +58,7 @@ export class Credentials {
   onUnusable: (line: string) => void = (line) => this.onLog(line, { level: 'error', event: 'certificateUnusable' });
   readonly policy: TlsPolicy;
   readonly #options: TlsOptions;
+  readonly #workingDirectory: string;
   #identity: Identity | null = null;
   #trust: Trust | null = null;
   #loaded: Loaded | null = null;
@@ -65,9 +68,10 @@ export class Credentials {
   #reloadTimer: NodeJS.Timeout | undefined;
 
   /** @throws CertificateError */
-  constructor(options: TlsOptions, policy: TlsPolicy = {}) {
+  constructor(options: GivenTlsOptions, policy: TlsPolicy = {}) {
     this.policy = policy;
     this.#options = options;
+    this.#workingDirectory = options.workingDirectory ?? workingDirectory();
     this.#loadTrust();
     this.#loadIdentity();
   }
@@ -121,7 +125,7 @@ export class Credentials {
   }
 
   #loadIdentity(): void {
-    const identity = readIdentity(this.#options);
+    const identity = readIdentity(this.#options, this.#workingDirectory);
     if (identity === null || isDeepStrictEqual(identity, this.#identity)) return;
     checkIdentity(identity, this.#options);
     if (this.#memberHosts !== null) checkMember(identity, this.#trust, this.#memberHosts, this.#options);
@@ -134,7 +138,7 @@ export class Credentials {
   }
 
   #loadTrust(): void {
-    const trust = readTrust(this.#options);
+    const trust = readTrust(this.#options, this.#workingDirectory);
     if (trust === null || isDeepStrictEqual(trust, this.#trust)) return;
     const authorities = authoritiesOf(trust, this.#options);
     this.#loaded = parsing(this.#options, 'crl', () => load(this.#identity, trust, this.policy));

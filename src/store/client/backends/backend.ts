@@ -1,3 +1,4 @@
+import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import type { Permission } from '../../api/auth_pb.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import type {
@@ -40,7 +41,7 @@ export interface Backend {
   /** Reads the permissions of the user who logged in with a password. Resolves with null if no restriction is known. */
   permissions?(signal: AbortSignal): Promise<readonly Permission[] | null>;
   /** Only the backends of `open()` have it. */
-  backup?(path: string, options: BackupOptions): Promise<BackupReport>;
+  backup?(path: GivenPath, options: BackupOptions): Promise<BackupReport>;
   /** Reads a backup for a stream. Present if `backup` is. */
   backupParts?(signal: AbortSignal): AsyncIterable<BackupPart>;
   close(): Promise<void>;

@@ -1,4 +1,6 @@
 import { isError } from '../../../kernel/realms.ts';
+import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
+import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { loadLmdb } from '../../../runtimes/host/installation.ts';
 import { fireMissedTimeouts } from '../../../runtimes/host/time.ts';
 import { CertificateError } from '../../../runtimes/host/tls/certificates.ts';
@@ -63,17 +65,18 @@ export class EmbeddedBackend implements Backend {
 
   /**
    * Starts a single-member store that opens no port besides `listeners`.
-   * @param directory  null for an in-memory store
+   * @param given  the data directory, or null for an in-memory store
    */
   static async start(
-    directory: string | null,
+    given: string | DataPath | null,
     name: string,
     { timeoutMs, ...settings }: MemberSettings & { readonly timeoutMs?: number | undefined } = {},
     listeners: readonly ((parts: ServerParts) => Promise<Listener>)[] = [],
   ): Promise<EmbeddedBackend> {
+    const directory = given === null ? undefined : dataPath(given);
     // Load LMDB before anything is written to the directory, because loading fails if a bundler has inlined this
     // package.
-    if (directory !== null) loadLmdb();
+    if (directory !== undefined) loadLmdb();
     server ??= await import('../../server/index.ts');
     const failure: Failure = { error: null };
     const onFailed = (error: Error): void => {
@@ -82,7 +85,8 @@ export class EmbeddedBackend implements Backend {
     try {
       const { member, monitor, close } = await server.startServer({
         name,
-        directory,
+        directory: directory?.name ?? null,
+        dataPath: directory,
         cluster: null,
         keepProcess: false,
         ...settings,
@@ -131,7 +135,7 @@ export class EmbeddedBackend implements Backend {
     return { ...this.#member.status() }; // copying the status evaluates its getters now, so the result is a snapshot
   }
 
-  async backup(path: string, options: BackupOptions): Promise<BackupReport> {
+  async backup(path: GivenPath, options: BackupOptions): Promise<BackupReport> {
     server ??= await import('../../server/index.ts');
     if (this.#failure.error !== null) throw new StoppedError(this.#failure.error);
     return saveBackupFile(server.streamBackup(this.#member), path, options);
@@ -151,7 +155,7 @@ export class EmbeddedBackend implements Backend {
 /** Saves and verifies a backup. It starts to read `chunks` only once the path has been checked. */
 export async function saveBackupFile(
   chunks: AsyncIterable<Uint8Array>,
-  path: string,
+  path: GivenPath,
   { keep, signal }: BackupOptions,
 ): Promise<BackupReport> {
   server ??= await import('../../server/index.ts');
@@ -159,10 +163,10 @@ export async function saveBackupFile(
   try {
     const location = await prepareLocation(path, keep !== undefined);
     if (location === null) {
-      const problem = `path must be a regular file or a directory: "${path}" is a device or a pipe`;
+      const problem = `path must be a regular file or a directory: "${path.name}" is a device or a pipe`;
       throw new InvalidArgumentError(`${problem}. Pass a writable stream instead`);
     }
-    const save = (file: string) => saveBackup(chunks, file, () => signal?.throwIfAborted());
+    const save = (file: GivenPath) => saveBackup(chunks, file, () => signal?.throwIfAborted());
     const { file, revision, bytes, warnings } = await saveBackupAt(location, keep, save);
     return { file, revision, bytes, warnings };
   } catch (error) {

@@ -1,7 +1,8 @@
-import { resolve as absolutePath } from 'node:path';
 import { printable } from '../../../kernel/text/printable.ts';
+import { dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
 import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
+import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { requireInstallation } from '../../../runtimes/host/installation.ts';
 import type { Thread } from '../../../runtimes/host/thread.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
@@ -26,7 +27,7 @@ import { deserializeError, type SerializedError } from './thread-errors.ts';
 type ThreadCommand =
   | { readonly type: 'start' | 'status' | 'close' }
   | { readonly type: 'call'; readonly request: Uint8Array; readonly isCancellable: boolean }
-  | { readonly type: 'backup'; readonly path: string; readonly keep: number | undefined }
+  | { readonly type: 'backup'; readonly path: GivenPath; readonly keep: number | undefined }
   /** `readBackup` pulls one part of a streamed backup. The first pull starts the backup. */
   | { readonly type: 'readBackup' | 'endBackup'; readonly backup: number }
   | { readonly type: 'cancel'; readonly call: number }
@@ -92,14 +93,12 @@ export class ThreadedBackend implements Backend {
     onConsole?: InstanceOptions['onConsole'],
   ): Promise<ThreadedBackend> {
     requireInstallation();
-    const directory = absolutePath(options.directory);
-    if (starting.has(directory)) {
-      throw new InUseError(
-        `the data directory "${options.directory}" is being opened by this process. ${REUSE_REMEDY}`,
-      );
+    const directory = dataPath(options.directory);
+    if (starting.has(directory.path)) {
+      throw new InUseError(`the data directory "${directory.name}" is being opened by this process. ${REUSE_REMEDY}`);
     }
-    const backend = new ThreadedBackend(options);
-    starting.add(directory);
+    const backend = new ThreadedBackend({ ...options, directory });
+    starting.add(directory.path);
     const releaseProcess = localClock.keepProcess();
     const abandon = (): void => backend.#end(new Error('open() was aborted'));
     signal?.addEventListener('abort', abandon);
@@ -113,7 +112,7 @@ export class ThreadedBackend implements Backend {
       return rejectForCaller(openFailure(error));
     } finally {
       signal?.removeEventListener('abort', abandon);
-      starting.delete(directory);
+      starting.delete(directory.path);
       releaseProcess();
     }
   }
@@ -157,7 +156,7 @@ export class ThreadedBackend implements Backend {
     return this.#request({ type: 'status' }) as Promise<StoreStatus>;
   }
 
-  backup(path: string, { keep, signal }: BackupOptions): Promise<BackupReport> {
+  backup(path: GivenPath, { keep, signal }: BackupOptions): Promise<BackupReport> {
     const stopListening = signal && this.#cancelNextOn(signal);
     return this.#request({ type: 'backup', path, keep }).finally(stopListening) as Promise<BackupReport>;
   }

@@ -1,14 +1,14 @@
 /** Warns of a data directory that a development tool would delete, or would take for source code. */
+
 import { existsSync } from 'node:fs';
-import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { warnOnce } from '../kv/warnings.ts';
 import { findNodemonProblem } from './nodemon.ts';
 
 /** Call it before the directory is opened, because nodemon then ends the process. */
-export async function warnOfDevelopmentTools(directory: string): Promise<void> {
-  const absolute = resolve(directory);
-  const path = await resolveLinks(absolute);
+export async function warnOfDevelopmentTools(directory: string | DataPath): Promise<void> {
+  const { path, name, base } = dataPath(directory);
 
   const build = findNextBuild(path);
   if (build !== null) {
@@ -18,19 +18,8 @@ export async function warnOfDevelopmentTools(directory: string): Promise<void> {
     warnOnce('directoryInBuild', path, `${problem}. ${remedy}`);
   }
 
-  // `process.cwd()` throws if the working directory was deleted, so only a program under nodemon resolves it.
-  const problem = await findNodemonProblem(absolute, '.', process.env);
+  const problem = await findNodemonProblem(resolve(base, name), base, process.env);
   if (problem !== null) warnOnce('directoryWatched', path, problem);
-}
-
-/** Like `realpath`, for an absolute path whose end may not exist yet. */
-async function resolveLinks(path: string): Promise<string> {
-  try {
-    return await realpath(path);
-  } catch {
-    const parent = dirname(path);
-    return parent === path ? path : join(/* turbopackIgnore: true */ await resolveLinks(parent), basename(path));
-  }
 }
 
 /** Returns the build folder of Next.js that contains `path`, or null. Its name can be changed with `distDir`. */

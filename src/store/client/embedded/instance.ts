@@ -2,7 +2,9 @@
  * Starts the cluster member that is embedded in one instance of an application, for `open()` with `cluster`. The
  * decisions are in `server/membership/`. This file gives them this machine's sockets and data directory.
  */
+
 import { printable } from '../../../kernel/text/printable.ts';
+import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
@@ -19,7 +21,7 @@ import { describeUnfinishedHandover, withInstanceAdvice } from './advice.ts';
 import { localJoinRuntime } from './join.ts';
 
 export interface InstanceOptions extends Pick<Instance, 'name' | 'cluster' | 'onWaiting' | 'onFailed'> {
-  readonly directory: string;
+  readonly directory: string | DataPath;
   /** Where this instance listens. Differs from its address in `cluster` behind a proxy. */
   readonly listen: Endpoint;
   /** TLS and credentials, both for this instance's port and for its requests to the other instances. */
@@ -36,14 +38,17 @@ export interface InstanceOptions extends Pick<Instance, 'name' | 'cluster' | 'on
   readonly onWarning: (message: string, code: string) => void;
 }
 
+type ResolvedOptions = Omit<InstanceOptions, 'directory'> & { readonly directory: DataPath };
+
 /** Resolves only once the member has joined, so that a rolling deploy can then stop the next host. */
-export async function startInstance(options: InstanceOptions): Promise<Server> {
+export async function startInstance(given: InstanceOptions): Promise<Server> {
+  const options = { ...given, directory: dataPath(given.directory) };
   const advertised = options.cluster.get(options.name) ?? options.listen;
   const security = await checkedSecurity(options, advertised);
   const runtime = await localRuntime(options, advertised, security);
   const instance = await loadInstance(options, advertised);
   return openInstance(instance, runtime).catch((error) => {
-    throw withInstanceAdvice(error, options.directory);
+    throw withInstanceAdvice(error, options.directory.name);
   });
 }
 
@@ -58,7 +63,7 @@ async function checkedSecurity({ name, access, listen }: InstanceOptions, advert
 }
 
 async function localRuntime(
-  options: InstanceOptions,
+  options: ResolvedOptions,
   advertised: Endpoint,
   security: Security,
 ): Promise<InstanceRuntime<Server>> {
@@ -72,7 +77,8 @@ async function localRuntime(
         ...security,
         ...listeners,
         ...options.consensus,
-        directory: options.directory,
+        directory: options.directory.name,
+        dataPath: options.directory,
         listen: options.listen,
         keepHistory: options.keepHistory,
         memoryBytes: options.memoryBytes,
@@ -102,7 +108,7 @@ async function prepareListeners(
   };
 }
 
-async function loadInstance(options: InstanceOptions, advertised: Endpoint): Promise<Instance> {
+async function loadInstance(options: ResolvedOptions, advertised: Endpoint): Promise<Instance> {
   const { name, cluster, directory, onWaiting, onWarning, onFailed } = options;
   return {
     name,
@@ -111,7 +117,7 @@ async function loadInstance(options: InstanceOptions, advertised: Endpoint): Pro
     stored: await ownerAfterMigration(directory),
     onWaiting,
     onDifference: (message) => onWarning(printable(message), 'clusterDiffers'),
-    onUnfinishedHandover: () => onWarning(describeUnfinishedHandover(directory), 'handoverUnfinished'),
-    onFailed: (error) => onFailed(withInstanceAdvice(error, directory)),
+    onUnfinishedHandover: () => onWarning(describeUnfinishedHandover(directory.name), 'handoverUnfinished'),
+    onFailed: (error) => onFailed(withInstanceAdvice(error, directory.name)),
   };
 }

@@ -1,4 +1,5 @@
 /** Runs `server/membership/join.ts` with this machine's clock, sockets and data directory. */
+import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
 import type { ClusterClient, JoinRuntime } from '../../server/membership/cluster-client.ts';
 import { JoinError, type Joined, type JoinRequest, joinCluster } from '../../server/membership/join.ts';
@@ -11,7 +12,7 @@ import { Members } from '../members.ts';
 interface JoinOptions extends JoinRequest {
   /** TLS options and credentials for the members in `through`. */
   readonly access: ConnectOptions;
-  readonly directory: string;
+  readonly directory: string | DataPath;
 }
 
 /** Adds this machine to a cluster, unless the directory has a member's data. Returns what its member needs to start. */

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { BackedStore } from '../backed-store.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
@@ -161,7 +162,7 @@ test('without a private folder the option is refused, and the lock is released',
 test('an owner that has responded is not reported as stopped when its connection ends', async (t) => {
   const directory = temporaryDirectory(t);
   await using _owner = await open(directory, SHARED);
-  const link = new OwnerLink({ directory, onStalled: () => {} });
+  const link = new OwnerLink({ directory: dataPath(directory), onStalled: () => {} });
   t.after(() => link.close());
   t.after(localClock.keepProcess());
   await new Promise((onMessages) => link.dial({ onMessages, onClosed: () => {} }));

@@ -8,8 +8,8 @@
  * To the clients, a new owner is a restarted server. So sessions, watches and leases recover as they always do, and
  * the operating system still allows one writer.
  */
-import { realpath } from 'node:fs/promises';
-import { ensureWritable, ownerOf } from '../../../runtimes/host/directory/directory.ts';
+import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
+import { ensureWritable, readOwner } from '../../../runtimes/host/directory/directory.ts';
 import {
   acceptsConnections,
   findPrivateSocket,
@@ -45,13 +45,14 @@ export function openShared(
  * For a command of the CLI, which never creates a store, raises its format, starts a member of a cluster or takes over.
  * With `needsOwner`, it does not take the lock at all.
  */
-export function openForCommand(
+export async function openForCommand(
   directory: string,
   { needsOwner, signal }: { readonly needsOwner: boolean; readonly signal?: AbortSignal | undefined },
 ): Promise<SharedBackend> {
   const settings = { memoryBytes: toMemoryBytes(undefined), hasDefaultMemory: true };
   const withoutConsole = { console: { mode: undefined, at: null }, access: {}, onConsole: () => {} };
-  return attach({ directory, name: '', settings, ...withoutConsole }, needsOwner ? null : 'command', signal);
+  const options = { directory: dataPath(directory), name: '', settings, ...withoutConsole };
+  return await attach(options, needsOwner ? null : 'command', signal);
 }
 
 async function attach(
@@ -61,15 +62,14 @@ async function attach(
   timeoutMs?: number,
 ): Promise<SharedBackend> {
   requireInstallation();
+  const { directory } = options;
   const isProgram = occasion === 'open';
   const releaseProcess = localClock.keepProcess();
   let opened: Ownership | SharedBackend | null = null;
   try {
-    await findOtherUser(options.directory);
-    await (isProgram ? ensureWritable(options.directory) : requireStore(options.directory));
-    // A takeover may come after the working directory or a symbolic link has changed.
-    const directory = await realpath(options.directory);
-    opened = new Ownership({ ...options, directory });
+    await findOtherUser(directory);
+    await (isProgram ? ensureWritable(directory) : requireStore(directory));
+    opened = new Ownership(options);
     await waitForOwner(directory, opened, occasion, signal);
     opened = new SharedBackend(directory, opened, isProgram, timeoutMs);
     await opened.connect(signal);
@@ -84,7 +84,7 @@ async function attach(
 
 /** Resolves once a process listens in the directory, which may be this one. */
 async function waitForOwner(
-  directory: string,
+  directory: DataPath,
   ownership: Ownership,
   firstOccasion: Occasion | null,
   signal: AbortSignal | undefined,
@@ -94,14 +94,15 @@ async function waitForOwner(
   let occasion = firstOccasion;
   for (let obstacleMs = 0; ; await pause()) {
     signal?.throwIfAborted();
-    const at = await findPrivateSocket(directory);
+    const at = await findPrivateSocket(directory.path);
     if (at !== null && (await canJoin(at, firstOccasion !== 'open'))) return;
     const outage = await ownership.claim(occasion);
     if (outage === null) return;
     obstacleMs = outage.isTakeover ? 0 : obstacleMs + REDIAL_MS;
     if (obstacleMs >= OBSTACLE_MS_MIN || localClock.now() > deadlineMs) throw outage.error;
     // The clients of the owner that is leaving may be of an older version.
-    if (occasion === 'open' && outage.isTakeover && (await ownerOf(directory).catch(() => null))) occasion = 'takeover';
+    if (occasion === 'open' && outage.isTakeover && (await readOwner(directory).catch(() => null)))
+      occasion = 'takeover';
     if (outage.isTakeover) await untilAborted(pause(backoffMsSince(startMs)), signal);
   }
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { CALL_TIMEOUT_MS } from '../backends/native.ts';
 import { localClock } from '../kv/clock.ts';
 import { OwnerLink } from './owner-link.ts';
@@ -18,7 +19,7 @@ function controlledLink(t) {
   const onStalled = () => {
     stalls += 1;
   };
-  const link = new OwnerLink({ directory: temporaryDirectory(t), ownership, takesOver: true, onStalled });
+  const link = new OwnerLink({ directory: dataPath(temporaryDirectory(t)), ownership, takesOver: true, onStalled });
   mock.restore();
   t.after(() => link.close());
   return {

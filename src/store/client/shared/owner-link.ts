@@ -1,4 +1,5 @@
 /** Connects a native client to whichever process owns a shared directory, and knows why it cannot. */
+import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { dialPrivateSocket, findPrivateSocket } from '../../../runtimes/host/directory/private-socket.ts';
 import { repeat } from '../../../runtimes/host/time.ts';
 import type { ChannelListener } from '../backends/links.ts';
@@ -18,7 +19,7 @@ const CHECK_INTERVAL_MS = 1_000;
 const BACKOFF_SHARE = 0.2;
 
 interface LinkOptions {
-  readonly directory: string;
+  readonly directory: DataPath;
   readonly ownership: Ownership;
   readonly takesOver: boolean;
   /** Called every second once there has been neither an owner nor a takeover for the usual timeout. */
@@ -43,7 +44,7 @@ export class OwnerLink {
 
   constructor(options: LinkOptions) {
     this.#options = options;
-    this.problem = `the owner of "${options.directory}" has not responded`;
+    this.problem = `the owner of "${options.directory.name}" has not responded`;
     this.#stopChecks = repeat(CHECK_INTERVAL_MS, () => this.#check());
   }
 
@@ -69,7 +70,7 @@ export class OwnerLink {
       onClosed: () => {
         // The owner may be healthy: it also disconnects a process whose event loop is blocked for long.
         if (this.connection !== null)
-          this.problem = `the connection to the owner of "${this.#options.directory}" was lost`;
+          this.problem = `the connection to the owner of "${this.#options.directory.name}" was lost`;
         this.connection = null;
         listener.onClosed(false);
       },
@@ -85,7 +86,7 @@ export class OwnerLink {
 
   async #connect(connection: OwnerConnection): Promise<void> {
     const { directory } = this.#options;
-    const at = await findPrivateSocket(directory);
+    const at = await findPrivateSocket(directory.path);
     const socket = at && (await dialPrivateSocket(at));
     if (at === null || socket === null) {
       this.#waitingSinceMs ??= localClock.now();
@@ -93,7 +94,7 @@ export class OwnerLink {
       afterRealTime(backoffMsSince(this.#waitingSinceMs), () => connection.close());
       return this.#recover();
     }
-    this.problem = `process ${at.pid} owns "${directory}", but does not respond: if it is stopped, resume or kill it`;
+    this.problem = `process ${at.pid} owns "${directory.name}", but does not respond: if it is stopped, resume or kill it`;
     connection.onDialled(at, socket);
   }
 
@@ -106,7 +107,7 @@ export class OwnerLink {
     if (this.connection !== null) return;
     this.#hasObstacle = outage !== null && !outage.isTakeover;
     if (!this.#hasObstacle) this.#stalledMs = 0;
-    if (outage === null) this.problem = `this process (${process.pid}) has only just taken over "${directory}"`;
+    if (outage === null) this.problem = `this process (${process.pid}) has only just taken over "${directory.name}"`;
     else this.problem = outage.error instanceof UnavailableError ? outage.error.why : outage.error.message;
   }
 
@@ -114,7 +115,7 @@ export class OwnerLink {
     const { directory, ownership, onStalled } = this.#options;
     // Contending for the lock is part of a takeover. Looking again at a known obstacle is not.
     if (this.#isRecovering && (ownership.isOwner || !this.#hasObstacle)) {
-      if (ownership.isOwner) this.problem = `this process (${process.pid}) is still taking over "${directory}"`;
+      if (ownership.isOwner) this.problem = `this process (${process.pid}) is still taking over "${directory.name}"`;
       this.#stalledMs = 0;
       return;
     }

@@ -22,7 +22,8 @@ async function run(): Promise<void> {
   const failed = Promise.withResolvers<Error>();
   const { member, monitor, close } = await startSharedServer({
     ...settings,
-    directory,
+    directory: directory.name,
+    dataPath: directory,
     name,
     raisesFormat: occasion === 'open',
     isCommand: occasion === 'command',
@@ -56,7 +57,7 @@ async function serveConsole(parts: ServerParts): Promise<Listener> {
     return await listen(parts);
   } catch (error) {
     if (options.occasion === 'open') throw error;
-    const message = `this process has taken over "${options.directory}", but serves no console: ${errorMessage(error)}`;
+    const message = `this process has taken over "${options.directory.name}", but serves no console: ${errorMessage(error)}`;
     post({ type: 'warning', code: 'consoleNotServed', message });
     return NO_LISTENER;
   }

@@ -1,3 +1,4 @@
+import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import type { DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
 import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
 import type { Thread } from '../../../runtimes/host/thread.ts';
@@ -11,7 +12,7 @@ import { type WarningCode, warn } from '../kv/warnings.ts';
 export type Occasion = 'open' | 'takeover' | 'command';
 
 export interface OwnerOptions {
-  readonly directory: string;
+  readonly directory: DataPath;
   readonly name: string;
   readonly occasion: Occasion;
   readonly settings: MemberSettings;

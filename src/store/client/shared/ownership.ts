@@ -1,6 +1,8 @@
 /** Makes this process the owner of a shared directory that has none, if it may be. */
+
 import { asError } from '../../../kernel/realms.ts';
 import { adviseChown } from '../../../runtimes/host/directory/changed-user.ts';
+import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { lockDirectory } from '../../../runtimes/host/directory/directory.ts';
 import { DirectoryHeldError, findHolder } from '../../../runtimes/host/directory/lock.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
@@ -83,12 +85,12 @@ export class Ownership {
     const { directory } = this.#options;
     const holder = await findHolder(directory);
     if (holder !== null) throw holder;
-    const noOwner = `no process has "${directory}" open with { shared: true }`;
+    const noOwner = `no process has "${directory.name}" open with { shared: true }`;
     if (occasion === null || this.#isClosed)
       return { isTakeover: false, error: notExecuted(`${noOwner}, and this command needs one: start your service`) };
     const uid = await findOtherUser(directory);
     if (uid !== null) {
-      const message = `${noOwner}, and only the user who owns its files may open it: start your service, or run as uid ${uid}. ${adviseChown(directory)}`;
+      const message = `${noOwner}, and only the user who owns its files may open it: start your service, or run as uid ${uid}. ${adviseChown(directory.path)}`;
       return { isTakeover: false, error: new DirectoryError('directoryUnusable', message) };
     }
     await this.#start(occasion, await this.#prepare(occasion));
@@ -128,7 +130,7 @@ export class Ownership {
       if (this.#isClosed) return;
       const backoffMs = this.#backOff(cause);
       const retry = `this process will not open it for ${backoffMs / 1000} s`;
-      warn('ownerFailed', `the store in "${options.directory}" has stopped, and ${retry}: ${cause.message}`);
+      warn('ownerFailed', `the store in "${options.directory.name}" has stopped, and ${retry}: ${cause.message}`);
     });
     // The application's exception must surface, and is no failure of the takeover.
     if (consoleUrl !== null) queueMicrotask(() => onConsole(consoleUrl));
@@ -145,12 +147,12 @@ export class Ownership {
   }
 
   #cannotTakeOver({ message }: Error): Outage {
-    const problem = `no process has taken over "${this.#options.directory}", and this one cannot`;
+    const problem = `no process has taken over "${this.#options.directory.name}", and this one cannot`;
     return { isTakeover: false, error: notExecuted(`${problem}: ${message}`) };
   }
 }
 
-async function describeHolder(directory: string, held: DirectoryHeldError): Promise<Outage> {
+async function describeHolder(directory: DataPath, held: DirectoryHeldError): Promise<Outage> {
   if (held.mode === 'unverified') return { isTakeover: false, error: new InUseError(held.message, { cause: held }) };
   if (held.mode === 'exclusive') {
     const remedy =
@@ -159,6 +161,6 @@ async function describeHolder(directory: string, held: DirectoryHeldError): Prom
     const error = new InUseError(`${held.problem}. ${remedy}`, { cause: held });
     return { isTakeover: await needsMigration(directory), error }; // another opener may be migrating the directory
   }
-  const why = `process ${held.pid} has locked "${directory}", but does not serve it: if it is stopped, resume or kill it`;
+  const why = `process ${held.pid} has locked "${directory.name}", but does not serve it: if it is stopped, resume or kill it`;
   return { isTakeover: true, error: notExecuted(why) };
 }

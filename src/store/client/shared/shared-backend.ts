@@ -1,3 +1,5 @@
+import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
+import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
@@ -31,7 +33,7 @@ export class SharedBackend implements Backend {
   readonly #native: NativeBackend;
   readonly #timeoutMs: number;
 
-  constructor(directory: string, ownership: Ownership, takesOver: boolean, timeoutMs?: number) {
+  constructor(directory: DataPath, ownership: Ownership, takesOver: boolean, timeoutMs?: number) {
     const onStalled = (): void => {
       if (timeoutMs === undefined) this.#native.failCallsDueWithin(TAKEOVER_EXTRA_MS);
       // A process that only watches would see no error.
@@ -41,15 +43,15 @@ export class SharedBackend implements Backend {
     this.#ownership = ownership;
     this.#timeoutMs = timeoutMs ?? TAKEOVER_MS_MAX;
     this.#link = link;
-    this.#endpoint = new OwnerEndpoint(directory, link);
+    this.#endpoint = new OwnerEndpoint(directory.name, link);
     this.#native = new NativeBackend(
       {
-        addresses: [directory],
+        addresses: [directory.name],
         discover: false,
         redialMsMax: REDIAL_MS,
         transport: { ...socketTransport(null), afterInBackground: afterRealTime, dial: (_, to) => link.dial(to) },
       },
-      new RemoteBackend([directory], () => this.#endpoint, this.#timeoutMs, localClock, null, 'exempt'),
+      new RemoteBackend([directory.name], () => this.#endpoint, this.#timeoutMs, localClock, null, 'exempt'),
       this.#timeoutMs,
     );
   }
@@ -86,7 +88,7 @@ export class SharedBackend implements Backend {
     return this.#native.status(signal).catch(this.#explain);
   }
 
-  backup(path: string, options: BackupOptions): Promise<BackupReport> {
+  backup(path: GivenPath, options: BackupOptions): Promise<BackupReport> {
     const { signal = new AbortController().signal } = options;
     return this.download(signal, (chunks) => saveBackupFile(chunks, path, options));
   }

@@ -18,6 +18,7 @@ import { describeMismatch } from '../../../kernel/data/stored.ts';
 import { isError } from '../../../kernel/realms.ts';
 import { FORMAT, FORMAT_0_2, FORMAT_0_4 } from '../../../runtimes/host/directory/format.ts';
 import { syncDirectory } from '../../../runtimes/host/disk.ts';
+import { type GivenPath, givenPath } from '../../../runtimes/host/given-path.ts';
 import { bytesAt } from '../../../runtimes/host/read-at.ts';
 import { rename } from '../../../runtimes/host/rename.ts';
 import type { Page } from '../../machine/portable-state.ts';
@@ -108,23 +109,25 @@ function frame(data: unknown): Uint8Array[] {
 
 export async function saveBackup(
   chunks: AsyncIterable<Uint8Array>,
-  file: string,
+  given: string | GivenPath,
   onProgress: OnProgress = () => {},
 ): Promise<Backup> {
+  const file = givenPath(given);
   const backup = await saveVerified(chunks, file, onProgress, async (temporary) => {
     await checkReceived(temporary);
     return checkBackup(temporary, RECEIVED_BACKUP, onProgress);
   });
-  return { ...backup, file };
+  return { ...backup, file: file.path };
 }
 
 /** Writes a file atomically, readable only by its owner. It gets its name after it has been synced and verified. */
 export async function saveVerified<Verified>(
   chunks: AsyncIterable<Uint8Array>,
-  file: string,
+  given: string | GivenPath,
   onProgress: OnProgress,
   verify: (temporary: string) => Promise<Verified>,
 ): Promise<Verified> {
+  const { path: file, name } = givenPath(given);
   const temporary = `${file}.${randomBytes(4).toString('hex')}.part`;
   try {
     await writeFile(
@@ -140,7 +143,7 @@ export async function saveVerified<Verified>(
     await rm(temporary, { force: true }).catch(() => {});
     throw explainFileError(
       error,
-      `cannot write "${file}"`,
+      `cannot write "${name}"`,
       'Choose a directory that exists, is writable and has free space',
     );
   }

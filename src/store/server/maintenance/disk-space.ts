@@ -3,7 +3,9 @@ import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Room } from '../../../replication/messages.ts';
 import type { Activity } from '../../../runtimes/host/activity.ts';
+import type { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
 import { FLUSH_SPACE_PER_BYTE, spaceOf } from '../../../runtimes/host/disk.ts';
+import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import { RetentionFile } from './retention-file.ts';
 
@@ -54,11 +56,12 @@ export interface DataDisk {
   readonly retentionFile: RetentionFile;
 }
 
-export function dataDisk(directory: string, activity: Activity): DataDisk {
+export function dataDisk(guard: DirectoryGuard, activity: Activity): DataDisk {
+  const directory: GivenPath = guard.shared;
   return {
-    storageBytes: () => directorySize(join(directory, 'storage')),
+    storageBytes: () => directorySize(join(directory.path, 'storage')),
     monitorSpace: (options) => new DiskSpaceMonitor(directory, activity, options),
-    retentionFile: new RetentionFile(directory),
+    retentionFile: new RetentionFile(guard),
   };
 }
 
@@ -73,7 +76,7 @@ function directorySize(directory: string): number {
  * does not poll. Other programs may fill the disk meanwhile, so it checks again before it handles its next event.
  */
 export class DiskSpaceMonitor {
-  readonly #directory: string;
+  readonly #directory: GivenPath;
   readonly #activity: Activity;
   readonly #options: DiskSpaceOptions;
   readonly #stopPolling: () => void;
@@ -83,11 +86,11 @@ export class DiskSpaceMonitor {
   #isClosed = false;
   #isLow = false;
 
-  constructor(directory: string, activity: Activity, options: DiskSpaceOptions) {
+  constructor(directory: GivenPath, activity: Activity, options: DiskSpaceOptions) {
     this.#directory = directory;
     this.#activity = activity;
     this.#options = options;
-    this.#report(statfsSync(directory)); // the first check is synchronous, so that it precedes any write
+    this.#report(statfsSync(directory.path)); // the first check is synchronous, so that it precedes any write
     this.#stopPolling = activity.repeat({
       intervalMs: () => this.#pollIntervalMs(),
       onInterval: () => void this.#poll(),
@@ -116,7 +119,7 @@ export class DiskSpaceMonitor {
     if (this.#isPolling) return;
     this.#isPolling = true;
     const startMs = performance.now();
-    const disk = await statfs(this.#directory).catch(() => null);
+    const disk = await statfs(this.#directory.path).catch(() => null);
     this.#isPolling = false;
     const isOutdated = this.#reportedAtMs > startMs;
     if (disk !== null && !isOutdated && !this.#isClosed) this.#report(disk);
@@ -125,7 +128,7 @@ export class DiskSpaceMonitor {
   #checkNow(): void {
     let disk: StatsFs;
     try {
-      disk = statfsSync(this.#directory);
+      disk = statfsSync(this.#directory.path);
     } catch {
       return;
     }
@@ -140,7 +143,10 @@ export class DiskSpaceMonitor {
     const reserveBytes = Math.min(RESERVE_BYTES, totalBytes * RESERVE_SHARE_MAX);
     const isLow = leftBytes < reserveBytes * (this.#isLow ? HYSTERESIS : 1);
     if (isLow !== this.#isLow) {
-      onLog?.(describeSpace(this.#directory, leftBytes, isLow), { ...(isLow ? LOW_SPACE : ENOUGH_SPACE), leftBytes });
+      onLog?.(describeSpace(this.#directory.name, leftBytes, isLow), {
+        ...(isLow ? LOW_SPACE : ENOUGH_SPACE),
+        leftBytes,
+      });
     }
     this.#isLow = isLow;
     this.#spareBytes = Math.max(0, leftBytes - reserveBytes);

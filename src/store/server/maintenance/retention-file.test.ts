@@ -4,6 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
 import { pretendWindows } from '../../../runtimes/host/windows.fixture.ts';
 import { RetentionFile } from './retention-file.ts';
 
@@ -19,6 +20,6 @@ test('on Windows, a member does not wait for a program that has the file open', 
     syncBuiltinESMExports();
     fs.rmSync(directory, { recursive: true });
   });
-  new RetentionFile(directory).write({ unit: 'count', samples: [] });
+  new RetentionFile(DirectoryGuard.create(directory)).write({ unit: 'count', samples: [] });
   assert.equal(mock.callCount(), 1);
 });

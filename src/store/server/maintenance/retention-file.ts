@@ -2,9 +2,11 @@
  * Keeps the samples of a `Retention` in the data directory. Without them, a process that lives shorter than its
  * retention period would never compact. The file is only a hint: if it is lost or damaged, compaction happens later.
  */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+
+import { readFileSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { count, finite, list, oneOf, record } from '../../../kernel/data/schema.ts';
+import type { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
 import type { Sample } from './retention.ts';
 
 export interface SavedSamples {
@@ -20,9 +22,11 @@ const savedSamplesV1 = record<SavedSamples>({
 
 export class RetentionFile {
   readonly #path: string;
+  readonly #guard: DirectoryGuard;
 
-  constructor(directory: string) {
-    this.#path = join(directory, 'retention.json');
+  constructor(guard: DirectoryGuard) {
+    this.#guard = guard;
+    this.#path = join(guard.shared.path, 'retention.json');
   }
 
   /** The clock of the saved samples. Unlike the member's monotonic clock, it continues between processes. */
@@ -40,12 +44,21 @@ export class RetentionFile {
   }
 
   write(saved: SavedSamples): void {
+    if (!this.#guard.isOwn()) return;
     try {
       writeFileSync(`${this.#path}.new`, JSON.stringify(saved), { mode: 0o600 });
       // Not retried on Windows, because that would block the member. The next write makes up for a failure.
       renameSync(`${this.#path}.new`, this.#path);
     } catch {
-      // A full disk must not stop the compaction that would free it.
+      this.#removeTemporary(); // a full disk must not stop the compaction that would free it
+    }
+  }
+
+  #removeTemporary(): void {
+    try {
+      unlinkSync(`${this.#path}.new`);
+    } catch {
+      // It was not created, or the next write replaces it.
     }
   }
 }

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { NodeId } from '../../../kernel/address.ts';
 import type { ReadMode, Timing } from '../../../replication/options.ts';
+import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../../runtimes/host/tls/tls.ts';
@@ -14,6 +15,8 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly name: NodeId;
   /** The data directory, created if it is missing. Null keeps everything in memory. */
   readonly directory: string | null;
+  /** Where `directory` was found, if the caller was given it earlier. Default: it is found when the member starts. */
+  readonly dataPath?: DataPath | undefined;
   /** Whether the caller holds the directory's lock, and will release it. Default: false. */
   readonly isLocked?: boolean | undefined;
   /**

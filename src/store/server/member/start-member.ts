@@ -1,5 +1,7 @@
 /** Runs a member on this machine: opens a `Host`, with real sockets and a real disk, and connects it to a `RunningMember`. */
+
 import { errorMessage, isError } from '../../../kernel/realms.ts';
+import { dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
 import { Host } from '../../../runtimes/host/host.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
@@ -34,7 +36,9 @@ interface Parts {
  * @throws the errors of membership/admission/errors.ts, if the member is not admitted
  * @throws the errors of `Host.open`: the directory is foreign, in use, damaged or not writable, or the address is in use
  */
-export async function startMember(options: MemberOptions): Promise<HostedMember> {
+export async function startMember(given: MemberOptions): Promise<HostedMember> {
+  const options =
+    given.directory === null ? given : { ...given, dataPath: given.dataPath ?? dataPath(given.directory) };
   let hasStarted = false;
   await checkListenAddress(options);
   const { member, isNew } = await openMember(options, (error) => {
@@ -70,7 +74,7 @@ async function openMember(
   onFailed: (error: Error) => void,
 ): Promise<{ readonly member: HostedMember; readonly isNew: boolean }> {
   const { name, directory } = options;
-  const owner = directory === null ? null : await ownerAfterMigration(directory);
+  const owner = options.dataPath === undefined ? null : await ownerAfterMigration(options.dataPath);
   const clusterExists = options.joins !== undefined || (owner !== null && owner.clusterId !== '');
   const parts: Parts = {};
   const lifecycle = new Lifecycle(name, (cause) => {
@@ -80,7 +84,7 @@ async function openMember(
     onFailed(error);
   });
   const node = await openHost(options, clusterExists, lifecycle, parts);
-  const disk = directory === null ? null : dataDisk(directory, node.activity);
+  const disk = node.guard === null ? null : dataDisk(node.guard, node.activity);
   const member = new RunningMember(options, { node, lifecycle, environment: realEnvironment, disk, holdsPeers: true });
   parts.member = member;
   parts.idleTrim = new IdleTrim(member, realEnvironment);
@@ -98,6 +102,7 @@ function openHost(options: MemberOptions, clusterExists: boolean, lifecycle: Lif
     cluster: clusterLabel(clusterToken === undefined ? voters : [...voters, `token=${clusterToken}`]),
     leaves: options.forceNewCluster ?? false,
     directory,
+    dataPath: options.dataPath,
     isLocked: options.isLocked,
     definition: defineMemberNode(options, clusterExists),
     listen: null,

@@ -1,3 +1,4 @@
+import { asGiven, givenPath } from '../../../../runtimes/host/given-path.ts';
 import { describeUrl, UPLOAD_EXAMPLE } from '../../../api/backup-target.ts';
 import type { Backend, BackupOptions, SavedBackup } from '../../backends/backend.ts';
 import { describe } from '../bytes.ts';
@@ -28,15 +29,16 @@ export class Backups {
   save(path: string | URL, options: BackupOptions): Promise<SavedBackup> {
     warnOfUnknownOptions('backup', options, BACKUP_OPTIONS);
     checkPath(path);
+    const target = givenPath(path);
     const { keep } = options;
     if (keep !== undefined) positive(keep, 'keep');
     const signal = this.#signalFor(options);
     const saved = this.#lastSaved.then(async () => {
       signal.throwIfAborted();
       if (this.#backend.backup === undefined) throw new InvalidArgumentError(NOT_EMBEDDED);
-      const { warnings, ...backup } = await this.#backend.backup(path, { keep, signal });
+      const { warnings, ...backup } = await this.#backend.backup(target, { keep, signal });
       for (const warning of warnings) warn('backupsProtected', warning);
-      return backup;
+      return { ...backup, file: asGiven(backup.file, target) };
     });
     this.#lastSaved = saved.catch(() => {});
     return saved;

@@ -49,9 +49,9 @@ export class Admission {
     this.#options = options;
     this.#isNew = isNew;
     this.#files = {
-      duplicate: new RefusalFile(DUPLICATE, options),
-      lostData: new RefusalFile(LOST_DATA, options),
-      removed: new RefusalFile(REMOVED, options),
+      duplicate: new RefusalFile(DUPLICATE, member.node.guard, options.onLog),
+      lostData: new RefusalFile(LOST_DATA, member.node.guard, options.onLog),
+      removed: new RefusalFile(REMOVED, member.node.guard, options.onLog),
     };
     member.node.handshakes.policy = {
       admit: (local, peer) => admit({ ...local, options, isNew }, peer, this.#remembered),

@@ -1,11 +1,12 @@
-import { readFile, rm } from 'node:fs/promises';
+import { rmSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { list, record, type Schema, text } from '../../../../kernel/data/schema.ts';
 import { errorMessage } from '../../../../kernel/realms.ts';
 import { DirectoryError } from '../../../../runtimes/host/directory/directory.ts';
+import type { DirectoryGuard } from '../../../../runtimes/host/directory/guard.ts';
 import { isMissing, replaceDurably } from '../../../../runtimes/host/disk.ts';
 import type { Log } from '../../../../runtimes/host/log.ts';
-import type { MemberOptions } from '../../member/options.ts';
 import type { Duplicate, PeerRefusal } from './admit.ts';
 
 interface RefusalKind<Refusal> {
@@ -45,22 +46,25 @@ export const DUPLICATE: RefusalKind<Duplicate> = {
  * because the peer or the original that had it is down. Each kind is a file of its own, which earlier releases ignore.
  */
 export class RefusalFile<Refusal extends { readonly clusterId: string }> {
-  /** Null for a member without a data directory. */
+  /** The file's path in messages. Null for a member without a data directory. */
   readonly path: string | null;
+  readonly #guard: DirectoryGuard | null;
   readonly #kind: RefusalKind<Refusal>;
   readonly #onLog: Log | undefined;
 
-  constructor(kind: RefusalKind<Refusal>, { directory, onLog }: Pick<MemberOptions, 'directory' | 'onLog'>) {
-    this.path = directory === null ? null : join(directory, kind.file);
+  constructor(kind: RefusalKind<Refusal>, guard: DirectoryGuard | null, onLog: Log | undefined) {
+    this.path = guard === null ? null : join(guard.shared.name, kind.file);
+    this.#guard = guard;
     this.#kind = kind;
     this.#onLog = onLog;
   }
 
   /** Logs a failure instead of throwing, because the member stops in any case. */
   async save(refusal: Refusal): Promise<void> {
-    if (this.path === null) return;
+    const file = this.#ownFile();
+    if (file === null) return;
     const { schema, meaning } = this.#kind;
-    await replaceDurably(this.path, `${JSON.stringify(schema.save(refusal))}\n`).catch((error) =>
+    await replaceDurably(file, `${JSON.stringify(schema.save(refusal))}\n`).catch((error) =>
       this.#onLog?.(
         `cannot record in "${this.path}" that it ${meaning}, so do not start it again: ${errorMessage(error)}`,
         { level: 'error', event: 'failed' },
@@ -73,15 +77,22 @@ export class RefusalFile<Refusal extends { readonly clusterId: string }> {
    * @throws DirectoryError if the file is damaged
    */
   async load(clusterId: string): Promise<Refusal | null> {
-    if (this.path === null) return null;
-    const refusal = await this.#read(this.path);
+    const file = this.#ownFile();
+    if (file === null) return null;
+    const refusal = await this.#read(file);
     if (refusal === null || refusal.clusterId === clusterId) return refusal;
     await this.delete();
     return null;
   }
 
   async delete(): Promise<void> {
-    if (this.path !== null) await rm(this.path, { force: true });
+    const file = this.#ownFile();
+    if (file !== null) rmSync(file, { force: true });
+  }
+
+  /** Returns the absolute path, or null if the member has no data directory or has lost it. */
+  #ownFile(): string | null {
+    return this.#guard?.isOwn() ? join(this.#guard.shared.path, this.#kind.file) : null;
   }
 
   async #read(path: string): Promise<Refusal | null> {
@@ -94,7 +105,7 @@ export class RefusalFile<Refusal extends { readonly clusterId: string }> {
     }
     throw new DirectoryError(
       'directoryFormat',
-      `"${path}" records that this member ${meaning}, but cannot be read. Delete that file only if ${condition}`,
+      `"${this.path}" records that this member ${meaning}, but cannot be read. Delete that file only if ${condition}`,
     );
   }
 }

@@ -1,0 +1,65 @@
+/**
+ * Finds a data directory once, when it is given. A running store thus stays in its own directory, even if the program
+ * changes its working directory or a deploy repoints a symbolic link.
+ */
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path';
+import { absolutePath, type GivenPath, givenPath, workingDirectory } from '../given-path.ts';
+import { DirectoryError } from './directory-error.ts';
+import { IDENTITY_FILE } from './guard.ts';
+
+/** A data directory, which may not exist yet. Its `path` has no symbolic links. */
+export interface DataPath extends GivenPath {
+  /** The working directory at the time when `name` was given. */
+  readonly base: string;
+}
+
+/**
+ * Call it before the first `await`.
+ * @throws DirectoryError if the path is relative, and the working directory was deleted
+ */
+export function dataPath(given: string | DataPath): DataPath {
+  if (typeof given !== 'string') return given;
+  const base = workingDirectory();
+  if (base === '' && !isAbsolute(given)) {
+    const problem = `cannot use "${given}" as the data directory, because the working directory was deleted`;
+    throw new DirectoryError('directoryUnusable', `${problem}: give an absolute path`);
+  }
+  return { path: findDirectory(given, base), name: given, base };
+}
+
+/** Like `givenPath`, but a path into the data directory stays in that directory. */
+export function pathBeside(directory: DataPath, given: string): GivenPath {
+  const absolute = givenPath(given);
+  const path = resolveLinks(resolve(absolute.path));
+  return path.startsWith(directory.path + sep) ? { path, name: given } : absolute;
+}
+
+/**
+ * To Node, `link/../data` is beside the link, and to the operating system it is beside the link's target. Releases up to
+ * 0.7 kept a plain store in the first place, and a shared store in the second.
+ */
+function findDirectory(name: string, base: string): string {
+  const besideLink = resolveLinks(resolve(base, name));
+  if (!name.includes('..') || holdsIdentity(besideLink)) return besideLink;
+  const besideTarget = resolveLinks(absolutePath(name, base));
+  return holdsIdentity(besideTarget) ? besideTarget : besideLink;
+}
+
+function holdsIdentity(directory: string): boolean {
+  try {
+    return existsSync(join(/* turbopackIgnore: true */ directory, IDENTITY_FILE));
+  } catch {
+    return false; // Node's permission model denies the look
+  }
+}
+
+/** Like `realpath`, for an absolute path whose end may not exist yet. */
+function resolveLinks(path: string): string {
+  try {
+    return realpathSync.native(/* turbopackIgnore: true */ path);
+  } catch {
+    const parent = dirname(path);
+    return parent === path ? path : join(/* turbopackIgnore: true */ resolveLinks(parent), basename(path));
+  }
+}
