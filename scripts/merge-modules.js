@@ -17,7 +17,11 @@ const STAGES = {
 };
 
 /** These threads need only a few small modules. They are not merged, so that the threads load no bundle. */
-const SMALL_THREADS = ['runtimes/host/lmdb/writer.thread.js', 'runtimes/host/disk-thread/disk.thread.js'];
+const SMALL_THREADS = [
+  'runtimes/host/lmdb/writer.thread.js',
+  'runtimes/host/lmdb/check.thread.js',
+  'runtimes/host/disk-thread/disk.thread.js',
+];
 
 /** The modules of the store that the studio's page may import. Their bundles must not import Node's modules. */
 const PURE_STORE = /^store\/(?:machine\/|sharding\/|api\/[^/]*$)/;

@@ -1,4 +1,5 @@
 import { mkdir, rm } from 'node:fs/promises';
+import { isFullDisk } from './disk.ts';
 import type { DurableStorage } from './durable-storage.ts';
 import { LmdbEngine } from './lmdb/engine.ts';
 
@@ -13,7 +14,7 @@ export async function withNewStorages(
 ): Promise<void> {
   await mkdir(path, { mode: 0o700 });
   const full = Promise.withResolvers<never>();
-  const engine = LmdbEngine.open(path, () => full.reject(fullDiskError));
+  const engine = LmdbEngine.open(path, (cause) => full.reject(isFullDisk(cause) ? fullDiskError : cause));
   try {
     await Promise.race([fill((process) => engine.storage(process)), full.promise]).finally(() => engine.close());
   } catch (error) {

@@ -70,7 +70,11 @@ export async function openNodeData(
     closeOwnEntries(directory, options);
     const knownPeers = await KnownPeers.open(directory.file('peers.json'), onPeersNotSaved);
     opened.push(knownPeers);
-    const storage = new LazyEngine(() => (options.openStorage ?? LmdbEngine.open)(directory.file('storage'), onFull));
+    const owner = { guard: directory.guard, onFull, onFailed: walCallbacks.onFailed };
+    const storagePath = directory.file('storage');
+    const storage = new LazyEngine(
+      () => options.openStorage?.(storagePath, onFull) ?? LmdbEngine.openFor(storagePath, owner),
+    );
     opened.push(storage);
     const { wal, records } = await Wal.open({
       directory: directory.file('wal'),
@@ -88,7 +92,7 @@ export async function openNodeData(
     // to the log, because that start may have crashed while creating storage/. Before the very first start, storage/
     // can only come from a restore, which includes the file.
     const isStorageWritten = wal.batches > 0 || !directory.hasStarted;
-    if (isStorageWritten && options.openStorage === undefined) checkDataFileExists(directory.file('storage'));
+    if (isStorageWritten && options.openStorage === undefined) checkDataFileExists(storagePath);
     await directory.beginIncarnation(wal.batches);
     return { data: { directory, knownPeers, wal, storage }, records };
   } catch (error) {

@@ -39,39 +39,50 @@ const UNWRITTEN_PAGES_MAX = 64;
 /** LMDB's layout depends on the machine's word size and byte order. */
 const HAS_KNOWN_LAYOUT = process.arch.includes('64') && endianness() === 'LE';
 
-const DAMAGE_REPORT = /MDB_(CORRUPTED|PAGE_NOTFOUND|INVALID|PANIC|CURSOR_FULL|PAGE_FULL|PROBLEM|BAD_TXN)/;
+/** MDB_PANIC and MDB_PAGE_FULL are not among these: they follow a failed write, and a bug (large-pages.ts). */
+const DAMAGE_REPORT = /MDB_(CORRUPTED|PAGE_NOTFOUND|INVALID|CURSOR_FULL|PROBLEM|BAD_TXN)/;
 
 export const DAMAGE_REMEDY: string =
   "To recover from damaged files, restore a single-member store from a backup ('coterie restore FILE'); in a cluster, " +
   "replace this member ('coterie serve --join HOST:PORT --replace NAME')";
+
+/** Returns whether an error of LMDB or of our checks means that a file is damaged. */
+export function isDamage(error: unknown): error is Error {
+  return error instanceof DataFileFault || (isError(error) && DAMAGE_REPORT.test(error.message));
+}
 
 /**
  * If `error` is one of LMDB's corruption errors, returns an error that names the file and gives a remedy. Returns any
  * other error unchanged. This covers damage that occurs after the check at start-up.
  */
 export function explainDamage(error: unknown, file: string): unknown {
-  if (!isError(error) || !DAMAGE_REPORT.test(error.message)) return error;
+  if (!isDamage(error)) return error;
   return new Error(`"${file}" is damaged: ${error.message}. ${DAMAGE_REMEDY}`, { cause: error });
 }
+
+/**
+ * - `header`: checks only the meta pages and the size
+ * - `repair`: also checks the trees, and corrects keys. LMDB must not have the file open
+ * - `inspect`: also checks the trees, and changes nothing
+ */
+export type CheckMode = 'header' | 'repair' | 'inspect';
 
 /**
  * Checks an LMDB file before it is opened. Returns a description of the damage, or null if the file is valid or
  * missing. LMDB memory-maps the file and trusts it, so a truncated or overwritten file would kill the process with a
  * signal.
- * @param isUnmodified  true if nothing has written to the file since a clean close. Only its meta pages and size are
- *   then checked
  */
-export function findDataFileFault(path: string, isUnmodified: boolean): string | null {
+export function findDataFileFault(path: string, mode: CheckMode): string | null {
   if (!HAS_KNOWN_LAYOUT) return null;
   let file: number;
   try {
-    file = openSync(path, 'r+');
+    file = openSync(path, mode === 'inspect' ? 'r' : 'r+');
   } catch (error) {
     if (isMissing(error)) return null;
     throw error;
   }
   try {
-    checkDataFile(file, isUnmodified);
+    checkDataFile(file, mode);
     return null;
   } catch (error) {
     if (error instanceof DataFileFault) return error.message;
@@ -109,7 +120,7 @@ export function checkLockFile(path: string): void {
   if (found !== undefined) accessSync(path, constants.R_OK | constants.W_OK);
 }
 
-function checkDataFile(file: number, isUnmodified: boolean): void {
+function checkDataFile(file: number, mode: CheckMode): void {
   const { size } = fstatSync(file);
   if (size === 0) return; // a crash right after creation: the file never held data
   const [first, second] = readMetaPages(file, size);
@@ -121,8 +132,9 @@ function checkDataFile(file: number, isUnmodified: boolean): void {
   const contentBytes = (latest.lastPage + 1) * latest.pageBytes;
   const bytesMin = contentBytes - UNWRITTEN_PAGES_MAX * latest.pageBytes;
   if (bytesMin > size) throw new DataFileFault(`the file has ${size} bytes, but its pages need at least ${bytesMin}`);
-  if (!isUnmodified) checkTrees(file, latest);
-  if (contentBytes > size) ftruncateSync(file, contentBytes); // extend the file, because accessing a mapped page beyond its end raises SIGBUS
+  if (mode !== 'header') checkTrees(file, latest, mode === 'repair');
+  // Extend the file, because accessing a mapped page beyond its end raises SIGBUS.
+  if (mode !== 'inspect' && contentBytes > size) ftruncateSync(file, contentBytes);
 }
 
 function readMetaPages(file: number, size: number): readonly [Snapshot, Snapshot] {

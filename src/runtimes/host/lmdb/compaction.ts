@@ -1,9 +1,6 @@
-import { closeSync, existsSync, fsyncSync, openSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { mkdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
-import { localDisk, syncDirectory } from '../disk.ts';
-import { renameSync } from '../rename.ts';
 
 /**
  * Shrinks the storage by copying the LMDB environment, whose file never shrinks in place.
@@ -67,46 +64,13 @@ export function measureFreePages(
   };
 }
 
-/**
- * Writes a copy of an LMDB environment without its free pages. If `isWanted` then returns true, renames the copy to
- * make it the current environment, and calls `use` with its path. Otherwise deletes the copy.
- */
-export async function copyCompacted(
-  root: RootDatabase<Buffer, string>,
-  directory: string,
-  isWanted: () => boolean,
-  use: (copy: string) => Promise<void>,
-): Promise<void> {
-  const numbers = readdirSync(directory).map(Number).filter(Number.isInteger);
-  const copy = join(directory, String(Math.max(0, ...numbers) + 1));
-  const unfinished = copy + UNFINISHED;
-  try {
-    await mkdir(unfinished, { mode: 0o700 });
-    await root.backup(unfinished, true);
-    await localDisk.sync(join(unfinished, 'data.mdb'));
-    await syncDirectory(unfinished);
-    if (!isWanted()) return;
-    // There must be no await between `isWanted` and `use`. A process could otherwise pin a snapshot of the old
-    // environment, and lose it in the switch to the copy.
-    renameSync(unfinished, copy);
-    syncDirectoryNow(directory);
-    await use(copy);
-  } finally {
-    await rm(unfinished, { recursive: true, force: true });
-  }
+/** Returns the path of the environment that follows `current`, and its path while it is being written. */
+export function nextEnvironment(directory: string, current: string): { copy: string; unfinished: string } {
+  const copy = join(directory, String(current === directory ? 1 : Number(basename(current)) + 1));
+  return { copy, unfinished: copy + UNFINISHED };
 }
 
-export async function removeEnvironment(environment: string): Promise<void> {
-  for (const file of FILES) await rm(join(environment, file), { force: true });
-  if (/[\\/]\d+$/.test(environment)) await rm(environment, { recursive: true, force: true });
-}
-
-export function syncDirectoryNow(directory: string): void {
-  if (process.platform === 'win32') return; // Windows cannot open a directory
-  const handle = openSync(directory, 'r');
-  try {
-    fsyncSync(handle);
-  } finally {
-    closeSync(handle);
-  }
+export function removeEnvironment(directory: string, environment: string): void {
+  for (const file of FILES) rmSync(join(environment, file), { force: true });
+  if (environment !== directory) rmSync(environment, { recursive: true, force: true });
 }

@@ -2,37 +2,33 @@ import { existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
 import { numberedStorage, storageNumber } from '../../../kernel/child-processes.ts';
-import { errorMessage } from '../../../kernel/realms.ts';
-import { describeDenial } from '../directory/changed-user.ts';
-import { IDENTITY_FILE } from '../directory/directory.ts';
+import { DirectoryGuard } from '../directory/guard.ts';
+import { syncDirectoryNow } from '../disk.ts';
 import type { StorageEngine } from '../durable-storage.ts';
 import { closeToOthers } from '../file-modes.ts';
 import { loadLmdb } from '../installation.ts';
+import { renameSync } from '../rename.ts';
 import { realSleep } from '../time.ts';
-import { checkLockFile, DAMAGE_REMEDY, findDataFileFault } from './check.ts';
+import { checkLockFile } from './check.ts';
+import { currentEnvironment, measureFreePages, nextEnvironment } from './compaction.ts';
 import {
-  copyCompacted,
-  currentEnvironment,
-  measureFreePages,
-  removeEnvironment,
-  syncDirectoryNow,
-} from './compaction.ts';
-import { dataFileOf, lockFileOf, openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './environment.ts';
-import { consumeStamp, writeStamp } from './stamp.ts';
+  dataFileOf,
+  lockFileOf,
+  openEnvironment,
+  PREFIX_BYTES,
+  SHARED,
+  storageDatabaseName,
+  storagesIn,
+} from './environment.ts';
+import { Integrity } from './integrity.ts';
+import { StorageOpenError } from './open-error.ts';
+import { ShortageRetries } from './shortage.ts';
 import { LmdbStorage } from './storage.ts';
+import { DataFileFault } from './tree-check.ts';
 import { LmdbWriter } from './writer.ts';
 import type { Write } from './writes.ts';
 
-/** The storage's database file is missing, damaged or inaccessible. */
-export class StorageOpenError extends Error {
-  override readonly name = 'StorageOpenError';
-  readonly code = 'storageOpen';
-
-  constructor(directory: string, cause: unknown) {
-    const remedy = describeDenial(dirname(directory), IDENTITY_FILE, cause) ?? DAMAGE_REMEDY;
-    super(`cannot open the storage in "${directory}": ${errorMessage(cause)}. ${remedy}`, { cause });
-  }
-}
+export { StorageOpenError };
 
 /**
  * If the storage directory exists, checks that its database file exists and is not empty. LMDB would silently treat
@@ -43,11 +39,21 @@ export function checkDataFileExists(directory: string): void {
   if (!existsSync(directory)) return;
   const file = dataFileOf(currentEnvironment(directory));
   const found = statSync(file, { throwIfNoEntry: false });
-  if (found === undefined) throw new StorageOpenError(directory, `"${file}" is missing`);
-  if (found.size === 0) throw new StorageOpenError(directory, `"${file}" is damaged: the file is empty`);
+  if (found === undefined) throw new StorageOpenError(directory, new DataFileFault(`"${file}" is missing`));
+  if (found.size === 0)
+    throw new StorageOpenError(directory, new DataFileFault(`"${file}" is damaged: the file is empty`));
 }
 
 const PIN_POLL_MS = 5;
+
+/** What an engine needs of the node that it belongs to. */
+interface EngineOwner {
+  readonly guard: DirectoryGuard;
+  /** Called when a flush starts waiting for disk space or file descriptors. */
+  readonly onFull: (cause?: unknown) => void;
+  /** Called if a check in the background finds damage. Null makes every check run before the file is opened. */
+  readonly onFailed: ((error: Error) => void) | null;
+}
 
 /**
  * The default storage engine. It keeps all storages of a node in one LMDB environment, reading on the calling thread
@@ -56,10 +62,12 @@ const PIN_POLL_MS = 5;
  */
 export class LmdbEngine implements StorageEngine {
   readonly #directory: string;
-  readonly #onFull: () => void;
+  readonly #guard: DirectoryGuard;
+  readonly #retries: ShortageRetries;
+  readonly #integrity: Integrity;
+  readonly #writer: LmdbWriter;
   #environment: string;
   #root: RootDatabase<Buffer, string>;
-  #writer: LmdbWriter;
   readonly #storages = new Map<string, LmdbStorage>();
   readonly #databases = new Map<string, Database<Buffer, string>>();
   readonly #flushes = new Set<Promise<void>>(); // flushes that are running, or waiting for a compaction to finish
@@ -74,36 +82,56 @@ export class LmdbEngine implements StorageEngine {
   /** Null if not measured since a database was opened, whose pages an earlier measurement took for free. */
   #reusableBytes: number | null = null;
   #isClosing = false;
-  #hasFailedWrite = false;
+  /** Set if a compaction has left it unclear which environment the next start will use. No flush is then safe. */
+  #failure: unknown = null;
 
   /**
    * Opens or creates the database in `directory`.
-   * @param onFull  called when a flush starts waiting for free disk space
+   * @param onFull  called when a flush starts waiting for free disk space or file descriptors
    * @throws StorageOpenError
    */
-  static open(directory: string, onFull: () => void = () => undefined): LmdbEngine {
-    loadLmdb(); // called before the constructor, which would misreport a failure to load the module as damaged data
-    return new LmdbEngine(directory, onFull);
+  static open(directory: string, onFull: (cause?: unknown) => void = () => undefined): LmdbEngine {
+    // A guard that is never started passes every check.
+    return LmdbEngine.openFor(directory, { guard: DirectoryGuard.create(directory), onFull, onFailed: null });
   }
 
-  private constructor(directory: string, onFull: () => void) {
-    this.#onFull = onFull;
-    this.#directory = directory;
-    this.#environment = currentEnvironment(directory);
+  /** Opens the engine of a running node. @internal */
+  static openFor(directory: string, owner: EngineOwner): LmdbEngine {
+    loadLmdb(); // a failure to load the module says nothing about this directory
+    owner.guard.check();
     try {
-      const fault = findDataFileFault(this.file, consumeStamp(directory, this.file));
-      if (fault !== null) throw new Error(`"${this.file}" is damaged: ${fault}`);
-      checkLockFile(lockFileOf(this.#environment));
-      this.#root = openAsReader(this.#environment);
-      for (const made of [directory, dirname(directory)]) syncDirectoryNow(made); // LMDB does not sync directories
+      return new LmdbEngine(directory, owner);
     } catch (error) {
       throw new StorageOpenError(directory, error);
     }
-    this.#writer = new LmdbWriter(this.#environment, onFull);
+  }
+
+  private constructor(directory: string, { guard, onFull, onFailed }: EngineOwner) {
+    const retries = new ShortageRetries(guard, onFull);
+    this.#directory = directory;
+    this.#guard = guard;
+    this.#retries = retries;
+    this.#environment = currentEnvironment(directory);
+    this.#integrity = new Integrity(this.file, { directory, guard, retries, onFailed });
+    this.#writer = new LmdbWriter({ directory, guard, retries, integrity: this.#integrity });
+    checkLockFile(lockFileOf(this.#environment));
+    this.#root = openAsReader(this.#environment);
+    try {
+      for (const made of [directory, dirname(directory)]) syncDirectoryNow(made); // LMDB does not sync directories
+    } catch (error) {
+      void this.#root.close();
+      throw error;
+    }
+    this.#integrity.start();
   }
 
   get file(): string {
     return dataFileOf(this.#environment);
+  }
+
+  /** Whether flushes wait for the check after an unclean exit. @internal */
+  get isChecking(): boolean {
+    return this.#integrity.isChecking;
   }
 
   /** As measured after the last flush, or else now. */
@@ -117,10 +145,10 @@ export class LmdbEngine implements StorageEngine {
     let storage = this.#storages.get(name);
     if (storage === undefined) {
       const number = storageNumber(name);
-      storage =
-        number === null
-          ? new LmdbStorage(this.#database(name), this.file, (writes) => this.#flush(name, writes))
-          : new LmdbStorage(this.#database(name), this.file, (writes) => this.#flushShared(writes), prefixOf(number));
+      const write = (writes: Iterable<Write>): Promise<void> =>
+        number === null ? this.#flush(name, writes) : this.#flushShared(writes);
+      const prefix = number === null ? '' : prefixOf(number);
+      storage = new LmdbStorage(this.#database(name), this.file, write, prefix, () => this.#integrity.distrust());
       this.#storages.set(name, storage);
     }
     return storage;
@@ -144,21 +172,27 @@ export class LmdbEngine implements StorageEngine {
 
   async close(): Promise<void> {
     this.#isClosing = true;
-    this.#writer.prepareToClose();
+    this.#retries.stop();
+    await this.#integrity.abandon();
     for (const storage of this.#storages.values()) await storage.close();
     await this.#lastShared.catch(() => undefined);
     await this.#compaction;
     await this.#writer.close();
     await this.#root.close();
-    const needsCheck = this.#hasFailedWrite || this.#storages.values().some((storage) => storage.hasKeysOutOfOrder);
-    if (!needsCheck) await writeStamp(this.#directory, this.file);
+    this.#integrity.stampClosed(this.file);
   }
 
   #database(storage: string): Database<Buffer, string> {
     const name = storageNumber(storage) === null ? storage : SHARED;
-    if (!this.#databases.has(name)) this.#reusableBytes = null;
-    const database = this.#databases.get(name) ?? openDatabase(this.#root, name);
-    this.#databases.set(name, database);
+    let database = this.#databases.get(name);
+    if (database === undefined) {
+      // Opening a database for the first time writes to the file.
+      this.#guard.check();
+      if (this.isChecking && !storagesIn(this.#root).includes(name)) this.#integrity.finishNow();
+      database = openDatabase(this.#root, name);
+      this.#databases.set(name, database);
+      this.#reusableBytes = null;
+    }
     return database;
   }
 
@@ -169,24 +203,29 @@ export class LmdbEngine implements StorageEngine {
   }
 
   async #flush(name: string, writes: Iterable<Write>): Promise<void> {
-    const flush = this.#compaction.then(() => this.#writer.write(name, writes));
+    const flush = Promise.all([this.#integrity.checked, this.#compaction]).then(() => {
+      if (this.#failure !== null) throw this.#failure;
+      return this.#writer.write(this.#environment, name, writes);
+    });
     this.#flushes.add(flush);
     try {
       await flush;
     } catch (error) {
-      this.#hasFailedWrite = true;
+      if (this.#integrity.isTrusted) this.#integrity.distrust();
       throw error;
     } finally {
       this.#flushes.delete(flush);
     }
     const { bytes, isMostlyFree } = measureFreePages(this.#root, [...this.#databases.values()]);
     this.#reusableBytes = bytes;
-    if (!isMostlyFree || this.#flushes.size > 0 || this.#reclaims > 0 || this.#isPinned) return;
+    if (!isMostlyFree || !this.#integrity.isTrusted) return;
+    if (this.#flushes.size > 0 || this.#reclaims > 0 || this.#isPinned) return;
     this.#compaction = this.#compact().catch(() => undefined); // on failure the old environment stays in use, and a later flush retries
   }
 
   /** Compacts the database file, once no snapshot is pinned. Rejects if the disk has no space for a copy. */
   async reclaim(): Promise<void> {
+    await this.#integrity.checked;
     while (this.#isPinned) await realSleep(PIN_POLL_MS);
     if (this.#isClosing) return;
     // Compact after the flushes that are running now, and make later flushes wait for the compaction. Waiting for a
@@ -204,26 +243,57 @@ export class LmdbEngine implements StorageEngine {
     return [...this.#storages.values()].some(({ isPinned }) => isPinned);
   }
 
-  #compact(): Promise<void> {
-    return copyCompacted(
-      this.#root,
-      this.#directory,
-      () => !this.#isPinned,
-      (copy) => this.#moveTo(copy),
-    );
+  /** Flushes wait for this, so the copy stays equal to the original until one of the two is deleted. */
+  async #compact(): Promise<void> {
+    const original = { environment: this.#environment, root: this.#root };
+    const { copy, unfinished } = nextEnvironment(this.#directory, original.environment);
+    try {
+      await this.#writer.copy(original.environment, unfinished);
+      // There must be no await between this check and the switch. A process could otherwise pin a snapshot of the old
+      // environment, and lose it.
+      if (this.#isPinned) return;
+      this.#guard.check();
+      renameSync(unfinished, copy);
+      await this.#switchTo(copy, unfinished);
+    } finally {
+      if (this.#root === original.root) await this.#writer.remove(unfinished);
+    }
+    await original.root.close();
+    await this.#writer.remove(original.environment);
   }
 
-  async #moveTo(copy: string): Promise<void> {
-    const [root, writer, environment] = [this.#root, this.#writer, this.#environment];
-    this.#root = openAsReader(copy);
-    this.#writer = new LmdbWriter(copy, this.#onFull);
-    this.#environment = copy;
+  /** Starts using a copy that has just become the current environment. If it cannot be opened, takes that back. */
+  async #switchTo(copy: string, unfinished: string): Promise<void> {
+    let openFailure: unknown = null;
+    try {
+      this.#readFrom(copy);
+    } catch (error) {
+      openFailure = error;
+    }
+    try {
+      if (openFailure !== null) renameSync(copy, unfinished);
+      await this.#writer.confirm(this.#environment);
+    } catch (error) {
+      this.#failure = error;
+      throw error;
+    }
+    if (openFailure !== null) throw openFailure;
+  }
+
+  /** Moves all reads to another environment, or none if it throws. */
+  #readFrom(environment: string): void {
+    const root = openAsReader(environment);
+    try {
+      const databases = [...this.#databases.keys()].map((name) => [name, openDatabase(root, name)] as const);
+      for (const [name, database] of databases) this.#databases.set(name, database);
+    } catch (error) {
+      void root.close();
+      throw error;
+    }
+    this.#root = root;
+    this.#environment = environment;
     this.#reusableBytes = 0;
-    for (const name of this.#databases.keys()) this.#databases.set(name, openDatabase(this.#root, name));
     for (const [name, storage] of this.#storages) storage.moveTo(this.#database(name), this.file);
-    await writer.close();
-    await root.close();
-    await removeEnvironment(environment);
   }
 }
 

@@ -1,6 +1,9 @@
 import { join } from 'node:path';
-import type { RootDatabase } from 'lmdb';
+import { getSystemErrorName } from 'node:util';
+import type { Database, RootDatabase } from 'lmdb';
+import { isError } from '../../../kernel/realms.ts';
 import { loadLmdb } from '../installation.ts';
+import { requireDescriptors } from './shortage.ts';
 
 /** Maximum number of named databases. All storages of child processes share one. */
 const STORAGES_MAX = 64;
@@ -16,16 +19,32 @@ export const PAGE_BYTES = 4096;
  * `overlappingSync: false` makes a commit durable when it returns: LMDB syncs the data and then the meta page. With
  * lmdb-js's default, a commit returns before its sync.
  */
-export function openEnvironment(directory: string): RootDatabase<Buffer, string> {
-  return loadLmdb().open<Buffer, string>({
-    path: directory,
-    noSubdir: false,
-    overlappingSync: false,
-    pageSize: PAGE_BYTES,
-    maxDbs: STORAGES_MAX,
-    maxReaders: READERS_MAX,
-    encoding: 'binary',
-  });
+export function openEnvironment(
+  directory: string,
+  options: { readonly pageSize?: number; readonly noSync?: boolean } = {},
+): RootDatabase<Buffer, string> {
+  requireDescriptors(directory);
+  try {
+    return loadLmdb().open<Buffer, string>({
+      path: directory,
+      noSubdir: false,
+      overlappingSync: false,
+      pageSize: PAGE_BYTES,
+      maxDbs: STORAGES_MAX,
+      maxReaders: READERS_MAX,
+      encoding: 'binary',
+      ...options,
+    });
+  } catch (error) {
+    throw withNamedCode(error);
+  }
+}
+
+/** lmdb-js gives the system's errors a number as their code. Replaces it with Node's name, such as ENOSPC. */
+export function withNamedCode(error: unknown): unknown {
+  const code = isError(error) && 'code' in error ? error.code : null;
+  if (typeof code !== 'number' || code <= 0 || process.platform === 'win32') return error;
+  return Object.assign(error as Error, { code: getSystemErrorName(-code) });
 }
 
 /**
@@ -43,6 +62,26 @@ export function lockFileOf(environment: string): string {
   return join(environment, 'lock.mdb');
 }
 
+const STORAGE_PREFIX = 'storage/';
+
 export function storageDatabaseName(storage: string): string {
-  return `storage/${storage}`;
+  return STORAGE_PREFIX + storage;
+}
+
+/** Returns the names of the storages that have a database in the environment. */
+export function storagesIn(root: RootDatabase<Buffer, string>): string[] {
+  root.resetReadTxn(); // another thread may just have created one
+  const names = Array.from(root.getKeys(), String).filter((name) => name.startsWith(STORAGE_PREFIX));
+  return names.map((name) => name.slice(STORAGE_PREFIX.length));
+}
+
+/** A storage's database as the writer thread uses it: keys are bytes, and values end with their checksum. */
+export type RawDatabase = Database<Uint8Array, Uint8Array>;
+
+export function openRawDatabase(root: RootDatabase<Buffer, string>, storage: string): RawDatabase {
+  return root.openDB<Uint8Array, Uint8Array>({
+    name: storageDatabaseName(storage),
+    encoding: 'binary',
+    keyEncoding: 'binary',
+  });
 }

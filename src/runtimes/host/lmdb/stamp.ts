@@ -1,53 +1,91 @@
 /**
- * A clean close writes a stamp: a small file with the inode, size and timestamps of the LMDB database file. If they
- * still match at the next start, the check of the database's B-trees is skipped. A missing, torn or outdated stamp only
- * causes that check to run, so the stamp is never synced.
+ * A stamp is a small file with the inode, size and timestamps of the LMDB database file. If they still match at the next
+ * start, nothing else has written to that file.
+ *
+ *     clean-close   written by a clean close. The next start does not check the B-trees, and neither does 0.7's
+ *     last-flush    written by each start and each flush. The next start checks them in the background
+ *
+ * A missing, torn or outdated stamp only makes the start check the trees before it goes on. So a stamp is never synced,
+ * and a failure to write one is ignored. The caller checks the directory's guard.
  */
 
-import { type BigIntStats, readFileSync, rmSync, statSync } from 'node:fs';
-import { stat, writeFile } from 'node:fs/promises';
+import {
+  type BigIntStats,
+  closeSync,
+  constants,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readFileSync,
+  statSync,
+  unlinkSync,
+  writeSync,
+} from 'node:fs';
 import { join } from 'node:path';
-import { realSleep } from '../time.ts';
 
-const STAMP_FILE = 'clean-close';
+export type StampName = 'clean-close' | 'last-flush';
+
+export interface Stamp {
+  /** How many starts in a row have begun a check of this file in the background, and have not finished it. */
+  readonly unfinishedChecks: number;
+}
+
+/** The line that follows the fingerprint, unless its number would be 0. */
+const UNFINISHED_LINE = /^unfinished checks (\d+)\n$/;
 /**
  * The stamp file is rewritten until its timestamp is later than the database file's. These attempts, `WRITE_RETRY_MS`
  * apart, outlast one tick of the file system's clock, which is up to 16 ms on common ones.
  */
-const WRITE_ATTEMPTS_MAX = 10;
-const WRITE_RETRY_MS = 2;
+const WRITE_ATTEMPTS_MAX = 20;
+const WRITE_RETRY_MS = 1;
 
-/**
- * Writes the stamp file that marks a database file as cleanly closed. Errors, such as a full disk, are ignored: without
- * a stamp, the next start checks the whole database.
- */
-export async function writeStamp(directory: string, dataFile: string): Promise<void> {
-  const path = join(directory, STAMP_FILE);
+/** Stamps the database file as it is now, and returns whether it could. Blocks until the next tick if the file is new. */
+export function writeStamp(directory: string, name: StampName, dataFile: string, unfinishedChecks = 0): boolean {
+  let stamp: number | null = null;
   try {
-    const data = await stat(dataFile, { bigint: true });
+    const data = statSync(dataFile, { bigint: true });
+    const text = fingerprint(data) + (unfinishedChecks === 0 ? '' : `unfinished checks ${unfinishedChecks}\n`);
+    // Overwritten in place, because ext4 writes a file to the disk at once after it was emptied.
+    stamp = openSync(join(directory, name), constants.O_WRONLY | constants.O_CREAT, 0o600);
     for (let attempt = 0; attempt < WRITE_ATTEMPTS_MAX; attempt += 1) {
-      await writeFile(path, fingerprint(data), { mode: 0o600 });
-      if (isLater(await stat(path, { bigint: true }), data)) return;
-      await realSleep(WRITE_RETRY_MS);
+      ftruncateSync(stamp, writeSync(stamp, text, 0));
+      if (isLater(fstatSync(stamp, { bigint: true }), data)) return true;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, WRITE_RETRY_MS);
     }
+    return false;
   } catch {
-    // Safe to ignore: without a stamp, the next start checks the whole database.
+    return false;
+  } finally {
+    if (stamp !== null) closeSync(stamp);
   }
 }
 
-/**
- * Returns true if the database file is unmodified since a clean close. Removes the stamp, so that the start after a
- * crash checks the file: undetected damage may have caused that crash.
- */
-export function consumeStamp(directory: string, dataFile: string): boolean {
-  const path = join(directory, STAMP_FILE);
+/** Removes a stamp. Returns it if the database file is unmodified since it was written, or else null. */
+export function consumeStamp(directory: string, name: StampName, dataFile: string): Stamp | null {
+  const stamp = readStamp(join(directory, name), dataFile);
+  return removeStamp(directory, name) ? stamp : null;
+}
+
+/** Returns whether it has removed the stamp. */
+export function removeStamp(directory: string, name: StampName): boolean {
   try {
-    const [stamp, data] = [statSync(path, { bigint: true }), statSync(dataFile, { bigint: true })];
-    const stamped = readFileSync(path, 'utf8');
-    rmSync(path);
-    return stamped === fingerprint(data) && isLater(stamp, data);
+    unlinkSync(join(directory, name));
+    return true;
   } catch {
     return false;
+  }
+}
+
+function readStamp(path: string, dataFile: string): Stamp | null {
+  try {
+    const [stamp, data] = [statSync(path, { bigint: true }), statSync(dataFile, { bigint: true })];
+    const [text, expected] = [readFileSync(path, 'utf8'), fingerprint(data)];
+    if (!text.startsWith(expected) || !isLater(stamp, data)) return null;
+    if (text === expected) return { unfinishedChecks: 0 };
+    const count = UNFINISHED_LINE.exec(text.slice(expected.length))?.[1];
+    return count === undefined ? null : { unfinishedChecks: Number(count) };
+  } catch {
+    return null;
   }
 }
 

@@ -5,7 +5,7 @@ import { entriesThrough, getThrough, type Layer } from '../../../kernel/storage/
 import { StagingArea } from '../../../kernel/storage/staging.ts';
 import { afterPrefix, catchDamage, DamagedRowError, MAX_KEY, type View } from '../../../kernel/storage/storage.ts';
 import type { DurableStorage } from '../durable-storage.ts';
-import { DAMAGE_REMEDY, explainDamage } from './check.ts';
+import { DAMAGE_REMEDY, explainDamage, isDamage } from './check.ts';
 import {
   CHECKSUM_BYTES,
   copyVerifiedValue,
@@ -43,6 +43,8 @@ interface KeyDamage {
   readonly storedKeys: Map<string, string>;
   /** Set if keys are out of order. LMDB would then write to the wrong places, so all flushes fail. */
   disorder: Error | null;
+  /** Called when a read finds that the trees are damaged. */
+  readonly onTreeDamage: () => void;
 }
 
 /** lmdb's types omit the options of `getBinaryFast`, which are those of `get`. */
@@ -67,7 +69,7 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
   #flushed: LmdbView;
   readonly #prefix: string;
   readonly #pins = new Map<string, Pin>();
-  readonly #keyDamage: KeyDamage = { storedKeys: new Map(), disorder: null };
+  readonly #keyDamage: KeyDamage;
   /** Writes not yet in LMDB, oldest first. The last layer takes new writes, and the others are being flushed. */
   #layers: Layer[] = [new SortedMap()];
   #lastFlush: Promise<void> = Promise.resolve();
@@ -75,14 +77,17 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
   /**
    * @param write  commits a set of writes atomically and durably
    * @param prefix  prepended to every key in the database
+   * @param onTreeDamage  called when a read finds that the database's trees are damaged
    */
   constructor(
     database: Database<Buffer, string>,
     file: string,
     write: (writes: Iterable<Write>) => Promise<void>,
     prefix = '',
+    onTreeDamage: () => void = () => undefined,
   ) {
     super();
+    this.#keyDamage = { storedKeys: new Map(), disorder: null, onTreeDamage };
     this.#prefix = prefix;
     this.#database = database;
     this.#file = file;
@@ -92,11 +97,6 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
 
   get isPinned(): boolean {
     return this.#pins.size > 0;
-  }
-
-  /** @internal */
-  get hasKeysOutOfOrder(): boolean {
-    return this.#keyDamage.disorder !== null;
   }
 
   /** Switches to a compacted copy of the database. */
@@ -234,7 +234,7 @@ class LmdbView implements View {
       value = this.#database.getBinaryFast(row, this.#options);
       if (value === undefined && !this.#hasSimilarNeighbor(row)) return undefined;
     } catch (error) {
-      throw explainDamage(error, this.#file);
+      throw this.#explain(error);
     }
     if (value === undefined) {
       const [entry] = this.entries(key, `${key}\0`); // throws if the row is there under a damaged key
@@ -290,7 +290,7 @@ class LmdbView implements View {
       }
       if (damaged !== null) report(...damaged, null);
     } catch (error) {
-      throw explainDamage(error, this.#file);
+      throw this.#explain(error);
     }
   }
 
@@ -351,7 +351,13 @@ class LmdbView implements View {
     return original ?? key;
   }
 
+  #explain(error: unknown): unknown {
+    if (isDamage(error)) this.#keyDamage.onTreeDamage();
+    return explainDamage(error, this.#file);
+  }
+
   #noteDisorder(): Error {
+    this.#keyDamage.onTreeDamage();
     this.#keyDamage.disorder ??= new Error(
       `"${this.#file}" is damaged: it has keys out of order. A restart repairs a single wrong byte. ${DAMAGE_REMEDY}`,
     );

@@ -46,8 +46,8 @@ interface Visit {
 }
 
 /** @throws DataFileFault */
-export function checkTrees(file: number, snapshot: Snapshot): void {
-  new TreeCheck(file, snapshot).run();
+export function checkTrees(file: number, snapshot: Snapshot, correctsKeys: boolean): void {
+  new TreeCheck(file, snapshot, correctsKeys).run();
 }
 
 /** Reads a signed 64-bit integer. It is inexact beyond 2^53, where every value is out of range anyway. */
@@ -58,13 +58,15 @@ export function wordAt(bytes: Buffer, at: number): number {
 class TreeCheck {
   readonly #file: number;
   readonly #snapshot: Snapshot;
+  readonly #correctsKeys: boolean;
   readonly #isUsed: Uint8Array;
   readonly #page: Buffer;
   readonly #namedTrees: Buffer[] = [];
   readonly #freeLists: Buffer[] = [];
 
-  constructor(file: number, snapshot: Snapshot) {
+  constructor(file: number, snapshot: Snapshot, correctsKeys: boolean) {
     this.#file = file;
+    this.#correctsKeys = correctsKeys;
     this.#snapshot = snapshot;
     this.#isUsed = new Uint8Array(snapshot.lastPage + 1);
     this.#page = Buffer.alloc(snapshot.pageBytes);
@@ -96,8 +98,10 @@ class TreeCheck {
         // Check the order of the keys. Skip the first key of a branch page, which LMDB does not use, and skip the tree
         // of free pages, whose integer keys are not in byte order.
         if (kind !== 'free' && !this.#isInOrder(visit, height === 1 ? nodes : nodes.slice(1))) {
-          const isCorrected = kind === 'named' && height === 1 && this.#correctKey(visit, nodes);
-          if (!isCorrected) throw pageFault(visit.page, 'has keys out of order');
+          if (kind !== 'named' || height > 1) throw pageFault(visit.page, 'has keys out of order');
+          if (!this.#correctsKeys)
+            throw pageFault(visit.page, 'has keys out of order. A restart repairs a single wrong byte');
+          if (!this.#correctKey(visit, nodes)) throw pageFault(visit.page, 'has keys out of order');
         }
         if (height > 1) children.push(...this.#childrenOf(visit, nodes));
         else for (const node of nodes) this.#checkRow(visit.page, node, kind);

@@ -7,10 +7,12 @@
  */
 import { statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
+import { isOutOfDescriptors } from '../disk.ts';
 import { loadLmdb } from '../installation.ts';
 import { checkLockFile, hasValidHeader } from './check.ts';
 import { allEnvironments } from './compaction.ts';
 import { dataFileOf, lockFileOf, READERS_MAX } from './environment.ts';
+import { requireDescriptors } from './shortage.ts';
 
 /**
  * lmdb-js's binding of an environment. Its `open` function cannot be used, because it starts a transaction. That waits
@@ -41,6 +43,7 @@ export function isStorageOpen(dataDirectory: string): boolean {
 
 function readerSlotsOf(path: string): number {
   const { Env }: { Env: new () => NativeEnvironment } = Reflect.get(loadLmdb(), 'nativeAddon');
+  requireDescriptors(path);
   const environment = new Env();
   environment.open({ path, maxReaders: READERS_MAX, keyBytes: Buffer.alloc(1) }, MDB_RDONLY, 0);
   try {
@@ -63,7 +66,8 @@ function environmentsOf(dataDirectory: string): string[] {
     try {
       checkLockFile(lockFileOf(path));
       return statSync(lockFileOf(path)).size > 0 && hasValidHeader(dataFileOf(path));
-    } catch {
+    } catch (error) {
+      if (isOutOfDescriptors(error)) throw error;
       return false;
     }
   });

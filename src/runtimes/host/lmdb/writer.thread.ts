@@ -1,39 +1,124 @@
 /**
  * The worker thread of `LmdbWriter`. It receives the writes of a flush in chunks (slices), and commits them as one LMDB
- * transaction.
+ * transaction. It also does the slow steps of a compaction. All its file operations block, and none uses Node's thread
+ * pool.
  */
 
+import { statfsSync, statSync } from 'node:fs';
 import { workerData } from 'node:worker_threads';
-import type { Database } from 'lmdb';
-import { errorMessage } from '../../../kernel/realms.ts';
+import type { RootDatabase } from 'lmdb';
+import { errorMessage, isError } from '../../../kernel/realms.ts';
+import { DirectoryGuard } from '../directory/guard.ts';
+import { FLUSH_SPACE_PER_BYTE, spaceOf, syncDirectoryNow } from '../disk.ts';
+import { loadLmdb } from '../installation.ts';
 import { runBeforeExit, type ThreadData } from '../thread.ts';
-import { openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './environment.ts';
+import { isDamage } from './check.ts';
+import { removeEnvironment } from './compaction.ts';
+import { copyEnvironment } from './copy.ts';
+import {
+  dataFileOf,
+  lockFileOf,
+  openEnvironment,
+  openRawDatabase,
+  PREFIX_BYTES,
+  type RawDatabase,
+  SHARED,
+  withNamedCode,
+} from './environment.ts';
 import { withSafeSplits } from './large-pages.ts';
 import { breakPages } from './pages.ts';
+import { writeStamp } from './stamp.ts';
 import { transact } from './transaction.ts';
-import { unpackWrites, type WriterInput, type WriterOutput } from './writes.ts';
+import type { WriterData, WriterInput, WriterOutput, WriterRequest } from './writer-messages.ts';
+import { unpackWrites } from './writes.ts';
 
 const ERASED_AT_ONCE = 4096;
-const { port, data: directory }: ThreadData<string> = workerData;
-const root = runBeforeExit(() => openEnvironment(directory));
-const databases = new Map<string, Database<Uint8Array, Uint8Array>>();
+/**
+ * If a commit fails with less free disk space than this, the disk is assumed to be full. LMDB itself may report only
+ * that a write failed.
+ */
+const FULL_BELOW_BYTES = 64 * 1024 * 1024;
+/** Free space that a flush needs beyond its own data, for LMDB's copy-on-write pages. */
+const PAGES_BYTES = 1024 * 1024;
+
+interface OpenEnvironment {
+  readonly root: RootDatabase<Buffer, string>;
+  readonly databases: Map<string, RawDatabase>;
+}
+
+const { port, data }: ThreadData<WriterData> = workerData;
+const { directory } = data;
+const guard = new DirectoryGuard(data.guard);
+const environments = new Map<string, OpenEnvironment>();
 const pendingSlices = new Map<string, Uint8Array[]>();
+let lastRequest: Promise<void> = Promise.resolve();
+
+loadLmdb(); // a thread cannot load it again after a failure, so that failure must end the thread
 
 port.on('message', (input: WriterInput) => {
-  switch (input.type) {
-    case 'slice':
-      slicesOf(input.storage).push(input.bytes);
-      break;
-    case 'commit':
-      port.postMessage(runAndReply(() => runBeforeExit(() => commit(input.storage))));
-      break;
-    case 'close':
-      void root.close().then(() => process.exit()); // ends this thread only
-      break;
-    default:
-      input satisfies never;
-  }
+  if (input.type === 'slice') slicesOf(input.storage).push(input.bytes);
+  else if (input.type === 'close') lastRequest = lastRequest.then(closeAndExit);
+  else lastRequest = lastRequest.then(async () => port.postMessage(await replyTo(input)));
 });
+
+async function replyTo(request: WriterRequest): Promise<WriterOutput> {
+  try {
+    await handle(request);
+    return { type: 'done' };
+  } catch (thrown) {
+    const error = withNamedCode(thrown);
+    const code = isError(error) && 'code' in error ? error.code : undefined;
+    return { type: 'failed', reason: errorMessage(error), code, isDamage: isDamage(error) };
+  }
+}
+
+async function handle(request: WriterRequest): Promise<void> {
+  switch (request.type) {
+    case 'commit':
+      return runBeforeExit(() => {
+        commitIfRoom(environmentAt(request.environment), request.storage);
+        if (request.isStamped) stamp(request.environment);
+      });
+    case 'copy':
+      return copyEnvironment(runBeforeExit(() => environmentAt(request.environment)).root, request.into, guard);
+    case 'confirm':
+      guard.check();
+      syncDirectoryNow(directory);
+      if (request.isStamped) stamp(request.environment);
+      return;
+    case 'remove':
+      await environments.get(request.environment)?.root.close();
+      environments.delete(request.environment);
+      guard.check();
+      return removeEnvironment(directory, request.environment);
+    case 'ping':
+      return;
+    default:
+      return request satisfies never;
+  }
+}
+
+async function closeAndExit(): Promise<void> {
+  for (const { root } of environments.values()) await root.close();
+  process.exit(); // ends this thread only
+}
+
+/** Checks the guard even if the environment is open, because another store may have been copied over its files. */
+function environmentAt(path: string): OpenEnvironment {
+  guard.check();
+  let environment = environments.get(path);
+  if (environment === undefined) {
+    // The engine has these files open. If they were deleted, LMDB would create others, which the engine never reads.
+    for (const file of [dataFileOf(path), lockFileOf(path)]) statSync(file);
+    environment = { root: openEnvironment(path), databases: new Map() };
+    environments.set(path, environment);
+  }
+  return environment;
+}
+
+function stamp(environment: string): void {
+  if (guard.isOwn()) writeStamp(directory, 'last-flush', dataFileOf(environment));
+}
 
 function slicesOf(storage: string): Uint8Array[] {
   const slices = pendingSlices.get(storage) ?? [];
@@ -41,13 +126,33 @@ function slicesOf(storage: string): Uint8Array[] {
   return slices;
 }
 
+/** Checks the free space first, because a commit that runs out of it takes the space that the write-ahead log needs. */
+function commitIfRoom(environment: OpenEnvironment, storage: string): void {
+  const neededBytes = slicesOf(storage).reduce((sum, { length }) => sum + FLUSH_SPACE_PER_BYTE * length, PAGES_BYTES);
+  if (freeBytes() >= neededBytes) {
+    try {
+      commit(environment, storage);
+      return;
+    } catch (error) {
+      if (freeBytes() >= FULL_BELOW_BYTES) throw error;
+    }
+  }
+  const message = `the disk of "${directory}" is full: a flush needs ${neededBytes} bytes of free space`;
+  throw Object.assign(new Error(message), { code: 'ENOSPC' });
+}
+
+function freeBytes(): number {
+  return spaceOf(statfsSync(directory)).freeBytes;
+}
+
 /**
  * Commits the chunks of writes received for a storage. They are durable on return: LMDB syncs the data, and then the
- * meta page.
+ * meta page. If the commit fails, they are kept for a retry.
  */
-function commit(storage: string): void {
-  const database = databaseOf(storage);
-  transact(root, beginFreeList);
+function commit({ root, databases }: OpenEnvironment, storage: string): void {
+  const database = databases.get(storage) ?? openRawDatabase(root, storage);
+  databases.set(storage, database);
+  transact(root, () => beginFreeList(root));
   transact(root, () => {
     const { pageSize } = root.getStats() as { pageSize: number };
     const rows = withSafeSplits(database, pageSize);
@@ -70,7 +175,7 @@ function commit(storage: string): void {
  * Deletes all keys of a child process's storage, which share the prefix `start`. The main thread requests this by
  * sending a deletion whose key is the prefix alone.
  */
-function erase(database: Database<Uint8Array, Uint8Array>, start: Uint8Array): void {
+function erase(database: RawDatabase, start: Uint8Array): void {
   const end = Buffer.from(start);
   end.writeUInt32BE(end.readUInt32BE() + 1);
   for (;;) {
@@ -81,32 +186,10 @@ function erase(database: Database<Uint8Array, Uint8Array>, start: Uint8Array): v
 }
 
 /**
- * Works around a bug in lmdb 3.5.9: a compacted copy has no free list, and a commit that creates the list while freeing
+ * Works around a bug in lmdb 3.5.9: a compacted copy may have no free list, and a commit that creates the list while freeing
  * hundreds of pages fails or aborts the process. This small commit creates the list by freeing a single page.
  */
-function beginFreeList(): void {
+function beginFreeList(root: RootDatabase<Buffer, string>): void {
   const { free } = root.getStats() as { free: { entryCount: number } };
   if (free.entryCount === 0) root.putSync('freeList', Buffer.alloc(1));
-}
-
-function runAndReply(work: () => void): WriterOutput {
-  try {
-    work();
-    return { type: 'committed' };
-  } catch (error) {
-    return { type: 'failed', reason: errorMessage(error) };
-  }
-}
-
-function databaseOf(storage: string): Database<Uint8Array, Uint8Array> {
-  let database = databases.get(storage);
-  if (database === undefined) {
-    database = root.openDB<Uint8Array, Uint8Array>({
-      name: storageDatabaseName(storage),
-      encoding: 'binary',
-      keyEncoding: 'binary',
-    });
-    databases.set(storage, database);
-  }
-  return database;
 }

@@ -13,14 +13,6 @@ import { MAX_KEY } from '../../../kernel/storage/storage.ts';
 
 export type Write = readonly [string, Uint8Array | null];
 
-export type WriterInput =
-  | { readonly type: 'slice'; readonly storage: string; readonly bytes: Uint8Array }
-  | { readonly type: 'commit'; readonly storage: string }
-  | { readonly type: 'close' };
-
-/** The reply to a `commit`. Replies arrive in the order of the commits. */
-export type WriterOutput = { readonly type: 'committed' } | { readonly type: 'failed'; readonly reason: string };
-
 const SLICE_BYTES = 256 * 1024; // packing this many bytes of writes blocks the event loop for about a millisecond
 const HEAD_BYTES = 6;
 export const CHECKSUM_BYTES = 4;

@@ -120,7 +120,7 @@ export async function readMemberData(host: HostData): Promise<MemberData> {
 export function openStorage(path: string): StorageV2 {
   const file = join(path, 'storage', 'data.mdb');
   if (!existsSync(file)) return { processes: [], rows: () => [], [Symbol.asyncDispose]: async () => {} };
-  const fault = findDataFileFault(file, false);
+  const fault = findDataFileFault(file, 'repair');
   if (fault !== null) throw damaged(path, `"${file}" is damaged: ${fault}`);
   const root = loadLmdb().open({
     path: join(path, 'storage'),

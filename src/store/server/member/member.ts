@@ -386,7 +386,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
       timeoutMs: TRANSACTIONS_TIMEOUT_MS,
       isCancelled: () => this.lifecycle.failure !== null,
     });
-    await this.#replicas.flush();
+    if (!this.node.isCheckingStorage) await this.#replicas.flush();
     await this.node.close();
     this.#dispatcher.failAll(`member ${this.name} was closed`);
   }

@@ -1,0 +1,74 @@
+/** Lets the storage wait for disk space and for file descriptors, which may both come back. */
+import { closeSync, openSync } from 'node:fs';
+import { setTimeout as wait } from 'node:timers/promises';
+import type { DirectoryGuard } from '../directory/guard.ts';
+import { FULL_RETRY_MS, isFullDisk, isOutOfDescriptors } from '../disk.ts';
+
+/** Enough to start a thread, or to open an environment, while other threads take a few. */
+const SPARE_DESCRIPTORS = 8;
+/** A thread that lacks descriptors while it starts may report anything, such as a missing module. */
+const THREAD_ATTEMPTS_MAX = 3;
+
+/**
+ * Throws EMFILE or ENFILE unless several descriptors are free. It goes before steps that do not fail cleanly without
+ * them: lmdb-js may crash if it can open only some of its files.
+ */
+export function requireDescriptors(directory: string): void {
+  const descriptors: number[] = [];
+  try {
+    while (descriptors.length < SPARE_DESCRIPTORS) descriptors.push(openSync(directory, 'r'));
+  } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
+  } finally {
+    for (const descriptor of descriptors) closeSync(descriptor);
+  }
+}
+
+/** Runs `work`, which starts a thread and rejects if that fails. Throws EMFILE or ENFILE if that may be the cause. */
+export async function withDescriptorsForThread<Result>(
+  directory: string,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  for (let attempt = 1; ; attempt += 1) {
+    requireDescriptors(directory);
+    try {
+      return await work();
+    } catch (error) {
+      if (attempt === THREAD_ATTEMPTS_MAX) throw error;
+    }
+  }
+}
+
+export class ShortageRetries {
+  readonly #guard: DirectoryGuard;
+  readonly #onShortage: (cause: unknown) => void;
+  readonly #stop = new AbortController();
+
+  constructor(guard: DirectoryGuard, onShortage: (cause: unknown) => void) {
+    this.#guard = guard;
+    this.#onShortage = onShortage;
+  }
+
+  /**
+   * Repeats `work` while it fails for lack of disk space or descriptors. The pauses do not keep the process alive.
+   * @throws DirectoryLostError in place of any error that the loss of the directory may have caused
+   */
+  async run<Result>(work: () => Promise<Result>): Promise<Result> {
+    const { signal } = this.#stop;
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await work();
+      } catch (error) {
+        this.#guard.check();
+        if (signal.aborted || !(isFullDisk(error) || isOutOfDescriptors(error))) throw error;
+        if (attempt === 1) this.#onShortage(error);
+      }
+      await wait(FULL_RETRY_MS, undefined, { ref: false, signal }).catch(() => undefined);
+    }
+  }
+
+  /** Makes the next attempt of all work its last, and ends the pauses. */
+  stop(): void {
+    this.#stop.abort();
+  }
+}

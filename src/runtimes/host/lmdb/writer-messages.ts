@@ -1,0 +1,33 @@
+/** The messages between `LmdbWriter` and its thread. An environment is named by its path. */
+import type { SharedGuard } from '../directory/guard.ts';
+
+export interface WriterData {
+  /** The storage directory, which holds all environments and the stamps. */
+  readonly directory: string;
+  readonly guard: SharedGuard;
+}
+
+/** Each request gets one reply, in order. */
+export type WriterRequest =
+  | {
+      readonly type: 'commit';
+      readonly environment: string;
+      readonly storage: string;
+      readonly isStamped: boolean;
+    }
+  | { readonly type: 'copy'; readonly environment: string; readonly into: string }
+  /** Syncs the storage directory after a rename, which has made or left this environment the current one. */
+  | { readonly type: 'confirm'; readonly environment: string; readonly isStamped: boolean }
+  | { readonly type: 'remove'; readonly environment: string }
+  /** Shows that the thread has started. */
+  | { readonly type: 'ping' };
+
+export type WriterInput =
+  | WriterRequest
+  /** Writes for the storage's next commit, in the format of writes.ts. */
+  | { readonly type: 'slice'; readonly storage: string; readonly bytes: Uint8Array }
+  | { readonly type: 'close' };
+
+export type WriterOutput =
+  | { readonly type: 'done' }
+  | { readonly type: 'failed'; readonly reason: string; readonly code: unknown; readonly isDamage: boolean };
