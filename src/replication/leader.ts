@@ -52,6 +52,14 @@ interface PendingTransfer {
   readonly untilMs: number;
 }
 
+/** Lets replicated time include the time for which a group's only member was not running. @internal */
+export interface ClockResumption {
+  /** Replicated time minus the local clock, had replicated time never stopped. */
+  readonly offsetMs: number;
+  /** See `StateMachine.onClockResumed`. `Infinity` if it is not known. */
+  readonly consultedByMs: number;
+}
+
 /** The leader's state, from its election until it steps down. */
 export interface Term {
   readonly ballot: Ballot;
@@ -159,11 +167,14 @@ export class Leader extends Role {
     assert(this.term === null, 'a leader must step down before it is elected again');
     const { chosen } = replica.learner;
     let recoveredThrough = chosen;
-    let reachedMs = replica.learner.timeMs;
+    let loggedMs = replica.learner.timeMs;
     for (const { slot, value } of votes.values()) {
       if (slot > recoveredThrough) recoveredThrough = slot;
-      if ('timeMs' in value) reachedMs = Math.max(reachedMs, value.timeMs);
+      if ('timeMs' in value) loggedMs = Math.max(loggedMs, value.timeMs);
     }
+    const { resumption } = replica;
+    replica.resumption = undefined;
+    const reachedMs = resumption ? Math.max(loggedMs, Math.floor(this.now() + resumption.offsetMs)) : loggedMs;
     const waitMs = replica.election.leasedUntilMs - this.now();
     if (waitMs > 0) this.setTimer('wait', waitMs);
     this.term = {
@@ -179,7 +190,7 @@ export class Leader extends Role {
       queue: [],
       queueBytes: 0,
       due: [],
-      isDueAwaited: false,
+      isDueAwaited: resumption !== undefined,
       inFlight: new CommandSet(),
       proposedBytes: 0,
       beat: 0,
@@ -195,7 +206,9 @@ export class Leader extends Role {
       awakeSinceMs: this.now(),
       reachedMs,
     };
-    replica.learner.machine.lead(reachedMs - this.now());
+    const { machine } = replica.learner;
+    machine.lead(reachedMs - this.now());
+    if (resumption) machine.onClockResumed?.(Math.max(loggedMs, Math.min(resumption.consultedByMs, reachedMs)));
     this.output({ type: 'leading', ballot }, EARLY);
     this.onHeartbeatTimer(replica);
     replica.passiveLearners?.lead(replica);

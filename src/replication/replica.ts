@@ -9,7 +9,7 @@ import { CatchUp } from './catch-up.ts';
 import { Election } from './election.ts';
 import { FailureDetector } from './failure-detector.ts';
 import { assertStep } from './invariants.ts';
-import { Leader } from './leader.ts';
+import { type ClockResumption, Leader } from './leader.ts';
 import { Learner } from './learner.ts';
 import { commandBytes, type Slot, sizeOf } from './log.ts';
 import { everyone, isVoter, type Membership } from './membership.ts';
@@ -70,6 +70,8 @@ export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
    * chosen values instead of proposals and heartbeats. Cannot be combined with `rests`. Default: never.
    */
   readonly audienceFrom?: number;
+  /** Default: replicated time continues from the log. @internal */
+  readonly resumption?: ClockResumption | undefined;
   readonly storage: Storage;
   readonly machine: StateMachine;
 }
@@ -119,6 +121,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   readonly forcesNewCluster: boolean;
   /** @internal */
   readonly waivesLease: boolean;
+  /** Applies only to this replica's first leadership, which clears it. @internal */
+  resumption: ClockResumption | undefined;
   /** Whether this node is low on disk space. @internal */
   isLowOnSpace = false;
   /** Whether no quorum has disk space, according to the leader. Commands that need space are then refused. @internal */
@@ -131,6 +135,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
     this.forcesNewCluster = options.forceNewCluster ?? false;
     this.waivesLease = options.waivesLease ?? false;
+    this.resumption = options.resumption;
     this.learner = new Learner(options);
     this.reader = new Reader(options);
     this.detector = new FailureDetector(options.timing);

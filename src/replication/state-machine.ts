@@ -118,6 +118,13 @@ export interface StateMachine {
   lead(clockOffsetMs?: number): void;
 
   /**
+   * Called after `lead` if replicated time has continued through a restart (`ClockResumption`).
+   * @param consultedByMs  replicated time after which no earlier leader changed its unreplicated state for a client
+   * @internal
+   */
+  onClockResumed?(consultedByMs: number): void;
+
+  /**
    * Returns commands that the machine wants to propose now, such as lease expiries. Each is executed in the slot in
    * which this leader proposes it or not at all, because a later leader might decide differently.
    *

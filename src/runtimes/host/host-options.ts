@@ -1,6 +1,7 @@
 import type { Address, NodeId } from '../../kernel/address.ts';
 import type { Message, NodeDefinition } from '../../kernel/process.ts';
 import type { DataPath } from './directory/data-path.ts';
+import type { DataDirectory } from './directory/directory.ts';
 import type { Disk } from './disk.ts';
 import type { StorageEngine } from './durable-storage.ts';
 import type { Endpoint } from './net/endpoint.ts';
@@ -48,6 +49,8 @@ export interface HostOptions extends PeerOptions {
   readonly onGuest?: (name: string, from: Address, message: Message) => void;
   /** Maximum size of each peer's send queue. Further messages are dropped. Default: 64 MiB. @internal */
   readonly queueBytesMax?: number;
+  /** Called once the data directory is locked and has recorded this start, before any process is created. @internal */
+  readonly onDirectory?: (directory: DataDirectory) => void;
   /** Called after each synced write to the write-ahead log. @internal */
   readonly onLogWritten?: () => void;
   /** Called once if the node stops because a process threw or the disk failed. You must still call `close`. */

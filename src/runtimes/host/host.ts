@@ -118,6 +118,7 @@ export class Host {
       },
     });
     try {
+      options.onDirectory?.(data.directory);
       host = new Host(options, data, recordingPath);
       await host.#start(records);
       return host;

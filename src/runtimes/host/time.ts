@@ -87,6 +87,20 @@ export function realNow(): number {
   return 1_000 * process.uptime();
 }
 
+/** Returns the wall clock, or null while a test has replaced it or the timers. */
+export function wallNow(): number | null {
+  if (checkedDate.now !== Date.now || checkedDate.date !== Date)
+    checkedDate = { date: Date, now: Date.now, isReal: isBuiltIn(Date, 'Date') && isBuiltIn(Date.now, 'now') };
+  return checkedDate.isReal && !isFake(setTimeout) ? Date.now() : null;
+}
+
+let checkedDate: { date?: unknown; now?: unknown; isReal: boolean } = { isReal: false };
+
+/** A proxy or a bound function also prints as native code, but without a name. */
+function isBuiltIn(candidate: unknown, name: string): boolean {
+  return Function.prototype.toString.call(candidate) === `function ${name}() { [native code] }`;
+}
+
 /** The time that a test controls. It is null without fake timers, and 0 if they come without a clock. */
 export function fakeNow(): number | null {
   if (!isTimeFaked() && !isDeferFaked()) return null;

@@ -75,7 +75,7 @@ async function openAlone(request: OpenRequest): Promise<Store> {
 }
 
 async function startEmbedded(request: OpenRequest, directory: DataPath | null): Promise<Backend> {
-  const { name, keepHistory, memoryBytes, monitoredNamespaces, consensus, timeoutMs } = request;
+  const { name, keepHistory, memoryBytes, monitoredNamespaces, consensus, timeoutMs, signal } = request;
   // A program that only connects never loads the code that runs a member.
   const { EmbeddedBackend, openFailure } = await import('./backends/embedded.ts');
   const listeners = [];
@@ -84,7 +84,7 @@ async function startEmbedded(request: OpenRequest, directory: DataPath | null): 
     const listener = consoleListener(request.console.at, request.console.mode, request.access, request.onConsole);
     listeners.push(await listener.catch((error) => Promise.reject(openFailure(error))));
   }
-  const settings = { keepHistory, memoryBytes, monitoredNamespaces, timeoutMs, ...consensus };
+  const settings = { keepHistory, memoryBytes, monitoredNamespaces, timeoutMs, signal, ...consensus };
   return await EmbeddedBackend.start(directory, name, settings, listeners);
 }
 

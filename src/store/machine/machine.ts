@@ -302,6 +302,11 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
     this.leases.lead(clockOffsetMs);
   }
 
+  /** @internal */
+  onClockResumed(consultedByMs: number): void {
+    this.leases.resume(consultedByMs);
+  }
+
   /**
    * Returns whether a lease query can be answered now, and renews the lease of a keep-alive. A query waits while the
    * renewal needs a log entry first, or while the lease's revocation or a change to its keys is unfinished. A client

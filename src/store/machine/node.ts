@@ -1,5 +1,6 @@
 import { address } from '../../kernel/address.ts';
 import type { AnyProcess, Boot, NodeDefinition } from '../../kernel/process.ts';
+import type { ClockResumption } from '../../replication/leader.ts';
 import type { Membership } from '../../replication/membership.ts';
 import type { Room } from '../../replication/messages.ts';
 import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type ReadMode, type Timing } from '../../replication/options.ts';
@@ -23,6 +24,8 @@ export interface StoreNodeOptions extends StoreMachineOptions, DomainSettings {
   /** How linearizable reads are confirmed. Default: `lease`. */
   readonly reads?: ReadMode | undefined;
   readonly limits?: Partial<Limits & StoreLimits>;
+  /** Is asked when the replica in a process is created. Default: none. @internal */
+  readonly resumptionOf?: (process: string) => ClockResumption | undefined;
   /** Replacements for the default classes, used by a shardable store and by tests that inject bugs. */
   readonly replica?: typeof Replica;
   readonly machine?: typeof StoreMachine<unknown>;
@@ -37,6 +40,7 @@ export function storeNode({
   domain,
   leaderDomain,
   limits,
+  resumptionOf,
   replica: ReplicaClass = Replica,
   machine: Machine = StoreMachine,
   ...options
@@ -47,7 +51,8 @@ export function storeNode({
     const storage = storageOf(REPLICA);
     const machine = new Machine(storage, { ...options, limits });
     const common = { node, life, timing: time, limits: limit, domain, leaderDomain, waivesLease: reads === 'quorum' };
-    const replica = new ReplicaClass({ ...common, reads, initial, forceNewCluster, storage, machine });
+    const resumption = resumptionOf?.(REPLICA);
+    const replica = new ReplicaClass({ ...common, reads, initial, forceNewCluster, resumption, storage, machine });
     const gateway = new SessionClient({
       node,
       life,

@@ -3,6 +3,7 @@
  * embedded store does not load them.
  */
 export * from './api.ts';
+export type { Occasion } from './closed-time/closed-time.ts';
 export { watchParts } from './keyspace/watch-parts.ts';
 export { prepareLocation, saveBackupAt } from './maintenance/backup-directory.ts';
 export { BackupError, saveBackup, streamBackup } from './maintenance/backup-file.ts';

@@ -73,6 +73,7 @@ export function shardableNode(options: ShardableNodeOptions): NodeDefinition {
       limits,
       initial,
       predecessor,
+      resumption: options.resumptionOf?.(name),
       storage,
       machine,
       rests: true,

@@ -68,6 +68,10 @@ export class DiskOperations {
     if (!WRITES_ARE_DURABLE) fdatasyncSync(descriptor);
   }
 
+  syncDescriptor(descriptor: number): void {
+    fdatasyncSync(descriptor);
+  }
+
   close(descriptor: number): void {
     const { cached } = this.#file(descriptor);
     this.#files.delete(descriptor);

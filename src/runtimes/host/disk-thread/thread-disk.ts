@@ -64,6 +64,11 @@ export class ThreadDisk implements Disk {
     return this.#call(['syncDirectory', directory]);
   }
 
+  /** Syncs a file that the caller has opened, before any operation that is requested later. */
+  syncDescriptor(descriptor: number): Promise<void> {
+    return this.#call(['syncDescriptor', descriptor]);
+  }
+
   /** Replaces a small file atomically and durably. */
   replace(file: string, text: string): Promise<void> {
     return this.#call(['replace', file, text]);

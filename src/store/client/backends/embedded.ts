@@ -11,7 +11,7 @@ import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
-import type { Listener, Member, ServerOptions, ServerParts } from '../../server/index.ts';
+import type { Listener, Member, Occasion, ServerOptions, ServerParts } from '../../server/index.ts';
 import { type Clock, localClock } from '../kv/clock.ts';
 import {
   DirectoryError,
@@ -29,10 +29,16 @@ import { ReadPacer } from './read-pacer.ts';
 /** Imported on first use, so that `connect()` loads neither the server nor the storage engine. */
 let server: typeof import('../../server/index.ts') | undefined;
 
+export type { Occasion };
+
 export type MemberSettings = Pick<
   ServerOptions,
   'keepHistory' | 'memoryBytes' | 'hasDefaultMemory' | 'reads' | 'timing' | 'monitoredNamespaces'
 >;
+
+interface StartOptions extends MemberSettings, Pick<ServerOptions, 'signal'> {
+  readonly timeoutMs?: number | undefined;
+}
 
 const SHARING_ADVICE = 'To open one directory several times, pass { shared: true } to every open()';
 
@@ -70,7 +76,7 @@ export class EmbeddedBackend implements Backend {
   static async start(
     given: string | DataPath | null,
     name: string,
-    { timeoutMs, ...settings }: MemberSettings & { readonly timeoutMs?: number | undefined } = {},
+    { timeoutMs, ...settings }: StartOptions = {},
     listeners: readonly ((parts: ServerParts) => Promise<Listener>)[] = [],
   ): Promise<EmbeddedBackend> {
     const directory = given === null ? undefined : dataPath(given);
@@ -88,6 +94,7 @@ export class EmbeddedBackend implements Backend {
         directory: directory?.name ?? null,
         dataPath: directory,
         cluster: null,
+        occasion: 'open',
         keepProcess: false,
         ...settings,
         onFailed,

@@ -25,6 +25,7 @@ async function run(): Promise<void> {
     directory: directory.name,
     dataPath: directory,
     name,
+    occasion,
     raisesFormat: occasion === 'open',
     isCommand: occasion === 'command',
     listeners: [serveConsole],

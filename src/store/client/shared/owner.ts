@@ -3,17 +3,17 @@ import type { DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
 import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
 import type { Thread } from '../../../runtimes/host/thread.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
-import type { MemberSettings } from '../backends/embedded.ts';
+import type { MemberSettings, Occasion } from '../backends/embedded.ts';
 import { deserializeError, type SerializedError } from '../backends/thread-errors.ts';
 import type { ConsoleSettings } from '../console/open-option.ts';
 import { type WarningCode, warn } from '../kv/warnings.ts';
 
-/** Why a process takes the lock. Only an `open` that has found no owner raises the format, or fails over its console. */
-export type Occasion = 'open' | 'takeover' | 'command';
+export type { Occasion };
 
 export interface OwnerOptions {
   readonly directory: DataPath;
   readonly name: string;
+  /** Only an `open` that has found no owner raises the format, or fails over its console. */
   readonly occasion: Occasion;
   readonly settings: MemberSettings;
   readonly console: ConsoleSettings;

@@ -6,7 +6,8 @@
  *   3. For a lease that is not being renewed, the leader logs a checkpoint: its deadline by the replicated clock. That
  *      clock never runs faster than real time, and stops while there is no leader.
  * A new leader resumes from the checkpoint, so restarts cannot extend a lease forever. A lease without a checkpoint
- * gets its full TTL again. A lease can therefore expire late, but never early.
+ * gets its full TTL again. A lease can therefore expire late, but never early. Only for an embedded store with one
+ * member does the clock continue through a restart: see `server/closed-time/closed-time.ts`.
  *
  * Invariant: `checkpoint >= time of the last acknowledged renewal + TTL`, for every checkpoint that is logged or in
  * flight.
@@ -138,6 +139,20 @@ export class LeaseTimers {
     this.queue = new SortedMap();
     this.overdue = new SortedMap();
     for (const timer of this.timers.values()) this.add(timer.id, timer, timer.checkpointMs);
+  }
+
+  /** Starts the TTL of each lease that has no deadline yet at an earlier time, and makes its checkpoint due at once. */
+  startAllAt(startMs: number): void {
+    for (const timer of this.timers.values())
+      timer.expiresAtMs ??= timer.checkpointMs ?? startMs + timer.ttlSeconds * 1000;
+  }
+
+  /** See `Leases.isSettled`. In a format without checkpoints, this leader's own deadline must do. */
+  isSettled(id: bigint, timeMs: number): boolean {
+    const timer = this.timers.get(id);
+    if (timer === undefined) return true;
+    const deadlineMs = this.mayCheckpoint === false ? timer.expiresAtMs : timer.checkpointMs;
+    return deadlineMs !== null && deadlineMs > timeMs;
   }
 
   /**

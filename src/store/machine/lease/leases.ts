@@ -19,9 +19,17 @@ export class Leases {
   private clockOffsetMs = 0;
   /** Latest replicated time that is in the log or has been proposed. */
   private loggedMs = 0;
+  /** Replicated time at which this leader last renewed a lease, or 0. */
+  renewedMs = 0;
+  /** The argument of `resume`, until the first call of `due`. */
+  private renewedBeforeRestartMs: number | undefined;
 
   get size(): number {
     return this.granted.size;
+  }
+
+  get checkpointCount(): number {
+    return this.checkpointed.size;
   }
 
   has(id: bigint): boolean {
@@ -96,6 +104,7 @@ export class Leases {
     this.granted = new Map();
     this.checkpointed = new Set();
     this.timers = new LeaseTimers();
+    this.renewedBeforeRestartMs = undefined;
     for (const [key, row] of storage.entries(LEASE_PREFIX, afterPrefix(LEASE_PREFIX))) {
       const id = BigInt.asIntN(64, BigInt(`0x${key.slice(LEASE_PREFIX.length)}`));
       const lease = GrantedLease.decode(row);
@@ -111,12 +120,28 @@ export class Leases {
   lead(clockOffsetMs: number): void {
     this.clockOffsetMs = clockOffsetMs;
     this.loggedMs = 0;
+    this.renewedMs = 0;
+    this.renewedBeforeRestartMs = undefined;
     this.timers.reset();
+  }
+
+  /**
+   * Tells this new leader that no earlier one renewed a lease after `renewedByMs`, so that leases without a checkpoint
+   * need not get their full TTL again. It takes effect in `due`, once the log's leases are all known.
+   */
+  resume(renewedByMs: number): void {
+    this.renewedBeforeRestartMs = renewedByMs;
+  }
+
+  /** Returns whether a lease is revoked, or has a logged deadline after the replicated time `timeMs`. */
+  isSettled(id: bigint, timeMs: number): boolean {
+    return this.timers.isSettled(id, timeMs);
   }
 
   /** Renews a lease, and returns whether the keep-alive can be answered now. See `LeaseTimers.tryRenew`. */
   tryRenew(id: bigint, nowMs: number, limits: StoreLimits): boolean {
-    return this.timers.tryRenew(id, nowMs + this.clockOffsetMs, limits);
+    this.renewedMs = nowMs + this.clockOffsetMs;
+    return this.timers.tryRenew(id, this.renewedMs, limits);
   }
 
   /** Returns a lease's granted and remaining TTL, or null if the lease does not exist. */
@@ -152,6 +177,10 @@ export class Leases {
    */
   due(nowMs: number, format: number, limits: StoreLimits, isBusy: boolean): Uint8Array[] {
     const timeMs = nowMs + this.clockOffsetMs;
+    // A grant is in the log, so none is later than `loggedMs`.
+    if (this.renewedBeforeRestartMs !== undefined)
+      this.timers.startAllAt(Math.max(this.renewedBeforeRestartMs, this.loggedMs));
+    this.renewedBeforeRestartMs = undefined;
     const { revocations, checkpoints } = this.timers.takeDue(
       timeMs,
       format >= FIRST_FORMAT.leaseCheckpoints,

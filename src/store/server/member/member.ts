@@ -22,6 +22,7 @@ import type { QuarantineChange } from '../../sharding/quarantine.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
 import { Router, type RouterOutput } from '../../sharding/router/router.ts';
 import type { CallOptions, ClientConnection, ClientListener, HeldReads, Member, PinnedState } from '../api.ts';
+import type { ClosedTime } from '../closed-time/closed-time.ts';
 import type { Environment } from '../environment.ts';
 import { acceptsNativeClients } from '../keyspace/cluster-format.ts';
 import { Dispatcher, TIMEOUT_DEFAULT_MS } from '../keyspace/dispatcher.ts';
@@ -66,6 +67,8 @@ export interface MemberRuntime<Node extends MemberNode> {
   readonly disk: DataDisk | null;
   /** Whether the node gets no peers until `connectPeers` is called. Default: false. */
   readonly holdsPeers?: boolean;
+  /** Set for a member whose TTLs run while it is closed. */
+  readonly closedTime?: ClosedTime | undefined;
 }
 
 /**
@@ -100,6 +103,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly #options: MemberOptions;
   readonly #context: MemberContext;
   readonly #disk: DataDisk | null;
+  readonly #closedTime: ClosedTime | undefined;
   readonly #dispatcher: Dispatcher;
   readonly #responseSlicer: TimeSlicer;
   readonly #requests: Requests;
@@ -118,7 +122,8 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   #awaitsRecordingFile = false;
   #closed: Promise<void> | null = null;
 
-  constructor(options: MemberOptions, { node, lifecycle, environment, disk, holdsPeers = false }: MemberRuntime<Node>) {
+  constructor(options: MemberOptions, runtime: MemberRuntime<Node>) {
+    const { node, lifecycle, environment, disk, holdsPeers = false, closedTime } = runtime;
     const core = node.inspect(REPLICA);
     assert(core instanceof CoreReplica, `process "${REPLICA}" of member ${options.name} must be a core replica`);
     const context = { node, core, lifecycle, environment };
@@ -140,6 +145,8 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.#options = options;
     this.#context = context;
     this.#disk = disk;
+    this.#closedTime = closedTime;
+    closedTime?.update(context);
 
     this.#dispatcher = new Dispatcher(context, () => {
       for (const observer of this.#observers) observer.onFailedWrite?.();
@@ -332,6 +339,11 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     );
   }
 
+  /** Waits for the revocation of the leases that expired while the store was closed. Call it before any request. */
+  async settleLeases(signal?: AbortSignal): Promise<void> {
+    await this.#closedTime?.settleLeases(this.#context, signal);
+  }
+
   applyRetention(): Promise<void> {
     return this.#maintenance.applyRetention();
   }
@@ -387,6 +399,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
       isCancelled: () => this.lifecycle.failure !== null,
     });
     if (!this.node.isCheckingStorage) await this.#replicas.flush();
+    this.#closedTime?.close(this.#context);
     await this.node.close();
     this.#dispatcher.failAll(`member ${this.name} was closed`);
   }
@@ -394,6 +407,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   // ------------------------------------------------------------------------------------------ events from the node
 
   onOutput(process: string, output: unknown): void {
+    this.#closedTime?.update(this.#context);
     if (process === GATEWAY || process === ROUTER) this.#dispatcher.onOutcome(output as RouterOutput);
     else if (process === MEMBERSHIP_CLIENT) this.#membershipChanges.onResult(output as ChangeResult);
     else if (process === REPLICA) this.#onCoreEvent(output as ReplicaOutput | QuarantineChange);
@@ -406,6 +420,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
    * or for the side channel that monitoring uses.
    */
   onExternalMessage(to: string, from: Address, message: Message): void {
+    this.#closedTime?.update(this.#context);
     if (to !== this.#options.sideChannel?.name) return this.#clients.get(to)?.onMessage(from, message as PaxosMessage);
     for (const observer of this.#observers) observer.onSideMessage?.(nodeOf(from), message);
   }

@@ -7,6 +7,7 @@ import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../../runtimes/host/tls/tls.ts';
 import type { DomainSettings } from '../../api/domains.ts';
 import type { RequestLimits } from '../../machine/validate.ts';
+import type { Occasion } from '../closed-time/closed-time.ts';
 import type { MaintenanceOptions } from '../maintenance/maintenance.ts';
 import type { Security } from '../security.ts';
 import type { SideChannel } from './observer.ts';
@@ -53,6 +54,10 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly isOffline?: boolean;
   /** Whether the only clients are the processes that share its directory. They all count as its own. Default: false. */
   readonly isShared?: boolean;
+  /** Set for an embedded store without a cluster, whose TTLs run while it is closed. Default: they stand still. */
+  readonly occasion?: Occasion | undefined;
+  /** Ends the start's wait for the leases that expired while the store was closed. The start then rejects. */
+  readonly signal?: AbortSignal | undefined;
   /** The peer address to advertise. Default: this member's entry in `cluster`, or else `listen`. */
   readonly peerAddress?: Endpoint;
   /** The `host:port` for clients that member lists show. Default: none. */

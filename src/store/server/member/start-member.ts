@@ -10,6 +10,8 @@ import { GATEWAY } from '../../machine/process-names.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
 import { isMemberMessage } from '../../sharding/formats/peer-messages.ts';
 import { isReplica } from '../../sharding/map.ts';
+import { ClockFile } from '../closed-time/clock-file.ts';
+import { ClosedTime } from '../closed-time/closed-time.ts';
 import { Lifecycle } from '../lifecycle.ts';
 import { dataDisk } from '../maintenance/disk-space.ts';
 import { Admission } from '../membership/admission/admission.ts';
@@ -27,6 +29,7 @@ export type HostedMember = RunningMember<Host>;
 
 /** The receivers of the host's events. They are absent while `Host.open` runs, which already reports some. */
 interface Parts {
+  closedTime?: ClosedTime;
   member?: HostedMember;
   idleTrim?: IdleTrim;
 }
@@ -53,6 +56,7 @@ export async function startMember(given: MemberOptions): Promise<HostedMember> {
       await listenForPeers(member, options);
       await admission.askPeers();
     }
+    await member.settleLeases(options.signal);
   } catch (error) {
     await member.close();
     await admission.refusalSaved();
@@ -85,7 +89,8 @@ async function openMember(
   });
   const node = await openHost(options, clusterExists, lifecycle, parts);
   const disk = node.guard === null ? null : dataDisk(node.guard, node.activity);
-  const member = new RunningMember(options, { node, lifecycle, environment: realEnvironment, disk, holdsPeers: true });
+  const runtime = { node, lifecycle, environment: realEnvironment, disk, holdsPeers: true };
+  const member = new RunningMember(options, { ...runtime, closedTime: parts.closedTime });
   parts.member = member;
   parts.idleTrim = new IdleTrim(member, realEnvironment);
   member.subscribe({ onClose: () => parts.idleTrim?.close() });
@@ -95,7 +100,7 @@ async function openMember(
 }
 
 function openHost(options: MemberOptions, clusterExists: boolean, lifecycle: Lifecycle, parts: Parts): Promise<Host> {
-  const { name, directory, sideChannel, recording, clusterToken } = options;
+  const { name, directory, sideChannel, recording, clusterToken, occasion } = options;
   const voters = initialVoters(options);
   return Host.open({
     node: name,
@@ -104,7 +109,12 @@ function openHost(options: MemberOptions, clusterExists: boolean, lifecycle: Lif
     directory,
     dataPath: options.dataPath,
     isLocked: options.isLocked,
-    definition: defineMemberNode(options, clusterExists),
+    definition: defineMemberNode(options, clusterExists, {
+      resumptionOf: (process) => parts.closedTime?.resumptionOf(process),
+    }),
+    onDirectory: (opened) => {
+      if (occasion !== undefined) parts.closedTime = new ClosedTime(new ClockFile(opened), occasion);
+    },
     listen: null,
     tls: options.tls,
     peersOnly: true,

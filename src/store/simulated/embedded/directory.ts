@@ -3,6 +3,8 @@ import type { Resident, Writing } from '../../../kernel/node.ts';
 import type { Boot, Message, NodeDefinition } from '../../../kernel/process.ts';
 import type { PendingTimer } from '../../../kernel/timers.ts';
 import { Machine as SimulatedMachine } from '../../../runtimes/sim/machine.ts';
+import type { ClockRecord, ClockRecords } from '../../server/closed-time/closed-time.ts';
+import type { Incarnation } from '../incarnation.ts';
 import type { HostingMachine } from '../machine.ts';
 
 /** Receives what the processes of an open directory send to anything but each other. */
@@ -22,6 +24,7 @@ export class SimulatedDirectory extends SimulatedMachine {
   /** The options of `open()` may differ at each start. */
   readonly #latest: { definition: NodeDefinition };
   #user: DirectoryUser | null = null;
+  #clockRecord: ClockRecord | null = null;
 
   constructor(name: NodeId, definition: NodeDefinition, host: HostingMachine, isInMemory: boolean) {
     const latest = { definition };
@@ -42,6 +45,24 @@ export class SimulatedDirectory extends SimulatedMachine {
     this.#user = user;
     this.boot();
     this.relay = null; // a machine of the same name may relay, but this node does not
+  }
+
+  /** Call it once for each start. As on a real disk, only the next start can use a record. */
+  clockRecords({ host }: Incarnation): ClockRecords {
+    const previous = this.#clockRecord;
+    this.#clockRecord = null;
+    return {
+      previous,
+      boot: 'simulated', // no crash loses an update
+      hadPeers: false,
+      nodeNow: host.now,
+      wallNow: host.dateMs,
+      write: (record) => {
+        this.#clockRecord = record;
+      },
+      sync: () => {},
+      close: () => {},
+    };
   }
 
   /** Ends the processes. What is not yet durable may be lost. */

@@ -10,6 +10,7 @@ import type { Clock } from '../../client/kv/clock.ts';
 import { DirectoryError } from '../../client/kv/errors.ts';
 import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
+import { ClosedTime } from '../../server/closed-time/closed-time.ts';
 import { watchParts } from '../../server/keyspace/watch-parts.ts';
 import { Lifecycle } from '../../server/lifecycle.ts';
 import { RunningMember } from '../../server/member/member.ts';
@@ -67,7 +68,10 @@ export class EmbeddedMember implements Backend {
     this.#directory = directory;
     this.#opener = opener;
     this.#timeoutMs = timeoutMs;
-    directory.open(defineMemberNode(options, false), {
+    const keepsTime = options.cluster === null && options.directory !== null;
+    const closedTime = keepsTime ? new ClosedTime(directory.clockRecords(incarnation), 'open') : undefined;
+    const resumptionOf = (process: string) => closedTime?.resumptionOf(process);
+    directory.open(defineMemberNode(options, false, { resumptionOf }), {
       onOutput: (process, output) => this.#notify(() => this.member.onOutput(process, output)),
       onSend: (from, to, message) => {
         if (nodeOf(to) === options.name) this.receive(from, { type: 'message', to, message });
@@ -80,6 +84,7 @@ export class EmbeddedMember implements Backend {
       lifecycle,
       environment: incarnation.environment,
       disk: null,
+      closedTime,
     });
     if (this.port !== undefined) serveClients(this.member, incarnation.connections, this.port);
     this.#isRunning = true;

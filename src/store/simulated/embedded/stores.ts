@@ -45,6 +45,7 @@ export class EmbeddedStores {
     try {
       while (own !== undefined && !isReady()) await incarnation.clock.wait(POLL_INTERVAL_MS, signal);
       const { member } = embedded;
+      await member.settleLeases(signal).finally(program.keepAlive());
       await (own === undefined ? member.applyRetention() : member.catchUp()).finally(program.keepAlive());
     } catch (error) {
       await embedded.close();

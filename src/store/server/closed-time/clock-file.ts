@@ -1,0 +1,153 @@
+/**
+ * Keeps the record of `closed-time.ts` in the data directory.
+ *
+ * The file stays open and is overwritten in place, within one disk sector. So an update only copies it to the page cache,
+ * and needs no descriptor, no free space and no thread. Like a failed update, a torn or damaged file leaves no record.
+ */
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readFileSync,
+  statSync,
+  writeSync,
+} from 'node:fs';
+import { hostname, uptime } from 'node:os';
+import { crc32 } from 'node:zlib';
+import { count, finite, record, text } from '../../../kernel/data/schema.ts';
+import type { DataDirectory } from '../../../runtimes/host/directory/directory.ts';
+import { privateMode } from '../../../runtimes/host/file-modes.ts';
+import { now } from '../../../runtimes/host/runtime.ts';
+import { wallNow } from '../../../runtimes/host/time.ts';
+import type { ClockRecord, ClockRecords } from './closed-time.ts';
+
+export const CLOCK_FILE = 'clock.json';
+const FILE_BYTES = 512;
+/** Where the system does not name its boots, their times are compared to this precision. */
+const BOOT_TIME_STEP_MS = 10_000;
+
+interface StoredRecord extends ClockRecord {
+  /** The directory's count of starts, and the name of that start, which tells apart directories with the same count. */
+  readonly starts: number;
+  readonly incarnation: string;
+  /** CRC-32 of the other fields. */
+  readonly checksum: number;
+}
+
+const storedRecordV1 = record<StoredRecord>({
+  starts: ['starts', count],
+  incarnation: ['incarnation', text],
+  process: ['process', text],
+  originMs: ['originMs', finite],
+  renewedByMs: ['renewedByMs', finite],
+  boot: ['boot', text],
+  checksum: ['checksum', count],
+});
+
+export class ClockFile implements ClockRecords {
+  readonly previous: ClockRecord | null;
+  readonly boot: string = nameBoot();
+  readonly hadPeers: boolean;
+  readonly nodeNow: () => number = now;
+  readonly wallNow: () => number | null = wallNow;
+  readonly #directory: DataDirectory;
+  readonly #path: string;
+  /** Null until the first write, and after `close`. */
+  #descriptor: number | null = null;
+
+  /** @param directory  has recorded the current start */
+  constructor(directory: DataDirectory) {
+    const { starts, incarnations } = directory.history;
+    this.#directory = directory;
+    this.#path = directory.file(CLOCK_FILE);
+    this.hadPeers = existsSync(directory.file('peers.json'));
+    const stored = readRecord(this.#path);
+    this.previous = stored?.starts === starts - 1 && stored.incarnation === incarnations.at(-2)?.name ? stored : null;
+  }
+
+  write(clock: ClockRecord | null): void {
+    if (clock === null) return this.#discard();
+    const { starts, incarnations } = this.#directory.history;
+    const line = encodeRecord({ ...clock, starts, incarnation: incarnations.at(-1)?.name ?? '' });
+    try {
+      this.#descriptor ??= this.#open();
+      if (this.#isOwn(this.#descriptor) && writeSync(this.#descriptor, line, 0) < line.length) this.#discard();
+    } catch {
+      this.#discard();
+    }
+  }
+
+  sync(): void {
+    if (this.#descriptor !== null) this.#directory.disk.syncDescriptor(this.#descriptor).catch(() => this.#discard());
+  }
+
+  close(): void {
+    const descriptor = this.#descriptor;
+    this.#descriptor = null;
+    try {
+      if (descriptor !== null) closeSync(descriptor);
+    } catch {
+      // The store's own files report a failed disk.
+    }
+  }
+
+  #open(): number {
+    this.#directory.guard.check();
+    return openSync(this.#path, constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC, privateMode(this.#path));
+  }
+
+  /** The open file moves with its directory. It becomes another store's only if that store's files are copied over it. */
+  #isOwn(descriptor: number): boolean {
+    if (this.#directory.guard.isOwn()) return true;
+    return statSync(this.#path, { throwIfNoEntry: false })?.ino !== fstatSync(descriptor).ino;
+  }
+
+  /** Without a descriptor, the file holds at most the record of an earlier start, which no later start accepts. */
+  #discard(): void {
+    try {
+      if (this.#descriptor !== null && this.#isOwn(this.#descriptor)) ftruncateSync(this.#descriptor);
+    } catch {
+      // The store's own files report a failed disk.
+    }
+  }
+}
+
+export function encodeRecord(fields: Omit<StoredRecord, 'checksum'>): string {
+  const json = JSON.stringify(storedRecordV1.save({ ...fields, checksum: checksumOf(fields) }));
+  return `${json.padEnd(FILE_BYTES - 1)}\n`;
+}
+
+function readRecord(path: string): StoredRecord | null {
+  try {
+    const found: unknown = JSON.parse(readFileSync(path, 'utf8'));
+    if (storedRecordV1.check(found, 'refuse') !== null) return null;
+    const stored = storedRecordV1.load(found);
+    return stored.checksum === checksumOf(stored) ? stored : null;
+  } catch {
+    return null;
+  }
+}
+
+function checksumOf({
+  starts,
+  incarnation,
+  process,
+  originMs,
+  renewedByMs,
+  boot,
+}: Omit<StoredRecord, 'checksum'>): number {
+  return crc32([starts, incarnation, process, originMs, renewedByMs, boot].join());
+}
+
+/** If one boot gets two names, less time is counted. Two boots must not get the same name. */
+function nameBoot(): string {
+  try {
+    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  } catch {
+    const bootedAtMs = Date.now() - 1_000 * uptime();
+    return `${crc32(hostname())}/${Math.round(bootedAtMs / BOOT_TIME_STEP_MS)}`;
+  }
+}

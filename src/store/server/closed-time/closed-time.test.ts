@@ -1,0 +1,332 @@
+// Needs its own process: it replaces `Date` and functions of node:fs.
+import assert from 'node:assert/strict';
+import fs, { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+import { sample, wideTest } from '../../../../test/seeds.ts';
+import { Subprocess } from '../../../../test/support/subprocess.ts';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
+import { open } from '../../../exports/coterie.ts';
+import { AuthRequest } from '../../api/command_pb.ts';
+import { put } from '../../machine/requests.ts';
+import { startMember } from '../member/start-member.ts';
+import { enableSharding } from '../served.fixture.ts';
+import { CLOCK_FILE, encodeRecord } from './clock-file.ts';
+
+const newPath = pathsIn(temporaryDirectory());
+const HOUR_MS = 3_600_000;
+const ENTRY = new URL('../../../exports/coterie.ts', import.meta.url);
+
+const readClockFile = (directory: string): string => readFileSync(join(directory, CLOCK_FILE), 'utf8');
+
+/** Has the effect of waiting, if there is a record. */
+function passHours(directory: string, hours: number, changes = {}): void {
+  const text = readClockFile(directory);
+  if (text === '') return;
+  const record = JSON.parse(text);
+  writeFileSync(
+    join(directory, CLOCK_FILE),
+    encodeRecord({ ...record, originMs: record.originMs - hours * HOUR_MS, ...changes }),
+  );
+}
+
+/** Returns a closed store whose keys `short` and `long` have TTLs of one hour and of ten. */
+async function createStore(): Promise<string> {
+  const directory = newPath();
+  await using store = await open(directory);
+  await Promise.all([store.put('short', '', { ttlMs: HOUR_MS }), store.put('long', '', { ttlMs: 10 * HOUR_MS })]);
+  return directory;
+}
+
+const [ORIGINAL, OTHER] = [await createStore(), await createStore()];
+
+function newStore(original = ORIGINAL): string {
+  const directory = newPath();
+  cpSync(original, directory, { recursive: true });
+  return directory;
+}
+
+async function keysIn(directory: string, options = {}): Promise<string> {
+  await using store = await open(directory, options);
+  return (await Array.fromAsync(store.range({ prefix: '' }), ({ keyText }) => keyText)).join();
+}
+
+const startAs = (directory: string, options = {}) =>
+  startMember({
+    name: JSON.parse(readFileSync(join(directory, 'identity.json'), 'utf8')).node,
+    directory,
+    cluster: null,
+    keepProcess: false,
+    ...options,
+  });
+
+async function command(...typed: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runRecorded(typed);
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
+describe('the time for which a store is closed', () => {
+  it('counts, and adds up', async () => {
+    const directory = newStore();
+    const seen = [];
+    for (const hours of [0.5, 0.4, 0.4, 8.5, 2]) {
+      passHours(directory, hours);
+      seen.push(await keysIn(directory));
+    }
+    assert.deepEqual(seen, ['long,short', 'long,short', 'long', 'long', '']);
+  });
+
+  for (const [ending, last] of sample(
+    Object.entries({
+      SIGKILL: `process.kill(process.pid, 'SIGKILL')`,
+      SIGTERM: `process.kill(process.pid, 'SIGTERM')`,
+      'process.exit()': 'process.exit()',
+      'its last statement': '',
+    }),
+    (_, index) => index === 0,
+  )) {
+    it(`counts for a young lease of a script that ends with ${ending}`, async () => {
+      const directory = newPath();
+      const script = `const store = await (await import(process.argv[1])).open(process.argv[2]);
+        await store.put('short', '', { ttlMs: ${HOUR_MS} }); ${last}`;
+      await using child = new Subprocess('script').spawn(process.execPath, [
+        '--input-type=module',
+        '-e',
+        script,
+        ENTRY.href,
+        directory,
+      ]);
+      await child.ended;
+      passHours(directory, 2);
+      assert.equal(await keysIn(directory), '', child.complaints);
+    });
+  }
+
+  for (const [fault, damage] of Object.entries({
+    missing: (path) => rmSync(path),
+    'cut off': (path) => writeFileSync(path, readFileSync(path).subarray(0, 60)),
+    'changed in one digit': (path) =>
+      writeFileSync(path, readFileSync(path, 'utf8').replace('"originMs":1', '"originMs":-1')),
+    'of another store': (path) => {
+      const other = newStore(OTHER);
+      passHours(other, 2);
+      cpSync(join(other, CLOCK_FILE), path);
+    },
+  })) {
+    it(`is nothing if the record is ${fault}`, async () => {
+      const directory = newStore();
+      passHours(directory, 2);
+      damage(join(directory, CLOCK_FILE));
+      assert.equal(await keysIn(directory), 'long,short');
+    });
+  }
+
+  it('counts only for leases with a checkpoint after a power failure, which may have lost renewals', async () => {
+    const directory = newStore();
+    const member = await startAs(directory, { occasion: 'open' });
+    const { id } = await member.call({ type: 'leaseGrant', id: 0n, ttlSeconds: 3_600 });
+    await member.call({ ...put(Buffer.from('renewed'), Buffer.from('')), lease: id });
+    await member.call({ type: 'leaseKeepAlive', id }); // the next checkpoint is due in five seconds
+    await member.close();
+    passHours(directory, 2, { boot: 'an earlier one' });
+    assert.equal(await keysIn(directory), 'long,renewed');
+    passHours(directory, 2);
+    assert.equal(await keysIn(directory), 'long');
+  });
+
+  it('is nothing for a server, nor for commands and open() after it', async () => {
+    const directory = newStore();
+    passHours(directory, 2);
+    const record = readClockFile(directory);
+    await (await startAs(directory)).close();
+    await command('get', 'short', '--data', directory);
+    assert.equal(readClockFile(directory), record);
+    assert.equal(await keysIn(directory), 'long,short');
+  });
+
+  it('counts for a command, and for open() after it', async () => {
+    const directory = newStore();
+    passHours(directory, 2);
+    assert.doesNotMatch(await command('get', '--prefix', '', '--data', directory), /short/);
+    passHours(directory, 10);
+    assert.equal(await keysIn(directory), '');
+  });
+
+  wideTest('counts before any of several sharing openers gets a response', {}, async () => {
+    const directory = newStore();
+    passHours(directory, 2);
+    assert.deepEqual(await Promise.all([1, 2, 3].map(() => keysIn(directory, { shared: true }))), [
+      'long',
+      'long',
+      'long',
+    ]);
+  });
+
+  it('is nothing for a takeover, and counts again after it', async () => {
+    const directory = newStore();
+    passHours(directory, 2);
+    const member = await startAs(directory, { occasion: 'takeover' });
+    await member.call(put(Buffer.from('x'), Buffer.from('')));
+    await member.close();
+    assert.equal(await keysIn(directory), 'long,short,x');
+    passHours(directory, 2);
+    assert.equal(await keysIn(directory), 'long,x');
+  });
+
+  wideTest('is nothing once the store has had a second member', {}, async () => {
+    const directory = newStore();
+    const member = await startAs(directory, { occasion: 'open' });
+    assert.equal(await member.changeMembers({ type: 'addLearner', node: 'other' }), null);
+    assert.equal(readClockFile(directory), '');
+    assert.equal(await member.changeMembers({ type: 'remove', node: 'other' }), null);
+    await member.close();
+    await keysIn(directory);
+    passHours(directory, 2);
+    assert.equal(await keysIn(directory), 'long,short');
+  });
+
+  it('counts in a store with shards', async () => {
+    const directory = newStore();
+    const member = await startAs(directory);
+    await enableSharding([{ member }], ['m']);
+    await member.close();
+    assert.equal(await keysIn(directory), 'long,short');
+    passHours(directory, 2);
+    assert.equal(await keysIn(directory), 'long');
+  });
+
+  wideTest('counts in a store with authentication', {}, async () => {
+    const directory = newStore();
+    const member = await startAs(directory, { occasion: 'open' });
+    for (const action of ['addUser', 'grantRole', 'enable'])
+      await member.call(AuthRequest.of({ action, user: 'root', role: 'root' }));
+    assert.equal(member.auth.state.isEnabled, true);
+    await member.close();
+    passHours(directory, 2);
+    assert.equal(await keysIn(directory), 'long');
+  });
+
+  wideTest('is nothing for a restored store', {}, async () => {
+    const [directory, backup, restored] = [newStore(), newPath(), newPath()];
+    {
+      await using store = await open(directory);
+      await store.backup(backup);
+    }
+    await command('restore', backup, '--data', restored);
+    passHours(directory, 2);
+    cpSync(join(directory, CLOCK_FILE), join(restored, CLOCK_FILE));
+    assert.equal(await keysIn(restored), 'long,short');
+  });
+
+  for (const [fake, install] of Object.entries({
+    Date: (t) => t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 2 * HOUR_MS }),
+    'Date.now': (t, now = Date.now) => t.mock.method(Date, 'now', () => now() + 2 * HOUR_MS),
+  })) {
+    it(`is nothing if ${fake} is faked at either end`, async (t) => {
+      const directory = newStore();
+      install(t);
+      assert.equal(await keysIn(directory), 'long,short');
+      t.mock.reset();
+      passHours(directory, 2);
+      const store = await open(directory);
+      assert.notEqual(await store.get('short'), null);
+      install(t);
+      await store.close();
+      t.mock.reset();
+      assert.equal(readClockFile(directory), '');
+    });
+  }
+
+  wideTest('revokes many leases, and a lease with many keys, before open() resolves', {}, async () => {
+    const directory = newStore();
+    {
+      await using store = await open(directory);
+      const newLease = () => store.lease(3_600, { keepAlive: false });
+      const lease = await newLease();
+      for (let batch = 0; batch < 11; batch += 1)
+        await store.transact((tx) => {
+          for (let key = 0; key < 1_000; key += 1) tx.put(`many/${batch}/${key}`, '', { lease });
+        });
+      await Promise.all(
+        Array.from({ length: 500 }, async (_, key) => store.put(`each/${key}`, '', { lease: await newLease() })),
+      );
+    }
+    passHours(directory, 2);
+    assert.equal(await keysIn(directory), 'long');
+    // The long revocation has deleted the checkpoint of the other lease, which must have got it back.
+    passHours(directory, 9);
+    assert.equal(await keysIn(directory), '');
+  });
+});
+
+describe('the record of a running store', () => {
+  function replaceInFs(t, name: string, isAffected, replacement) {
+    const original = fs[name];
+    const mock = t.mock.method(fs, name, (...args) => (isAffected(...args) ? replacement : original)(...args));
+    syncBuiltinESMExports();
+    const restore = () => {
+      mock.mock.restore();
+      syncBuiltinESMExports();
+    };
+    t.after(restore);
+    return restore;
+  }
+  const failWith = (code: string) => () => {
+    throw Object.assign(new Error(code), { code });
+  };
+  const isRecord = (_, text) => typeof text === 'string' && text.includes('originMs');
+  const renew = (member, id: bigint) => member.call({ type: 'leaseKeepAlive', id });
+
+  async function startWithLease(directory: string) {
+    const member = await startAs(directory, { occasion: 'open' });
+    const { id } = await member.call({ type: 'leaseGrant', id: 0n, ttlSeconds: 3_600 });
+    return { member, id };
+  }
+
+  it('is removed if it cannot be updated', async (t) => {
+    const directory = newStore();
+    const { member, id } = await startWithLease(directory);
+    replaceInFs(t, 'writeSync', isRecord, failWith('ENOSPC'));
+    assert.equal((await renew(member, id)).ttlSeconds, 3_600);
+    assert.equal(readClockFile(directory), '');
+    await member.close();
+  });
+
+  it('does not count twice if it cannot be opened', async (t) => {
+    const directory = newStore();
+    passHours(directory, 6);
+    const isOpenForWriting = (path, flags) => String(path).endsWith(CLOCK_FILE) && flags & fs.constants.O_WRONLY;
+    const restore = replaceInFs(t, 'openSync', isOpenForWriting, failWith('EMFILE'));
+    assert.equal(await keysIn(directory), 'long');
+    restore();
+    passHours(directory, 6);
+    assert.equal(await keysIn(directory), 'long');
+  });
+
+  it('is not written for puts, grants or reads', async () => {
+    const directory = newStore();
+    await using store = await open(directory);
+    await store.put('first', '');
+    const { renewedByMs } = JSON.parse(readClockFile(directory));
+    await store.put('key', '', { lease: await store.lease(3_600, { keepAlive: false }) });
+    await store.get('key');
+    assert.equal(JSON.parse(readClockFile(directory)).renewedByMs, renewedByMs);
+  });
+
+  it('moves with its directory, and is not written over the files of another store', async () => {
+    const [directory, moved, other] = [newStore(), newPath(), OTHER];
+    const first = await startWithLease(directory);
+    renameSync(directory, moved);
+    await first.member.close();
+    assert.equal(JSON.parse(readClockFile(moved)).boot, 'closed');
+    assert.equal(existsSync(directory), false);
+
+    const second = await startWithLease(moved);
+    for (const name of ['identity.json', CLOCK_FILE]) writeFileSync(join(moved, name), readFileSync(join(other, name)));
+    await second.member.close();
+    assert.equal(readClockFile(moved), readClockFile(other));
+  });
+});

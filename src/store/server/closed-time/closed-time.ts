@@ -1,0 +1,139 @@
+/**
+ * Lets TTLs run while an embedded store with one member is closed. Deadlines are in replicated time, which normally
+ * stands still without a leader.
+ *   1. A running store keeps a record of how replicated time relates to the wall clock, and of its last lease renewal.
+ *      It updates the record before it sends a response that would make the record wrong.
+ *   2. The next start, and only that one, moves replicated time forward to where it would be had it never stopped. The
+ *      target is a point in time and not a duration, so no time can count twice.
+ *   3. A lease with a checkpoint keeps that deadline. Any other counts from the last renewal or log entry.
+ *   4. The start waits until each lease is revoked or has a checkpoint (settle-leases.ts).
+ *
+ * Renewals must not wait for the disk, so their updates are not synced. Their time is therefore believed only after a
+ * clean close, or if the machine has not restarted. Otherwise a lease without a checkpoint gets its full TTL again.
+ */
+import type { ClockResumption, Term } from '../../../replication/leader.ts';
+import { everyone } from '../../../replication/membership.ts';
+import type { MemberContext } from '../keyspace/keyspace.ts';
+import { findLeaseHolder, type LeaseHolder } from './lease-holder.ts';
+import { settleLeases } from './settle-leases.ts';
+
+/** Why a process starts an embedded store. */
+export type Occasion = 'open' | 'takeover' | 'command';
+
+export interface ClockRecord {
+  /** The process whose replica holds the leases. Each group has its own replicated time. */
+  readonly process: string;
+  /** An upper bound on the wall clock minus replicated time. */
+  readonly originMs: number;
+  /** Replicated time after which no lease was renewed. */
+  readonly renewedByMs: number;
+  /** The machine's `boot`, or `CLOSED` once the store has closed. */
+  readonly boot: string;
+}
+
+/** The place of the record and the clocks of the machine, real or simulated. No method throws. */
+export interface ClockRecords {
+  /** The record of the start immediately before this one, or null. */
+  readonly previous: ClockRecord | null;
+  /** Differs after a restart of the machine, and on another machine. */
+  readonly boot: string;
+  /** Whether the directory remembers another member. */
+  readonly hadPeers: boolean;
+  /** The clock of the node's processes. */
+  nodeNow(): number;
+  /** Returns null while a test fakes the time. */
+  wallNow(): number | null;
+  /** Replaces the record, so that it survives the end of the process. After a failure there is no record. */
+  write(record: ClockRecord | null): void;
+  /** Makes the record survive a power failure, before any later write to the log does. */
+  sync(): void;
+  close(): void;
+}
+
+const CLOSED = 'closed';
+/** Added to `originMs`, so that the jitter between the two clocks causes no updates. Each start counts this much less. */
+const JITTER_MS = 20;
+/** An `originMs` that is too high only counts too little, and is corrected once it is off by this much. */
+const EXCESS_MS_MAX = 1_000;
+
+export class ClosedTime {
+  readonly #records: ClockRecords;
+  readonly #resumed: { readonly process: string; readonly resumption: ClockResumption } | null;
+  /** False for a command on a directory that `open()` did not use last, such as a server's, and after `close`. */
+  #isRecording: boolean;
+  #record: ClockRecord | null = null;
+  /** What the last update saw. Reads change none of it, and so cost no reading of a clock. */
+  #seen: { readonly term: Term | null; readonly chosen: number; readonly renewedMs: number } | null = null;
+
+  constructor(records: ClockRecords, occasion: Occasion) {
+    const { previous } = records;
+    const wallMs = records.wallNow();
+    this.#records = records;
+    this.#isRecording = occasion !== 'command' || previous !== null;
+    this.#resumed = null;
+    if (occasion === 'takeover' || previous === null || wallMs === null) return;
+    const isComplete = previous.boot === CLOSED || previous.boot === records.boot;
+    const resumption = {
+      offsetMs: wallMs - previous.originMs - records.nodeNow(),
+      consultedByMs: isComplete ? previous.renewedByMs : Number.POSITIVE_INFINITY,
+    };
+    this.#resumed = { process: previous.process, resumption };
+  }
+
+  resumptionOf(process: string): ClockResumption | undefined {
+    return this.#resumed?.process === process ? this.#resumed.resumption : undefined;
+  }
+
+  async settleLeases(context: MemberContext, signal: AbortSignal | undefined): Promise<void> {
+    if (this.#resumed !== null) await settleLeases(context, signal);
+  }
+
+  /** Must be called before each response leaves the member. */
+  update(context: MemberContext): void {
+    const holder = this.#isRecording ? findLeaseHolder(context) : null;
+    if (holder === null) return;
+    const { term } = holder.replica.leader;
+    const { chosen } = holder.replica.learner;
+    const { renewedMs } = holder.store.leases;
+    const seen = this.#seen;
+    if (seen?.term === term && seen.chosen === chosen && seen.renewedMs === renewedMs) return;
+    this.#seen = { term, chosen, renewedMs };
+    this.#save(this.#describe(context, holder, this.#records.boot));
+  }
+
+  /** The node must handle no event after this call. */
+  close(context: MemberContext): void {
+    const holder = this.#isRecording ? findLeaseHolder(context) : null;
+    if (holder !== null) this.#save(this.#describe(context, holder, CLOSED));
+    this.#isRecording = false;
+    this.#records.close();
+  }
+
+  /** Returns null if the next start must count nothing. */
+  #describe({ core }: MemberContext, { process, replica, store }: LeaseHolder, boot: string): ClockRecord | null {
+    const { term } = replica.leader;
+    const { membership } = core.learner;
+    const wasAlwaysAlone = everyone(membership).length + membership.removed.length === 1 && !this.#records.hadPeers;
+    if (term === null || !wasAlwaysAlone) return null;
+    const timeMs = term.reachedMs + this.#records.nodeNow() - term.sinceMs;
+    const wallMs = this.#records.wallNow();
+    if (wallMs === null) return null;
+    const originMs = chooseOrigin(wallMs - timeMs, this.#record?.originMs);
+    return { process, originMs, renewedByMs: Math.ceil(Math.max(term.reachedMs, store.leases.renewedMs)), boot };
+  }
+
+  #save(record: ClockRecord | null): void {
+    const old = this.#record;
+    const hasSameClock = record?.originMs === old?.originMs && record?.process === old?.process;
+    if (hasSameClock && record?.renewedByMs === old?.renewedByMs && record?.boot === old?.boot) return;
+    this.#record = record;
+    this.#records.write(record);
+    // After the machine has slept, for example, the old record would count that time against newer leases.
+    if (old !== null && !hasSameClock) this.#records.sync();
+  }
+}
+
+function chooseOrigin(measuredMs: number, recordedMs: number | undefined): number {
+  const isStillRight = recordedMs !== undefined && measuredMs < recordedMs && recordedMs - measuredMs < EXCESS_MS_MAX;
+  return isStillRight ? recordedMs : Math.ceil(measuredMs) + JITTER_MS;
+}
