@@ -1,8 +1,8 @@
 import { accessSync, closeSync, constants, fstatSync, ftruncateSync, openSync, readSync, statSync } from 'node:fs';
-import { endianness } from 'node:os';
 import { isError } from '../../../kernel/realms.ts';
 import { isMissing } from '../disk.ts';
-import { checkTrees, DataFileFault, type Snapshot, wordAt } from './tree-check.ts';
+import { HAS_KNOWN_LAYOUT, META_PAGES, NO_PAGE, PAGE, setWord, TREE, wordAt } from './layout.ts';
+import { checkTrees, DataFileFault, type Snapshot } from './tree-check.ts';
 
 // Offsets in LMDB's two meta pages (MDB_meta in mdb.c, as bundled with lmdb-js, where a page header has 24 bytes).
 const PAGE_FLAGS_AT = 18;
@@ -35,9 +35,6 @@ const MAP_BYTES_MAX = 2 ** 44;
  * pages at the end of the file and free them before it commits, and LMDB counts those pages but never writes them.
  */
 const UNWRITTEN_PAGES_MAX = 64;
-
-/** LMDB's layout depends on the machine's word size and byte order. */
-const HAS_KNOWN_LAYOUT = process.arch.includes('64') && endianness() === 'LE';
 
 /** MDB_PANIC and MDB_PAGE_FULL are not among these: they follow a failed write, and a bug (large-pages.ts). */
 const DAMAGE_REPORT = /MDB_(CORRUPTED|PAGE_NOTFOUND|INVALID|CURSOR_FULL|PROBLEM|BAD_TXN)/;
@@ -123,18 +120,43 @@ export function checkLockFile(path: string): void {
 function checkDataFile(file: number, mode: CheckMode): void {
   const { size } = fstatSync(file);
   if (size === 0) return; // a crash right after creation: the file never held data
-  const [first, second] = readMetaPages(file, size);
-  const latest = first.transaction >= second.transaction ? first : second;
-  // LMDB expects even transaction ids in the first meta page, and odd ones in the second.
-  if (latest.transaction % 2 !== (latest === first ? 0 : 1)) {
-    throw new DataFileFault(`transaction ${latest.transaction} is in the wrong meta page`);
-  }
+  const latest = readSnapshot(file);
   const contentBytes = (latest.lastPage + 1) * latest.pageBytes;
   const bytesMin = contentBytes - UNWRITTEN_PAGES_MAX * latest.pageBytes;
   if (bytesMin > size) throw new DataFileFault(`the file has ${size} bytes, but its pages need at least ${bytesMin}`);
   if (mode !== 'header') checkTrees(file, latest, mode === 'repair');
   // Extend the file, because accessing a mapped page beyond its end raises SIGBUS.
   if (mode !== 'inspect' && contentBytes > size) ftruncateSync(file, contentBytes);
+}
+
+/**
+ * Returns the last commit of a file.
+ * @throws DataFileFault
+ */
+export function readSnapshot(file: number): Snapshot {
+  const [first, second] = readMetaPages(file, fstatSync(file).size);
+  const latest = first.transaction >= second.transaction ? first : second;
+  // LMDB expects even transaction ids in the first meta page, and odd ones in the second.
+  if (latest.transaction % 2 !== (latest === first ? 0 : 1)) {
+    throw new DataFileFault(`transaction ${latest.transaction} is in the wrong meta page`);
+  }
+  return latest;
+}
+
+/** Returns the two meta pages of a compacted copy, which has no free pages. They differ only in their transaction ids. */
+export function metaPagesOfCopy(original: Snapshot, mainTree: Buffer, lastPage: number): Buffer {
+  const { pageBytes, transaction } = original;
+  const pages = Buffer.alloc(META_PAGES * pageBytes);
+  for (let number = 0; number < META_PAGES; number += 1) {
+    const meta = pages.subarray(number * pageBytes);
+    original.meta.copy(meta, 0, 0, FREE_TREE_AT + TREE.depthAt); // up to the page size and the flags
+    setWord(meta, PAGE.numberAt, number);
+    setWord(meta, FREE_TREE_AT + TREE.rootAt, NO_PAGE);
+    mainTree.copy(meta, MAIN_TREE_AT);
+    setWord(meta, LAST_PAGE_AT, lastPage);
+    setWord(meta, TRANSACTION_AT, transaction - (transaction % 2) + number);
+  }
+  return pages;
 }
 
 function readMetaPages(file: number, size: number): readonly [Snapshot, Snapshot] {
@@ -171,5 +193,6 @@ function readMeta(start: Buffer, at: number, fileBytes: number): Snapshot {
     transaction: wordWithin(TRANSACTION_AT, 0, Number.MAX_SAFE_INTEGER),
     freeTree: meta.subarray(FREE_TREE_AT, MAIN_TREE_AT),
     mainTree: meta.subarray(MAIN_TREE_AT, LAST_PAGE_AT),
+    meta,
   };
 }

@@ -1,78 +1,172 @@
 /**
- * Copies an LMDB environment without its free pages, on the writer thread. lmdb-js can make such a copy only in Node's
- * thread pool, so the rows are appended to a new environment one by one.
+ * Copies an LMDB file without its free pages, as `mdb_env_copy2` does with MDB_CP_COMPACT. lmdb-js can run that only in
+ * Node's thread pool, and copying the rows through its API takes five times as long.
+ *
+ * Each tree is walked depth first. A page is appended to the copy after the pages that it refers to, with their new
+ * numbers. The copy is checked before it is used, which also finds damage in the trees of the original.
  */
-import { closeSync, fsyncSync, mkdirSync, openSync, rmSync } from 'node:fs';
+import { closeSync, fsyncSync, mkdirSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import type { RootDatabase } from 'lmdb';
 import type { DirectoryGuard } from '../directory/guard.ts';
 import { syncDirectoryNow } from '../disk.ts';
-import { runBeforeExit } from '../thread.ts';
-import { dataFileOf, openEnvironment, openRawDatabase, type RawDatabase, storagesIn } from './environment.ts';
-import { transact } from './transaction.ts';
-import { DataFileFault } from './tree-check.ts';
+import { metaPagesOfCopy, readSnapshot } from './check.ts';
+import { dataFileOf } from './environment.ts';
+import {
+  HAS_KNOWN_LAYOUT,
+  keyEnd,
+  META_PAGES,
+  NO_PAGE,
+  NODE,
+  NODE_FLAGS,
+  OVERFLOW_REFERENCE,
+  PAGE,
+  setWord,
+  TREE,
+  wordAt,
+} from './layout.ts';
+import { checkTrees, DataFileFault, type Snapshot } from './tree-check.ts';
 
-/** LMDB keeps the pages of a transaction in memory, and an exit waits for it. */
-const TRANSACTION_BYTES = 4 * 1024 * 1024;
-const ROW_OVERHEAD_BYTES = 10;
+const BUFFER_BYTES = 1024 * 1024;
 
-/** Writes a durable copy into the new directory `path`. Nothing may write to the original meanwhile. */
+/** Writes a durable copy of the open environment at `from` into the new directory `to`. */
 export async function copyEnvironment(
-  original: RootDatabase<Buffer, string>,
-  path: string,
+  root: RootDatabase<Buffer, string>,
+  { from, to }: { readonly from: string; readonly to: string },
   guard: DirectoryGuard,
 ): Promise<void> {
-  const { pageSize } = original.getStats() as { pageSize: number };
-  const copy = runBeforeExit(() => {
-    guard.check();
-    rmSync(path, { recursive: true, force: true });
-    mkdirSync(path, { mode: 0o700 });
-    return openEnvironment(path, { pageSize, noSync: true });
-  });
+  guard.check();
+  rmSync(to, { recursive: true, force: true });
+  mkdirSync(to, { mode: 0o700 });
+  if (HAS_KNOWN_LAYOUT) copyFile(root, dataFileOf(from), dataFileOf(to));
+  else await root.backup(to, true);
+  withFile(dataFileOf(to), 'r+', fsyncSync);
+  syncDirectoryNow(to);
+}
+
+function copyFile(root: RootDatabase<Buffer, string>, from: string, to: string): void {
+  // The engine's thread writes when it creates a database. A reader keeps LMDB from reusing pages meanwhile.
+  root.resetReadTxn();
+  const reader = root.useReadTransaction();
   try {
-    for (const storage of storagesIn(original)) {
-      const [from, to] = runBeforeExit(() => [openRawDatabase(original, storage), openRawDatabase(copy, storage)]);
-      copyRows(from, to, copy);
-    }
+    withFile(from, 'r', (original) =>
+      withFile(to, 'wx+', (copy) => {
+        new PageCopy(original, copy).run();
+        checkTrees(copy, readSnapshot(copy), false);
+      }),
+    );
   } finally {
-    await copy.close();
+    reader.done();
   }
-  syncFile(dataFileOf(path));
-  syncDirectoryNow(path);
 }
 
-/** Copies the rows with their checksums, so that a damaged value stays recognizable. */
-function copyRows(from: RawDatabase, to: RawDatabase, copy: RootDatabase<Buffer, string>): void {
-  const rows = from.getRange()[Symbol.iterator]();
-  let isDone = false;
-  const appendSome = (): void => {
-    for (let bytes = 0; bytes < TRANSACTION_BYTES; ) {
-      const row = rows.next();
-      isDone = row.done === true;
-      if (row.done) return;
-      const { key, value } = row.value;
-      to.putSync(key, value, { append: true });
-      bytes += ROW_OVERHEAD_BYTES + key.length + value.length;
-    }
-  };
+function withFile(path: string, flags: string, use: (file: number) => void): void {
+  const file = openSync(path, flags, 0o600);
   try {
-    while (!isDone) runBeforeExit(() => transact(copy, appendSome));
-  } finally {
-    rows.return?.();
-  }
-  // LMDB skips a row that is appended out of order.
-  const [copied, expected] = [countRows(to), countRows(from)];
-  if (copied !== expected) throw new DataFileFault(`only ${copied} of ${expected} rows are in order`);
-}
-
-function countRows(database: RawDatabase): number {
-  return (database.getStats() as { entryCount: number }).entryCount;
-}
-
-function syncFile(path: string): void {
-  const file = openSync(path, 'r+');
-  try {
-    fsyncSync(file);
+    use(file);
   } finally {
     closeSync(file);
+  }
+}
+
+class PageCopy {
+  readonly #original: number;
+  readonly #copy: number;
+  readonly #snapshot: Snapshot;
+  /** The pages of the copy from `#firstBuffered` up to `#nextPage`. */
+  readonly #buffer = Buffer.alloc(BUFFER_BYTES);
+  #firstBuffered = META_PAGES;
+  #nextPage = META_PAGES;
+
+  constructor(original: number, copy: number) {
+    this.#original = original;
+    this.#copy = copy;
+    this.#snapshot = readSnapshot(original);
+  }
+
+  run(): void {
+    const mainTree = Buffer.from(this.#snapshot.mainTree);
+    try {
+      this.#copyTree(mainTree);
+    } catch (error) {
+      throw error instanceof RangeError ? new DataFileFault(`a page has an invalid offset: ${error.message}`) : error;
+    }
+    this.#writeBuffer();
+    this.#write(metaPagesOfCopy(this.#snapshot, mainTree, this.#nextPage - 1), 0);
+  }
+
+  /** Copies the tree that a MDB_db record describes, and updates the record. */
+  #copyTree(tree: Buffer): void {
+    const root = wordAt(tree, TREE.rootAt);
+    if (root !== NO_PAGE) setWord(tree, TREE.rootAt, this.#copyPage(root, tree.readUInt16LE(TREE.depthAt)));
+  }
+
+  /** Copies a branch or leaf page with everything below it, and returns its new number. */
+  #copyPage(number: number, height: number): number {
+    const page = this.#readFirstPage(number);
+    const lower = PAGE.headerBytes + page.readUInt16LE(PAGE.lowerAt);
+    for (let at = PAGE.headerBytes; at < lower; at += 2) {
+      const node = PAGE.headerBytes + page.readUInt16LE(at);
+      if (height <= 1) this.#copyValue(page, node);
+      else page.writeUIntLE(this.#copyPage(page.readUIntLE(node, 6), height - 1), node, 6);
+    }
+    page.fill(0, lower, PAGE.headerBytes + page.readUInt16LE(PAGE.upperAt)); // may hold deleted rows
+    return this.#appendFirstPage(page);
+  }
+
+  /** Copies what a row keeps outside of its leaf: a named database, or a large value. */
+  #copyValue(leaf: Buffer, node: number): void {
+    const flags = leaf.readUInt16LE(node + NODE.flagsAt);
+    const valueAt = keyEnd(leaf, node);
+    if (flags === NODE_FLAGS.tree) this.#copyTree(leaf.subarray(valueAt, valueAt + TREE.bytes));
+    if (flags !== NODE_FLAGS.overflow) return;
+    const [first, count] = [wordAt(leaf, valueAt), wordAt(leaf, valueAt + OVERFLOW_REFERENCE.countAt)];
+    setWord(leaf, valueAt, this.#appendFirstPage(this.#readFirstPage(first)));
+    // The other pages of a value have no header.
+    for (let copied = 1; copied < count; ) {
+      const space = this.#allocate(count - copied);
+      this.#read(first + copied, space);
+      copied += space.length / this.#snapshot.pageBytes;
+    }
+  }
+
+  #readFirstPage(number: number): Buffer {
+    const page = this.#read(number, Buffer.allocUnsafe(this.#snapshot.pageBytes));
+    if (wordAt(page, PAGE.numberAt) !== number) throw new DataFileFault(`page ${number} has another page's number`);
+    return page;
+  }
+
+  #appendFirstPage(page: Buffer): number {
+    const number = this.#nextPage;
+    setWord(page, PAGE.numberAt, number);
+    page.copy(this.#allocate(1));
+    return number;
+  }
+
+  /** Returns the place of the copy's next pages: at least one, and at most `count`. */
+  #allocate(count: number): Buffer {
+    const { pageBytes, lastPage } = this.#snapshot;
+    if (this.#nextPage > lastPage) throw new DataFileFault('the trees use some pages twice');
+    if ((this.#nextPage - this.#firstBuffered) * pageBytes === BUFFER_BYTES) this.#writeBuffer();
+    const at = (this.#nextPage - this.#firstBuffered) * pageBytes;
+    const space = this.#buffer.subarray(at, at + count * pageBytes);
+    this.#nextPage += space.length / pageBytes;
+    return space;
+  }
+
+  #writeBuffer(): void {
+    const bytes = (this.#nextPage - this.#firstBuffered) * this.#snapshot.pageBytes;
+    this.#write(this.#buffer.subarray(0, bytes), this.#firstBuffered);
+    this.#firstBuffered = this.#nextPage;
+  }
+
+  #read(page: number, into: Buffer): Buffer {
+    const read = readSync(this.#original, into, 0, into.length, page * this.#snapshot.pageBytes);
+    if (read < into.length) throw new DataFileFault(`page ${page} is missing: the file is truncated`);
+    return into;
+  }
+
+  #write(bytes: Buffer, page: number): void {
+    for (let from = 0; from < bytes.length; )
+      from += writeSync(this.#copy, bytes, from, bytes.length - from, page * this.#snapshot.pageBytes + from);
   }
 }

@@ -19,10 +19,7 @@ export const PAGE_BYTES = 4096;
  * `overlappingSync: false` makes a commit durable when it returns: LMDB syncs the data and then the meta page. With
  * lmdb-js's default, a commit returns before its sync.
  */
-export function openEnvironment(
-  directory: string,
-  options: { readonly pageSize?: number; readonly noSync?: boolean } = {},
-): RootDatabase<Buffer, string> {
+export function openEnvironment(directory: string): RootDatabase<Buffer, string> {
   requireDescriptors(directory);
   try {
     return loadLmdb().open<Buffer, string>({
@@ -33,7 +30,6 @@ export function openEnvironment(
       maxDbs: STORAGES_MAX,
       maxReaders: READERS_MAX,
       encoding: 'binary',
-      ...options,
     });
   } catch (error) {
     throw withNamedCode(error);

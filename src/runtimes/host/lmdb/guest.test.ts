@@ -7,8 +7,11 @@ import { type TestContext, test } from 'node:test';
 import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { DirectoryGuard, IDENTITY_FILE, WAL_FOLDER } from '../directory/guard.ts';
+import { isOutOfDescriptors } from '../disk.ts';
 import { loadLmdb } from '../installation.ts';
+import { keepProcess } from '../time.ts';
 import { LmdbEngine, StorageOpenError } from './engine.ts';
+import { ShortageRetries, withDescriptorsForThread } from './shortage.ts';
 
 const VALUE = Uint8Array.of(1);
 
@@ -78,6 +81,19 @@ test('a flush waits for descriptors to start its thread and to open a compacted 
     await engine.close();
     release();`,
   );
+});
+
+test('a thread that fails to start for lack of descriptors is started again', async (t) => {
+  const causes: unknown[] = [];
+  const directory = temporaryDirectory(t);
+  const retries = new ShortageRetries(DirectoryGuard.create(directory), (cause) => causes.push(cause));
+  const start = async (): Promise<string> => {
+    if (causes.length === 0) throw new Error('Cannot read package config /app/package.json: too many open files.');
+    return 'started';
+  };
+  t.after(keepProcess());
+  assert.equal(await retries.run(() => withDescriptorsForThread(directory, start)), 'started');
+  assert.deepEqual(causes.map(isOutOfDescriptors), [true]);
 });
 
 test('a compacted copy that cannot be opened is given up, and later flushes are kept', async (t) => {

@@ -1,12 +1,15 @@
 /** Lets the storage wait for disk space and for file descriptors, which may both come back. */
 import { closeSync, openSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
+import { errorMessage } from '../../../kernel/realms.ts';
 import type { DirectoryGuard } from '../directory/guard.ts';
 import { FULL_RETRY_MS, isFullDisk, isOutOfDescriptors } from '../disk.ts';
 
 /** Enough to start a thread, or to open an environment, while other threads take a few. */
 const SPARE_DESCRIPTORS = 8;
-/** A thread that lacks descriptors while it starts may report anything, such as a missing module. */
+/** Node names the shortage only in its message if it cannot start a thread, read a package.json or load an addon. */
+const SHORTAGE_REPORT = /E[MN]FILE|too many open files|file table overflow/i;
+/** A thread that lacks descriptors while it starts may also report something else, such as a missing module. */
 const THREAD_ATTEMPTS_MAX = 3;
 
 /**
@@ -34,6 +37,8 @@ export async function withDescriptorsForThread<Result>(
     try {
       return await work();
     } catch (error) {
+      const message = errorMessage(error);
+      if (SHORTAGE_REPORT.test(message)) throw Object.assign(new Error(message, { cause: error }), { code: 'EMFILE' });
       if (attempt === THREAD_ATTEMPTS_MAX) throw error;
     }
   }

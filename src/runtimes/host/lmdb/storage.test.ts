@@ -385,6 +385,29 @@ test('a state that is pinned as soon as the compacted copy has its name stays re
   }
 });
 
+test('a compaction keeps the rows of all storages, whatever their size, and also of those that are not open', async (t) => {
+  const directory = temporaryDirectory(t);
+  const names = ['kv', 'other', '#1'];
+  const sizes = [0, 50, 2_100, 4_096, 9_000];
+  const rows = Array.from({ length: 600 }, (_, index): [string, Uint8Array] => [
+    `${1000 + index}`.padEnd(300, 'k'),
+    new Uint8Array(index === 300 ? 2_500_000 : (sizes[index % sizes.length] ?? 0)).map((_, at) => (at + index) % 251),
+  ]);
+  let engine = LmdbEngine.open(directory);
+  await engine.reclaim(); // of a file without any tree
+  engine.storage('empty');
+  for (const name of names) {
+    for (const [key, value] of rows) engine.storage(name).set(key, value);
+    await engine.storage(name).flush();
+  }
+  await engine.close();
+  engine = LmdbEngine.open(directory);
+  t.after(() => engine.close());
+  await engine.reclaim();
+  assert.equal(engine.file, join(directory, '2', 'data.mdb'));
+  for (const name of names) assert.deepEqual([...engine.storage(name).entries('', MAX_KEY)], rows);
+});
+
 test('the first flush after a compaction may free many pages', async (t) => {
   const engine = LmdbEngine.open(temporaryDirectory(t));
   const storage = engine.storage('kv');

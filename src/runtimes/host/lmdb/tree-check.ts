@@ -4,26 +4,25 @@
  *
  * Every branch and leaf page is read once. Values are not checked here: each has a checksum that is verified on access.
  * The check writes only to correct a key that one wrong byte has put out of order, which LMDB itself cannot delete.
- * The layout is that of mdb.c in lmdb-js (MDB_page, MDB_node, MDB_db) on a 64-bit little-endian machine.
  */
 import { fdatasyncSync, readSync, writeSync } from 'node:fs';
+import {
+  keyEnd,
+  META_PAGES,
+  NO_PAGE,
+  NODE,
+  NODE_FLAGS,
+  OVERFLOW_REFERENCE,
+  PAGE,
+  PAGE_FLAGS,
+  TREE,
+  WORD_BYTES,
+  wordAt,
+} from './layout.ts';
 import { findOriginalKey, verifyValue } from './writes.ts';
 
 export class DataFileFault extends Error {}
 
-const PAGE = { numberAt: 0, transactionAt: 8, flagsAt: 18, lowerAt: 20, upperAt: 22, countAt: 20, headerBytes: 24 };
-const PAGE_FLAGS = { branch: 0x01, leaf: 0x02, overflow: 0x04 };
-const NODE = { flagsAt: 4, keyBytesAt: 6, headerBytes: 8 };
-const NODE_FLAGS = { overflow: 0x01, tree: 0x02 };
-const TREE = { flagsAt: 4, depthAt: 6, entriesAt: 32, rootAt: 40, bytes: 48 };
-/**
- * Layout of LMDB's reference to a large value in overflow pages (MDB_ovpage): first page, transaction id and page
- * count.
- */
-const OVERFLOW_REFERENCE = { countAt: 16, bytes: 24 };
-const WORD_BYTES = 8;
-const META_PAGES = 2;
-const NO_PAGE = -1;
 const DEPTH_MAX = 32;
 
 /** The committed state of the database, as one of LMDB's two meta pages describes it. */
@@ -34,6 +33,8 @@ export interface Snapshot {
   /** The MDB_db records of the free list and of the main tree, which lists the named databases. */
   readonly freeTree: Buffer;
   readonly mainTree: Buffer;
+  /** The start of the meta page. */
+  readonly meta: Buffer;
 }
 
 type TreeKind = 'free' | 'main' | 'named';
@@ -48,11 +49,6 @@ interface Visit {
 /** @throws DataFileFault */
 export function checkTrees(file: number, snapshot: Snapshot, correctsKeys: boolean): void {
   new TreeCheck(file, snapshot, correctsKeys).run();
-}
-
-/** Reads a signed 64-bit integer. It is inexact beyond 2^53, where every value is out of range anyway. */
-export function wordAt(bytes: Buffer, at: number): number {
-  return bytes.readUInt32LE(at) + bytes.readInt32LE(at + 4) * 2 ** 32;
 }
 
 class TreeCheck {
@@ -271,10 +267,6 @@ class TreeCheck {
     if (read < into.length) throw pageFault(page, 'is missing: the file is truncated');
     return into;
   }
-}
-
-function keyEnd(page: Buffer, node: number): number {
-  return node + NODE.headerBytes + page.readUInt16LE(node + NODE.keyBytesAt);
 }
 
 function keyOf(page: Buffer, node: number): Buffer {

@@ -79,8 +79,10 @@ async function handle(request: WriterRequest): Promise<void> {
         commitIfRoom(environmentAt(request.environment), request.storage);
         if (request.isStamped) stamp(request.environment);
       });
-    case 'copy':
-      return copyEnvironment(runBeforeExit(() => environmentAt(request.environment)).root, request.into, guard);
+    case 'copy': {
+      const { root } = runBeforeExit(() => environmentAt(request.environment));
+      return copyEnvironment(root, { from: request.environment, to: request.into }, guard);
+    }
     case 'confirm':
       guard.check();
       syncDirectoryNow(directory);
@@ -186,7 +188,7 @@ function erase(database: RawDatabase, start: Uint8Array): void {
 }
 
 /**
- * Works around a bug in lmdb 3.5.9: a compacted copy may have no free list, and a commit that creates the list while freeing
+ * Works around a bug in lmdb 3.5.9: a compacted copy has no free list, and a commit that creates the list while freeing
  * hundreds of pages fails or aborts the process. This small commit creates the list by freeing a single page.
  */
 function beginFreeList(root: RootDatabase<Buffer, string>): void {
