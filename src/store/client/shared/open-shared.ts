@@ -96,7 +96,7 @@ async function waitForOwner(
     signal?.throwIfAborted();
     const at = await findPrivateSocket(directory.path);
     if (at !== null && (await canJoin(at, firstOccasion !== 'open'))) return;
-    const outage = await ownership.claim(occasion);
+    const outage = await untilAborted(ownership.claim(occasion), signal);
     if (outage === null) return;
     obstacleMs = outage.isTakeover ? 0 : obstacleMs + REDIAL_MS;
     if (obstacleMs >= OBSTACLE_MS_MIN || localClock.now() > deadlineMs) throw outage.error;

@@ -18,7 +18,8 @@ process.exit(); // ends only this thread
 
 async function run(): Promise<void> {
   const { directory, name, occasion, settings } = options;
-  const closeRequested = once(port, 'message');
+  const closing = new AbortController();
+  const closeRequested = once(port, 'message').then(() => closing.abort());
   const failed = Promise.withResolvers<Error>();
   const { member, monitor, close } = await startSharedServer({
     ...settings,
@@ -26,6 +27,7 @@ async function run(): Promise<void> {
     dataPath: directory,
     name,
     occasion,
+    signal: closing.signal,
     raisesFormat: occasion === 'open',
     isCommand: occasion === 'command',
     listeners: [serveConsole],

@@ -77,8 +77,7 @@ export class Ownership {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#claiming;
-    await this.#owner?.close();
+    await Promise.all([this.#claiming, this.#owner?.close()]); // closing an owner cuts its start short
   }
 
   async #claim(occasion: Occasion | null): Promise<Outage | null> {
@@ -118,6 +117,7 @@ export class Ownership {
     let consoleUrl: string | null;
     try {
       this.#owner = new Owner(lock, { ...options, name, occasion });
+      if (this.#isClosed) await this.#owner.close();
       consoleUrl = await this.#owner.started;
     } catch (error) {
       this.#owner = null;

@@ -78,6 +78,14 @@ export class ClosedTime {
       consultedByMs: isComplete ? previous.renewedByMs : Number.POSITIVE_INFINITY,
     };
     this.#resumed = { process: previous.process, resumption };
+    // Pass the record on at once, in case this start ends before it has a leader.
+    const { process, originMs, renewedByMs } = previous;
+    this.#save({
+      process,
+      originMs: originMs + JITTER_MS,
+      renewedByMs,
+      boot: isComplete ? records.boot : previous.boot,
+    });
   }
 
   resumptionOf(process: string): ClockResumption | undefined {
@@ -113,12 +121,12 @@ export class ClosedTime {
   #describe({ core }: MemberContext, { process, replica, store }: LeaseHolder, boot: string): ClockRecord | null {
     const { term } = replica.leader;
     const { membership } = core.learner;
-    const wasAlwaysAlone = everyone(membership).length + membership.removed.length === 1 && !this.#records.hadPeers;
-    if (term === null || !wasAlwaysAlone) return null;
-    const timeMs = term.reachedMs + this.#records.nodeNow() - term.sinceMs;
+    if (everyone(membership).length + membership.removed.length > 1 || this.#records.hadPeers) return null;
+    const nodeMs = this.#records.nodeNow(); // read first, so that a delay before the next line counts too little
     const wallMs = this.#records.wallNow();
     if (wallMs === null) return null;
-    const originMs = chooseOrigin(wallMs - timeMs, this.#record?.originMs);
+    if (term === null) return this.#record;
+    const originMs = chooseOrigin(wallMs - (term.reachedMs + nodeMs - term.sinceMs), this.#record?.originMs);
     return { process, originMs, renewedByMs: Math.ceil(Math.max(term.reachedMs, store.leases.renewedMs)), boot };
   }
 

@@ -80,17 +80,17 @@ describe('the time for which a simulated store is closed', () => {
       }));
   }
 
-  it('counts once if starts are killed at any point', () =>
+  it('counts once, and all of it, if starts are killed at any point', () =>
     withScripts(async ({ run, launch, end, hasKey }) => {
       const startMs = performance.now();
-      await run(putLeased(30));
+      await run(putLeased(30, { thenWaitMs: 1_000 }));
       for (let livesMs = 0; livesMs < 15; livesMs += 1) {
         launch(() => new Promise(() => {}));
         await sleep(livesMs);
         await end();
       }
       await sleep(startMs + 29_800 - performance.now());
-      assert.equal(await hasKey(), true);
+      assert.deepEqual([await hasKey(), await hasKey()], [true, false]);
     }));
 
   it('counts from a renewal that followed a long pause', () =>
