@@ -39,11 +39,11 @@ fs.write = (...words) => {
   write(...words, (...result) => void diskStall.then(() => done(...result)));
 };
 syncBuiltinESMExports();
-// Later releases send arrays to the disk thread.
+// Later releases send arrays and nulls to the disk thread.
 const { postMessage } = MessagePort.prototype;
 MessagePort.prototype.postMessage = function (message, transferred) {
   const post = () => postMessage.call(this, message, transferred);
-  if (Array.isArray(message)) void diskStall.then(post);
+  if (message === null || Array.isArray(message)) void diskStall.then(post);
   else post();
 };
 

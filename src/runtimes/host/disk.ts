@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { closeSync, constants, fsyncSync, lchownSync, openSync, statSync } from 'node:fs';
 import { mkdir, open as openHandle, readdir, readFile, stat, statfs, unlink, writeFile } from 'node:fs/promises';
 import { dirname, resolve as resolvePath } from 'node:path';
@@ -105,7 +104,7 @@ export function syncDirectoryNow(directory: string): void {
 
 /** Replaces a file atomically and durably: writes and syncs a temporary file, renames it, and syncs the directory. */
 export async function replaceDurably(file: string, text: string): Promise<void> {
-  const temporary = `${file}.${randomUUID()}`;
+  const temporary = `${file}.${crypto.randomUUID()}`;
   try {
     await writeFile(temporary, text, { flag: 'wx', flush: true, mode: privateMode(file) });
     copyOwner(file, temporary);

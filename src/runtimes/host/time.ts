@@ -262,7 +262,8 @@ export function repeat(intervalMs: number, call: () => void): () => void {
   };
 }
 
-async function unfakedSleep(delayMs: number): Promise<void> {
+/** Sleeps in real time, and does not keep the process alive. */
+export async function unfakedSleep(delayMs: number): Promise<void> {
   await Atomics.waitAsync(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs).value;
 }
 

@@ -1,16 +1,18 @@
 /**
- * Starts and ends the disk thread. A thread costs memory, so all nodes of a process share one, and it runs only while
- * one of them is open. A thread of the application that opens a store has its own.
+ * Starts and ends the disk thread. A thread costs memory, so all nodes of a process share one, and it ends soon after
+ * the last of them has closed. A thread of the application that opens a store has its own.
  */
 import { MessageChannel, type MessagePort, workerData } from 'node:worker_threads';
-import type { SharedGuard } from '../directory/guard.ts';
 import { isError } from '../disk.ts';
 import type { ThreadScript } from '../installation.ts';
 import { startThread, type Thread, type ThreadData, type ThreadOptions } from '../thread.ts';
-import { acceptConnection, type Connection } from './service.ts';
+import { unfakedSleep } from '../time.ts';
+import { acceptConnection, type Connection, type SharedDisk } from './service.ts';
 
 /** The thread keeps no object for longer than one operation. */
 const THREAD_LIMITS = { maxYoungGenerationSizeMb: 1 };
+/** A start takes longer than the rest of `open()`, and tests and scripts open one store after another. */
+const IDLE_MS_MAX = 1_000;
 
 export interface DiskConnection {
   readonly port: MessagePort;
@@ -24,22 +26,25 @@ interface Acceptor {
   readonly accept: (connection: Connection) => void;
   readonly ended: Promise<Error>;
   readonly stop: () => void;
+  /** Number of connections that are open, or were within `IDLE_MS_MAX`. */
   connections: number;
 }
 
 let current: Acceptor | null = null;
 
-/** Without a guard, the connection's port accepts further connections. */
-export function connectToDiskThread(guard: SharedGuard | null): DiskConnection {
+/** Without a disk, the connection's port accepts further connections. */
+export function connectToDiskThread(disk: SharedDisk | null): DiskConnection {
   current ??= startAcceptor();
   const acceptor = current;
   const { port1: port, port2 } = new MessageChannel();
-  acceptor.accept({ port: port2, guard });
+  acceptor.accept({ port: port2, disk });
   acceptor.connections += 1;
   const close = (): void => {
     port.close();
-    acceptor.connections -= 1;
-    if (acceptor.connections === 0) acceptor.stop();
+    void unfakedSleep(IDLE_MS_MAX).then(() => {
+      acceptor.connections -= 1;
+      if (acceptor.connections === 0) acceptor.stop();
+    });
   };
   return { port, ended: acceptor.ended, close };
 }

@@ -4,4 +4,4 @@ import type { ThreadData } from '../thread.ts';
 import { acceptConnection } from './service.ts';
 
 const { port }: ThreadData<null> = workerData;
-acceptConnection({ port, guard: null });
+acceptConnection({ port, disk: null });

@@ -1,5 +1,4 @@
 /** The file operations of one node, as blocking calls. Each first checks that the data directory is still the node's. */
-import { randomUUID } from 'node:crypto';
 import {
   closeSync,
   constants,
@@ -17,6 +16,7 @@ import type { DirectoryGuard } from '../directory/guard.ts';
 import { copyOwner, spaceOf, syncDirectoryNow } from '../disk.ts';
 import { privateMode } from '../file-modes.ts';
 import { renameSync } from '../rename.ts';
+import { realNow } from '../time.ts';
 
 /**
  * On Linux, a write to a file opened with O_DSYNC behaves as if followed by fdatasync (open(2)). On other systems,
@@ -24,6 +24,11 @@ import { renameSync } from '../rename.ts';
  */
 const WRITES_ARE_DURABLE = process.platform === 'linux';
 const DSYNC = WRITES_ARE_DURABLE ? constants.O_DSYNC : 0;
+/**
+ * A write to an open file cannot reach a new directory, and a check before each would make it half as slow again. The
+ * log writes once more when it has been idle for longer than this, so no loss goes unnoticed.
+ */
+const CHECK_INTERVAL_MS = 20;
 
 /** Two descriptors of one file. Any thread of the process can use them. */
 export interface Descriptors {
@@ -32,10 +37,16 @@ export interface Descriptors {
   readonly cached: number;
 }
 
+interface OpenFile {
+  path: string;
+  readonly cached: number;
+  nextCheckMs: number;
+}
+
 export class DiskOperations {
   readonly #guard: DirectoryGuard;
   /** The open files, by their synced descriptor. */
-  readonly #files = new Map<number, { path: string; readonly cached: number }>();
+  readonly #files = new Map<number, OpenFile>();
 
   constructor(guard: DirectoryGuard) {
     this.#guard = guard;
@@ -62,7 +73,11 @@ export class DiskOperations {
   }
 
   write(descriptor: number, bytes: Uint8Array, at: number): void {
-    this.#guard.checkFile(descriptor, this.#file(descriptor).path);
+    const file = this.#file(descriptor);
+    if (realNow() >= file.nextCheckMs) {
+      this.#guard.checkFile(descriptor, file.path);
+      file.nextCheckMs = realNow() + CHECK_INTERVAL_MS;
+    }
     for (let from = 0; from < bytes.length; )
       from += writeSync(descriptor, bytes, from, bytes.length - from, at + from);
     if (!WRITES_ARE_DURABLE) fdatasyncSync(descriptor);
@@ -102,7 +117,7 @@ export class DiskOperations {
   /** Replaces a file atomically and durably: writes and syncs a temporary file, renames it, and syncs the directory. */
   replace(file: string, text: string): void {
     this.#guard.check();
-    const temporary = `${file}.${randomUUID()}`;
+    const temporary = `${file}.${crypto.randomUUID()}`;
     try {
       writeFileSync(temporary, text, { flag: 'wx', flush: true, mode: privateMode(file) });
       copyOwner(file, temporary);
@@ -119,7 +134,7 @@ export class DiskOperations {
     const cached = openSync(path, constants.O_RDWR | flags, privateMode(path));
     try {
       const synced = openSync(path, constants.O_RDWR | DSYNC);
-      this.#files.set(synced, { path, cached });
+      this.#files.set(synced, { path, cached, nextCheckMs: 0 });
       return { synced, cached };
     } catch (error) {
       closeSync(cached);
@@ -127,7 +142,7 @@ export class DiskOperations {
     }
   }
 
-  #file(descriptor: number): { readonly path: string; readonly cached: number } {
+  #file(descriptor: number): OpenFile {
     const file = this.#files.get(descriptor);
     assert(file !== undefined, `descriptor ${descriptor} is not an open file of this disk`);
     return file;

@@ -2,37 +2,49 @@
 import type { MessagePort } from 'node:worker_threads';
 import { asError } from '../../../kernel/realms.ts';
 import { DirectoryGuard, type SharedGuard } from '../directory/guard.ts';
+import { defer } from '../time.ts';
 import { DiskOperations } from './operations.ts';
+import { SharedWrite } from './shared-write.ts';
 
-/** Hands over the port of one disk or, without a guard, a port on which another thread sends these messages. */
+/** The memory that a disk shares with the thread. */
+export interface SharedDisk {
+  readonly guard: SharedGuard;
+  readonly write: SharedArrayBuffer;
+}
+
+/** Hands over the port of one disk or, without a disk, a port on which another thread sends these messages. */
 export interface Connection {
   readonly port: MessagePort;
-  readonly guard: SharedGuard | null;
+  readonly disk: SharedDisk | null;
 }
 
 export type OperationName = keyof DiskOperations;
-/** An array, because it is serialized faster than an object. */
-export type DiskRequest<Name extends OperationName = OperationName> = [Name, ...Parameters<DiskOperations[Name]>];
-/** The result in an array, or an error's fields, which `postMessage` would drop from an `Error`. */
-export type DiskReply = [unknown] | { readonly message: string };
+export type Operation<Name extends OperationName> = [Name, ...Parameters<DiskOperations[Name]>];
+/** Null stands for the write in shared memory. */
+export type DiskRequest = readonly [OperationName, ...unknown[]] | null;
+/** Null if the operation has no result. A failure is a plain object, because `postMessage` drops an error's fields. */
+export type DiskReply = null | { readonly result: unknown } | { readonly failure: { readonly message: string } };
 
-export function acceptConnection({ port, guard }: Connection): void {
-  if (guard === null) port.on('message', acceptConnection);
-  else serveDisk(port, new DiskOperations(new DirectoryGuard(guard)));
+export function acceptConnection({ port, disk }: Connection): void {
+  if (disk === null) port.on('message', acceptConnection);
+  else serveDisk(port, new DiskOperations(new DirectoryGuard(disk.guard)), new SharedWrite(disk.write));
 }
 
-function serveDisk(port: MessagePort, operations: DiskOperations): void {
+function serveDisk(port: MessagePort, operations: DiskOperations, sharedWrite: SharedWrite): void {
+  const serve = (request: DiskRequest): void =>
+    port.postMessage(execute(operations, request ?? ['write', ...sharedWrite.load()]));
   // A port delivers up to a thousand messages in a row. Deferring the work lets the other ports take turns.
-  port.on('message', (request: DiskRequest) => setImmediate(() => port.postMessage(execute(operations, request))));
-  port.on('close', () => setImmediate(() => operations.closeAll()));
+  port.on('message', (request: DiskRequest) => defer(() => serve(request)));
+  port.on('close', () => defer(() => operations.closeAll()));
 }
 
-function execute(operations: DiskOperations, [name, ...parameters]: DiskRequest): DiskReply {
+function execute(operations: DiskOperations, [name, ...parameters]: NonNullable<DiskRequest>): DiskReply {
   try {
-    return [Reflect.apply(operations[name], operations, parameters)];
+    const result: unknown = Reflect.apply(operations[name], operations, parameters);
+    return result === undefined ? null : { result };
   } catch (cause) {
     const error = asError(cause);
-    return { ...error, message: error.message };
+    return { failure: { ...error, message: error.message } };
   } finally {
     // Free the bytes now. This thread rarely collects garbage.
     for (const bytes of parameters)

@@ -31,6 +31,15 @@ test('a file is written at the given offsets, also after a rename, and the calle
   assert.equal(bytes.toString(), '..abcdef..');
 });
 
+test('writes that overlap in time, and large ones, each keep their own bytes', async (t) => {
+  const { path, disk } = openDisk(t);
+  const file = await disk.create(join(path, 'file'));
+  const parts = [Buffer.from('one'), Buffer.from('two'), Buffer.alloc(100_000, 'x')];
+  await Promise.all([file.write(parts[0], 0), file.write(parts[1], 3)]);
+  await file.write(parts[2], 6);
+  assert.ok(readFileSync(join(path, 'file')).equals(Buffer.concat(parts)));
+});
+
 test('a failure keeps its code and path, and fails no other operation', async (t) => {
   const { path, disk } = openDisk(t);
   const missing = join(path, 'missing');

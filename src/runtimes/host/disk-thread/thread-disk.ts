@@ -12,7 +12,8 @@ import { type Disk, type DurableFile, localDisk } from '../disk.ts';
 import { keepProcess } from '../time.ts';
 import { connectToDiskThread, type DiskConnection } from './connections.ts';
 import type { Descriptors, DiskOperations } from './operations.ts';
-import type { DiskReply, DiskRequest, OperationName } from './service.ts';
+import type { DiskReply, DiskRequest, Operation, OperationName } from './service.ts';
+import { SharedWrite } from './shared-write.ts';
 
 interface PendingRequest {
   resolve(result: unknown): void;
@@ -24,6 +25,7 @@ export class ThreadDisk implements Disk {
   readonly list: Disk['list'] = localDisk.list;
   readonly read: Disk['read'] = localDisk.read;
   readonly sync: Disk['sync'] = localDisk.sync;
+  readonly #sharedWrite = new SharedWrite();
   readonly #connection: DiskConnection;
   /** Replies arrive in the order of the requests. */
   readonly #pending: PendingRequest[] = [];
@@ -31,7 +33,7 @@ export class ThreadDisk implements Disk {
   #closed: Promise<void> | null = null;
 
   constructor(guard: DirectoryGuard) {
-    this.#connection = connectToDiskThread(guard.shared);
+    this.#connection = connectToDiskThread({ guard: guard.shared, write: this.#sharedWrite.memory });
     this.#connection.port.on('message', (reply: DiskReply) => this.#onReply(reply)).unref();
     this.#connection.port.on('close', () => void this.#onDisconnected());
   }
@@ -85,10 +87,7 @@ export class ThreadDisk implements Disk {
 
   #fileOf({ synced, cached }: Descriptors): DurableFile {
     return {
-      write: (bytes, at) => {
-        const copy = new Uint8Array(bytes); // `bytes` is a part of a large buffer, all of which would be cloned
-        return this.#call(['write', synced, copy, at], [copy.buffer]);
-      },
+      write: (bytes, at) => this.#write(synced, bytes, at),
       // Copying a few bytes to the page cache is much cheaper than a message to the thread.
       note: async (bytes, at) => void writeSync(cached, bytes, 0, bytes.length, at),
       // If the thread has ended, the file is closed already.
@@ -96,10 +95,20 @@ export class ThreadDisk implements Disk {
     };
   }
 
-  #call<Name extends OperationName>(
-    request: DiskRequest<Name>,
-    transferred: ArrayBuffer[] = [],
-  ): Promise<ReturnType<DiskOperations[Name]>> {
+  #write(descriptor: number, bytes: Uint8Array, at: number): Promise<void> {
+    if (this.#pending.length === 0 && this.#sharedWrite.fits(bytes)) {
+      this.#sharedWrite.store(descriptor, bytes, at);
+      return this.#send(null);
+    }
+    const copy = new Uint8Array(bytes); // `bytes` is a part of a large buffer, all of which would be cloned
+    return this.#send(['write', descriptor, copy, at], [copy.buffer]);
+  }
+
+  #call<Name extends OperationName>(operation: Operation<Name>): Promise<ReturnType<DiskOperations[Name]>> {
+    return this.#send(operation);
+  }
+
+  #send<Result>(request: DiskRequest, transferred?: ArrayBuffer[]): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== null) throw this.#failure;
       const { port } = this.#connection;
@@ -112,8 +121,8 @@ export class ThreadDisk implements Disk {
     const request = this.#pending.shift();
     assert(request !== undefined, 'the disk thread replied, but no request is pending');
     if (this.#pending.length === 0) this.#connection.port.unref();
-    if (Array.isArray(reply)) request.resolve(reply[0]);
-    else request.reject(Object.assign(new Error(reply.message), reply));
+    if (reply === null || 'result' in reply) request.resolve(reply?.result);
+    else request.reject(Object.assign(new Error(reply.failure.message), reply.failure));
   }
 
   async #onDisconnected(): Promise<void> {
