@@ -5,6 +5,8 @@ import { readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { open } from '../../src/exports/coterie.ts';
+import { LmdbEngine } from '../../src/runtimes/host/lmdb/engine.ts';
+import { writeStamp } from '../../src/runtimes/host/lmdb/stamp.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const WRITE_AND_DIE = `
@@ -41,6 +43,27 @@ test('a database file that was emptied or deleted is named, with the remedy', as
     await damage(join(directory, 'storage', 'data.mdb'));
     await assert.rejects(open(directory), { code: 'storageOpen', message: /data\.mdb" is .*'coterie restore FILE'/ });
   }
+});
+
+test('damage that the check in the background finds stops the store, and the next start repairs a key', async (t) => {
+  const directory = temporaryDirectory(t);
+  const [storage, file] = [join(directory, 'storage'), join(directory, 'storage', 'data.mdb')];
+  await (await open(directory)).close();
+  const engine = LmdbEngine.open(storage);
+  for (const key of ['row-15', 'row-35']) engine.storage('unused').set(key, Uint8Array.of(1));
+  await engine.storage('unused').flush();
+  await engine.close();
+  await writeFile(file, (await readFile(file, 'latin1')).replaceAll('row-35', 'row-05'), 'latin1');
+  writeStamp(storage, 'last-flush', file); // a failing disk changes no timestamp
+
+  let acknowledged = 0;
+  const write = async (): Promise<void> => {
+    await using store = await open(directory);
+    for (; ; acknowledged += 1) await store.put(`key/${acknowledged}`, '');
+  };
+  await assert.rejects(write(), /data\.mdb" is damaged: .* out of order/);
+  await using repaired = await open(directory);
+  assert.ok((await repaired.count({ prefix: 'key/' })) >= acknowledged);
 });
 
 test('open warns about a damaged last record that could be a torn write', async (t) => {

@@ -79,6 +79,8 @@ export class Integrity {
     if (!this.isChecking) return;
     retries
       .run(() => withDescriptorsForThread(directory, () => this.#checkInThread()))
+      // A process that may not start threads still gets its check.
+      .catch(() => (this.isChecking ? findDataFileFault(this.#file, 'inspect') : null))
       .then((fault) => this.#conclude(fault))
       .catch((error) => this.#fail(error));
   }
