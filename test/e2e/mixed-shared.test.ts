@@ -32,7 +32,7 @@ test(`${RELEASE_0_7.version} and this version serve each other, and take over fr
     count += 1;
     caller.child.stdin.write(`${count}:\n`);
     assert.equal(await caller.line(new RegExp(`^${count}:`)), `${count}: ${count}`);
-    assert.equal((await findPrivateSocket(directory))?.pid, owner.pid);
+    assert.equal(findPrivateSocket(directory)?.pid, owner.pid);
   };
 
   await using first = start('the first process of this version', ROOT);

@@ -71,7 +71,7 @@ test('four shops lose no order and pay none twice, while their owner is closed o
   await Promise.all(['a', 'b', 'c', 'd'].map(startShop));
   for (let round = 0; round < (IS_WIDE ? 50 : 4); round += 1) {
     await delay(500 * Math.random());
-    const { pid } = await findPrivateSocket(directory);
+    const { pid } = findPrivateSocket(directory);
     await stop(
       [...shops].find((shop) => shop.pid === pid),
       round % 2 === 0 ? 'SIGKILL' : 'SIGTERM',
@@ -116,7 +116,7 @@ test('a busy owner serves the others, and a stopped one keeps the lock and is na
 
   process.kill(owner.pid, 'SIGCONT');
   assert.equal(await store.increment('count'), 2);
-  assert.equal((await findPrivateSocket(directory)).pid, owner.pid);
+  assert.equal(findPrivateSocket(directory).pid, owner.pid);
 });
 
 test('after a stopped owner is killed, every kind of call waits for the takeover', async (t) => {
@@ -220,7 +220,7 @@ test('another user is refused, and writes nothing', { skip: process.getuid() !==
   const directory = temporaryDirectory(t);
   chmodSync(directory, 0o777);
   await using _owner = await open(directory, SHARED);
-  const { folder, name } = await findPrivateSocket(directory);
+  const { folder, name } = findPrivateSocket(directory);
   const other = await opener(
     directory,
     `const { connect } = await import('node:net');

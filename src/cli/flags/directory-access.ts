@@ -50,6 +50,6 @@ export async function isSharedByProgram(given: string): Promise<boolean> {
   const directory = dataPath(given);
   await findOtherUser(directory);
   await requireStore(directory);
-  const at = await findPrivateSocket(directory.path);
+  const at = findPrivateSocket(directory.path);
   return at !== null && !at.isCommand && (await acceptsConnections(at));
 }

@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { type Address, address, type NodeId, nodeOf, processOf } from '../../kernel/address.ts';
+import { assert } from '../../kernel/assert.ts';
 import { decode } from '../../kernel/data/decode.ts';
 import { Node, type Nursery, type Resident } from '../../kernel/node.ts';
 import type { AnyProcess, Message } from '../../kernel/process.ts';
@@ -8,9 +9,9 @@ import type { PendingTimer } from '../../kernel/timers.ts';
 import { Activity } from './activity.ts';
 import { Alarm } from './alarm.ts';
 import { type DataPath, dataPath, pathBeside } from './directory/data-path.ts';
-import type { DataDirectory } from './directory/directory.ts';
+import { type DataDirectory, explainStartError } from './directory/directory.ts';
 import { FORMAT } from './directory/format.ts';
-import type { DirectoryGuard } from './directory/guard.ts';
+import { type DirectoryGuard, DirectoryLostError } from './directory/guard.ts';
 import { Dispatcher, type QueuedEvent } from './dispatcher.ts';
 import type { DurableStorage } from './durable-storage.ts';
 import { watchEventLoop } from './event-loop-watch.ts';
@@ -34,6 +35,8 @@ import { defer, keepProcess, Timeout } from './time.ts';
 import type { ServerTls } from './tls/tls.ts';
 
 const CONNECT_POLL_MS = 10;
+/** A node that handles events checks its directory this often. It is less than the time in which another store starts. */
+const DIRECTORY_CHECK_MS = 10;
 /** The sender's name in messages that `deliver` injects. */
 const OUTSIDE = 'outside';
 /** The owner of the last record that a closing node logs. No process has this name. */
@@ -76,6 +79,7 @@ export class Host {
   #closed: Promise<void> | null = null;
   /** Settles when all requested updates of the identity file are done. */
   #identityUpdates: Promise<void> = Promise.resolve();
+  #directoryCheckDueMs = 0;
   #failure: Error | null = null;
   /** False until `open` returns. Until then, a failure rejects `open` instead of calling `onFatal`. */
   #isOpen = false;
@@ -123,9 +127,10 @@ export class Host {
       await host.#start(records);
       return host;
     } catch (error) {
-      if (host !== null) await host.#transport.close();
+      if (host !== null) await host.#abandon();
+      data.directory.stopWaiting();
       for (const part of [data.wal, data.storage, data.knownPeers, data.directory]) await part.close();
-      throw error;
+      throw explainStartError(directory, error);
     }
   }
 
@@ -191,6 +196,12 @@ export class Host {
   /** Null for a node without a data directory. @internal */
   get guard(): DirectoryGuard | null {
     return this.#data?.directory.guard ?? null;
+  }
+
+  /** Returns the free bytes on the disk of the data directory, without Node's thread pool. @internal */
+  freeDiskBytes(): Promise<number> {
+    assert(this.#data !== null, 'a node without a data directory has no disk');
+    return this.#data.directory.disk.roomIn(this.#data.directory.path);
   }
 
   /** Counters of the traffic with all peers. */
@@ -346,6 +357,12 @@ export class Host {
     return this.#storage.reclaim();
   }
 
+  /** Stops the node if its data directory was deleted or replaced. @internal */
+  checkDirectory(): void {
+    const { guard } = this;
+    if (guard !== null && !guard.isOwn()) this.#fail(new DirectoryLostError(guard.shared.name));
+  }
+
   /** Keeps the process alive until this node closes or fails, even while it has no timer. @internal */
   keepProcessUntilStopped(): void {
     if (this.#state === 'running') this.#releaseProcess ??= keepProcess();
@@ -382,6 +399,12 @@ export class Host {
     if (this.#failure !== null) throw new NodeStartError(this.#failure, this.#options, this.#storage.file);
   }
 
+  /** Releases what a failed start has opened, apart from the data directory. */
+  async #abandon(): Promise<void> {
+    this.#recorder?.close();
+    await this.#transport.close();
+  }
+
   async #waitForPeers(): Promise<void> {
     const { peers, connectMsMax = 0 } = this.#options;
     const untilMs = now() + connectMsMax;
@@ -397,6 +420,14 @@ export class Host {
       .catch((error) => this.#fail(new Error(`cannot store ${what}: ${errorMessage(error)}`, { cause: error })));
   }
 
+  /** A read writes nothing, so without this check it would be answered from a store that has been replaced. */
+  #checkDirectoryIfDue(guard: DirectoryGuard): void {
+    const nowMs = now();
+    if (nowMs < this.#directoryCheckDueMs) return;
+    this.#directoryCheckDueMs = nowMs + DIRECTORY_CHECK_MS;
+    guard.check();
+  }
+
   #resident(name: string): Resident<PendingTimer> {
     const resident = this.#node.residents.get(name);
     if (resident === undefined) throw new Error(`node "${this.node}" has no process "${name}"`);
@@ -404,6 +435,7 @@ export class Host {
   }
 
   #handle({ resident, event, armed }: QueuedEvent): void {
+    if (this.#data !== null) this.#checkDirectoryIfDue(this.#data.directory.guard);
     if (armed !== null && !this.#node.take(resident, armed)) return;
     this.#node.give(resident, event);
     if (!this.#rotatesRecording) return;
@@ -479,6 +511,7 @@ export class Host {
     await this.#data?.wal.close(); // closing makes the last log records durable, which releases the outputs that waited for them
     await this.#storage.close();
     await this.#data?.knownPeers.close();
+    this.#data?.directory.stopWaiting();
     await this.#identityUpdates;
     await this.#data?.directory.close();
   }

@@ -1,10 +1,10 @@
+import { readdirSync, rmSync } from 'node:fs';
 import { errorMessage } from '../../kernel/realms.ts';
-import { describeDenial } from './directory/changed-user.ts';
 import type { DataPath } from './directory/data-path.ts';
-import { DataDirectory, DirectoryError, IDENTITY_FILE } from './directory/directory.ts';
+import { DataDirectory, explainStartError } from './directory/directory.ts';
 import { KnownPeers } from './directory/known-peers.ts';
 import { checkLookAlike } from './directory/look-alike.ts';
-import { isError, isOutOfDescriptors } from './disk.ts';
+import { isOutOfDescriptors } from './disk.ts';
 import { closeToOthers } from './file-modes.ts';
 import type { HostOptions } from './host-options.ts';
 import { LazyEngine } from './lazy-engine.ts';
@@ -35,6 +35,9 @@ const OWN_ENTRIES = [
   ...['recording', 'request-reply', 'format-2', 'removed.json', 'lost-data.json', 'duplicate.json', 'retention.json'],
 ];
 
+/** The name under which a file is written before it replaces one of `OWN_ENTRIES`. */
+const TEMPORARY_FILE = /^(.+)\.[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
 /** The encoded log records of each process, oldest first. */
 export type RecoveredRecords = ReadonlyMap<string, readonly Uint8Array[]>;
 
@@ -47,7 +50,7 @@ export async function openNodeData(
   options: HostOptions,
   walCallbacks: Pick<WalOptions, 'onDurable' | 'onFailed' | 'onWritten'>,
 ): Promise<{ data: NodeData; records: RecoveredRecords }> {
-  const { path, name } = given;
+  const { name } = given;
   const { node, cluster, clusterId = '', initialFormat: format, onLog } = options;
   const onFull = (cause?: unknown): void => onLog?.(...describeShortage(name, cause));
   const onSlow = (ms: number): void =>
@@ -67,8 +70,11 @@ export async function openNodeData(
   const directory = await DataDirectory.open(given, { node, cluster, clusterId, format }, options.isLocked);
   const opened: { close(): Promise<void> }[] = [directory];
   try {
+    removeTemporaryFiles(directory);
     closeOwnEntries(directory, options);
-    const knownPeers = await KnownPeers.open(directory.file('peers.json'), onPeersNotSaved);
+    const knownPeers = await KnownPeers.open(directory.file('peers.json'), onPeersNotSaved, (file, text) =>
+      directory.disk.replace(file, text),
+    );
     opened.push(knownPeers);
     const owner = { guard: directory.guard, onFull, onFailed: walCallbacks.onFailed };
     const storagePath = directory.file('storage');
@@ -97,11 +103,7 @@ export async function openNodeData(
     return { data: { directory, knownPeers, wal, storage }, records };
   } catch (error) {
     for (const part of opened.reverse()) await part.close();
-    // The log and the storage explain a denial in errors of their own.
-    const denial = isError(error, 'EACCES') ? describeDenial(path, IDENTITY_FILE, error) : null;
-    if (denial === null) throw error;
-    const message = `cannot use "${name}" as the data directory: ${errorMessage(error)}. ${denial}`;
-    throw new DirectoryError('directoryUnusable', message, error);
+    throw explainStartError(given, error);
   }
 }
 
@@ -114,6 +116,18 @@ function describeShortage(name: string, cause: unknown): [string, LogFields] {
     `the store in "${name}" cannot open a file, because there are no free file descriptors (${errorMessage(cause)}). ` +
     'Writes may wait until some are closed: look for a leak of files or sockets, or raise the limit (ulimit -n)';
   return [line, { level: 'error', event: 'outOfDescriptors' }];
+}
+
+/** A kill can leave such a file, and so did a full disk in releases up to 0.7. */
+function removeTemporaryFiles(directory: DataDirectory): void {
+  for (const name of readdirSync(directory.path)) {
+    const [, replaced = ''] = TEMPORARY_FILE.exec(name) ?? [];
+    try {
+      if (OWN_ENTRIES.includes(replaced)) rmSync(directory.file(name));
+    } catch {
+      // Another user's file must not prevent a start.
+    }
+  }
 }
 
 function closeOwnEntries(directory: DataDirectory, options: HostOptions): void {

@@ -7,6 +7,8 @@ import { checkName, checkNewName } from '../machine/member-checks.ts';
 import { BackedStore } from './backed-store.ts';
 import type { Backend } from './backends/backend.ts';
 import { connectStore, toEndpoint } from './connect.ts';
+import { checkDescriptors } from './embedded/descriptors.ts';
+import type { StoreKind } from './embedded/permissions.ts';
 import { DirectoryError, InvalidArgumentError } from './kv/errors.ts';
 import { warnOnce } from './kv/warnings.ts';
 import { MEMORY, type OpenOptions, type OpenRequest, parseOpenOptions } from './open-options.ts';
@@ -70,7 +72,7 @@ async function openAlone(request: OpenRequest): Promise<Store> {
   if (simulated) return simulated.open(simulatedSettings(request, null));
   if (request.directory === MEMORY) return new BackedStore(await startEmbedded(request, null));
   const directory = findDirectory(request);
-  await checkDirectory(directory);
+  await checkDirectory(directory, request.isShared ? 'shared' : 'plain');
   return new BackedStore(await (request.isShared ? startShared : startEmbedded)(request, directory));
 }
 
@@ -126,7 +128,7 @@ async function openInstance(request: OpenRequest, { members, tls }: Cluster, add
     return simulated.open(simulatedSettings(request, members));
   }
   const directory = findDirectory(request);
-  await checkDirectory(directory);
+  await checkDirectory(directory, 'cluster');
   // The stricter rules for new names do not apply to an existing directory, which keeps its name.
   if (!(await hasData(directory))) refuseName(checkNewName(name));
   signal?.throwIfAborted();
@@ -194,7 +196,12 @@ async function hasData(directory: DataPath): Promise<boolean> {
 }
 
 /** Runs before a member joins a cluster, which it would otherwise do with an empty directory. */
-async function checkDirectory(directory: DataPath): Promise<void> {
+async function checkDirectory(directory: DataPath, kind: StoreKind): Promise<void> {
+  checkDescriptors(directory);
+  if (process.permission !== undefined) {
+    const { checkPermissions } = await import('./embedded/permissions.ts');
+    await checkPermissions(directory, kind);
+  }
   const { checkLookAlike } = await import('../../runtimes/host/directory/look-alike.ts');
   const warning = await checkLookAlike(directory).catch((cause) => Promise.reject(unusable(cause)));
   if (warning !== null) warnOnce('lookAlikeDirectory', directory.name, warning);

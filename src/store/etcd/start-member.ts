@@ -139,7 +139,7 @@ export async function startEtcdMember(
     onLog,
     onFailed,
   });
-  await blockEtcd(directory.path);
+  if (server.member.node.guard?.isOwn()) await blockEtcd(directory.path);
   if (initial.name !== name)
     onLog(`is called "${initial.name}" in Coterie's own logs and commands`, {
       level: 'info',

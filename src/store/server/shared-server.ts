@@ -1,11 +1,16 @@
 /** Runs the member of a shared directory, and serves it on the directory's private socket. */
+
+import { assert } from '../../kernel/assert.ts';
 import type { DataPath } from '../../runtimes/host/directory/data-path.ts';
 import { DirectoryError } from '../../runtimes/host/directory/directory.ts';
 import { listenPrivately } from '../../runtimes/host/directory/private-socket.ts';
+import { repeat } from '../../runtimes/host/time.ts';
 import { acceptsNativeClients } from './keyspace/cluster-format.ts';
 import { upgradeClusterWhenReady } from './member/upgrade.ts';
 import { type Listener, type Server, type ServerOptions, type ServerParts, startServer } from './start.ts';
 import { trust } from './transport/origin.ts';
+
+const DIRECTORY_CHECK_MS = 1_000;
 
 export interface SharedServerOptions extends Omit<ServerOptions, 'cluster'> {
   /** The caller holds its lock. */
@@ -29,19 +34,24 @@ export function startSharedServer(options: SharedServerOptions): Promise<Server>
 
 async function serveSocket(
   { member, monitor }: ServerParts,
-  { directory, dataPath, raisesFormat, isCommand }: SharedServerOptions,
+  { directory, raisesFormat, isCommand }: SharedServerOptions,
 ): Promise<Listener> {
+  const { guard } = member.node;
+  assert(guard !== null, 'a shared store has a data directory');
   requireSingleMember(member, directory);
   // A restarted member waits for its last leader lease to expire. The services load meanwhile.
   const [{ createMemberServer }] = await Promise.all([import('./etcd.ts'), member.catchUp()]);
   // No process can be the client of a store without the native protocol, so an upgrade locks none out.
   const needsUpgrade = !acceptsNativeClients(member.core.learner.membership);
   const server = createMemberServer(member, undefined, undefined, monitor, { servesGateway: false });
-  const stopListening = await listenPrivately(dataPath, isCommand, (socket) => server.accept(trust(socket)));
+  const stopListening = await listenPrivately(guard, isCommand, (socket) => server.accept(trust(socket)));
   if (raisesFormat || needsUpgrade) member.subscribe(upgradeClusterWhenReady(member));
+  // Clients that only watch send no request, and must still move to the store that has replaced this one.
+  const stopChecks = repeat(DIRECTORY_CHECK_MS, () => member.node.checkDirectory());
   return {
     close: async () => {
-      await stopListening();
+      stopChecks();
+      stopListening();
       await server.close();
     },
   };

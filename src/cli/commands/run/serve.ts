@@ -166,7 +166,10 @@ Example:
     if (requestReply !== null) {
       const { serveRequestReply } = await import('../../../compat/store/request-reply.ts');
       const udp = { directory: options.dataPath.path, onFailed: failed.resolve, ...requestReply };
-      listeners.push(({ member, monitor }) => serveRequestReply({ member, calls: monitor.calls, ...udp }));
+      listeners.push(({ member, monitor }) => {
+        member.node.guard?.check(); // its folder is created with all missing parents
+        return serveRequestReply({ member, calls: monitor.calls, ...udp });
+      });
     }
     tuneGarbageCollector();
     const server = await startServer({

@@ -4,10 +4,12 @@ import type { NodeId } from '../../../kernel/address.ts';
 import { count, record, text } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
 import { isRecord } from '../../../kernel/is-object.ts';
-import { errorMessage } from '../../../kernel/realms.ts';
+import { errorMessage, isError } from '../../../kernel/realms.ts';
 import { withoutByteOrderMark } from '../../../kernel/text/text-file.ts';
-import { copyOwner, isMissing, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
+import { copyOwner, isMissing, isOutOfDescriptors, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
 import { ThreadDisk } from '../disk-thread/thread-disk.ts';
+import { environmentRemedy } from '../environment-errors.ts';
+import { Timeout } from '../time.ts';
 import { describeDenial } from './changed-user.ts';
 import { type DataPath, dataPath } from './data-path.ts';
 import { DirectoryError, type DirectoryErrorCode } from './directory-error.ts';
@@ -63,6 +65,8 @@ export const RESTORE_INCOMPLETE_FILE = 'restore-incomplete';
 /** A ballast file, deleted at start-up if the disk is nearly full, so that the node can still start and serve reads. */
 const RESERVE_FILE = 'reserve';
 const RESERVE_BYTES = 1024 * 1024;
+/** Delay before retrying an update of the identity file for which there was no file descriptor. */
+const UPDATE_RETRY_MS = 200;
 
 let migration: ((directory: DataPath) => Promise<void>) | null = null;
 
@@ -87,6 +91,9 @@ export class DataDirectory {
   /** Null if the caller holds the lock. */
   readonly #lock: DirectoryLock | null;
   #identity: IdentityFile;
+  #mayWait = true;
+  /** Ends the delay before the latest retry of an update. */
+  #retryNow: () => void = () => {};
 
   private constructor({ path, name }: DataPath, contents: IdentityFile, lock: DirectoryLock | null) {
     this.path = path;
@@ -106,14 +113,14 @@ export class DataDirectory {
    */
   static async open(given: string | DataPath, identity: RequestedIdentity, isLocked = false): Promise<DataDirectory> {
     const directory = dataPath(given);
-    await ensureWritable(directory);
+    if (!isLocked) await ensureWritable(directory); // a locked directory that is missing was deleted just now
     await migration?.(directory);
     const lock = isLocked ? null : await lockDirectory(directory, false);
     try {
       return new DataDirectory(directory, await loadOrCreateIdentity(directory, identity), lock);
     } catch (error) {
       await lock?.release();
-      throw error;
+      throw explainStartError(directory, error);
     }
   }
 
@@ -144,7 +151,8 @@ export class DataDirectory {
       await archiveIncarnation(archive, droppedStarts(before) + 1, oldest);
       copyOwner(this.file(IDENTITY_FILE), archive);
     }
-    await this.#write({ ...this.#identity, history });
+    await writeIdentityFile(this.path, { ...this.#identity, history });
+    this.#identity = { ...this.#identity, history };
     await makeDirectory(this.file(WAL_FOLDER));
     this.guard.start(currentIncarnation(history));
   }
@@ -168,17 +176,35 @@ export class DataDirectory {
         `${message}: its files seem to come from different directories. Restore the whole directory from a single copy`,
       );
     }
-    await this.#write({ ...this.#identity, clusterId });
+    await this.#update({ ...this.#identity, clusterId });
   }
 
   /** Raises the stored format number, so that versions that cannot read this format refuse the directory. */
   async upgrade(format: number): Promise<void> {
-    if (this.#identity.format < format) await this.#write({ ...this.#identity, format });
+    if (this.#identity.format < format) await this.#update({ ...this.#identity, format });
   }
 
-  async #write(contents: IdentityFile): Promise<void> {
-    await writeIdentityFile(this.path, contents);
-    this.#identity = contents;
+  /** Lets updates of the identity file fail that would wait for a free file descriptor. The next start repeats them. */
+  stopWaiting(): void {
+    this.#mayWait = false;
+    this.#retryNow();
+  }
+
+  async #update(contents: IdentityFile): Promise<void> {
+    for (;;) {
+      try {
+        await this.disk.replace(this.file(IDENTITY_FILE), formatIdentityFile(contents));
+        this.#identity = contents;
+        return;
+      } catch (error) {
+        if (!isOutOfDescriptors(error) || !this.#mayWait) throw error;
+      }
+      const retry = Promise.withResolvers<void>();
+      this.#retryNow = retry.resolve;
+      const timeout = new Timeout(UPDATE_RETRY_MS, retry.resolve, false);
+      await retry.promise;
+      timeout.cancel();
+    }
   }
 
   /** Returns the path of an entry in the directory. */
@@ -199,7 +225,7 @@ export class DataDirectory {
 /**
  * Returns the node and cluster that own a data directory, without locking it. Returns null if the directory has no
  * identity file or cannot be read; opening it then reports the reason.
- * @throws DirectoryError if the identity file is damaged or has an unsupported format
+ * @throws DirectoryError if the identity file is damaged or has an unsupported format, or there is no free file descriptor
  * @throws DirectoryHeldError instead of `DirectoryError`, if another process has locked the directory
  */
 export async function ownerOf(path: string): Promise<Identity | null> {
@@ -212,6 +238,8 @@ export async function readOwner(directory: DataPath): Promise<Identity | null> {
     return await readIdentityFile(directory);
   } catch (error) {
     if (error instanceof DirectoryError) throw (await findHolder(directory).catch(() => null)) ?? error;
+    // A member that took its directory for an empty one would ask its cluster to replace it.
+    if (isOutOfDescriptors(error)) throw unusable(directory, error);
     return null;
   }
 }
@@ -235,16 +263,28 @@ export async function ensureWritable(directory: DataPath): Promise<void> {
 }
 
 export async function lockDirectory(directory: DataPath, isShared: boolean): Promise<DirectoryLock> {
-  await useOrMakeReserve(directory.path);
   try {
+    await useOrMakeReserve(directory.path);
     return await DirectoryLock.take(directory, isShared);
   } catch (error) {
     throw error instanceof DirectoryHeldError ? error : unusable(directory, error);
   }
 }
 
+/** Explains a plain error of the system. The log and the storage explain theirs in errors of their own. */
+export function explainStartError(directory: DataPath, error: unknown): unknown {
+  const isPlain = isError(error) && error.cause === undefined;
+  const isExplained =
+    environmentRemedy(error) !== null || describeDenial(directory.path, IDENTITY_FILE, error) !== null;
+  return isPlain && isExplained ? unusable(directory, error) : error;
+}
+
+/** Explains an error of the file system that keeps a node from starting. */
 function unusable({ path, name }: DataPath, error: unknown): DirectoryError {
-  const remedy = describeDenial(path, IDENTITY_FILE, error) ?? 'Choose a directory that this user can write to';
+  const remedy =
+    environmentRemedy(error) ??
+    describeDenial(path, IDENTITY_FILE, error) ??
+    'Choose a directory that this user can write to';
   const message = `cannot use "${name}" as the data directory: ${errorMessage(error)}. ${remedy}`;
   return new DirectoryError('directoryUnusable', message, error);
 }
@@ -321,9 +361,13 @@ function describeOtherVersion(path: string, format: number): string {
   return `${what}. ${remedy}, or use another directory`;
 }
 
-function writeIdentityFile(path: string, { format, node, cluster, clusterId, history }: IdentityFile): Promise<void> {
+function writeIdentityFile(path: string, contents: IdentityFile): Promise<void> {
+  return replaceDurably(join(path, IDENTITY_FILE), formatIdentityFile(contents));
+}
+
+function formatIdentityFile({ format, node, cluster, clusterId, history }: IdentityFile): string {
   const contents = identityFileV4.save({ format, node, cluster, clusterId, history });
-  return replaceDurably(join(path, IDENTITY_FILE), `${JSON.stringify(contents, null, 2)}\n`);
+  return `${JSON.stringify(contents, null, 2)}\n`;
 }
 
 function parse(text: string): Readonly<Record<string, unknown>> | null {

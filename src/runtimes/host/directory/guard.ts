@@ -123,7 +123,7 @@ export class DirectoryGuard {
 }
 
 /** Returns false if the path leads to nothing, or to another file than the descriptor. */
-function isOpenAt(descriptor: number, path: string): boolean {
+export function isOpenAt(descriptor: number, path: string): boolean {
   try {
     const held = fstatSync(descriptor, { bigint: true });
     const found = statSync(path, { bigint: true });

@@ -1,13 +1,15 @@
 import { readFile } from 'node:fs/promises';
 import type { NodeId } from '../../../kernel/address.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
-import { isMissing, replaceDurably } from '../disk.ts';
+import { isError, isMissing, isOutOfDescriptors, replaceDurably } from '../disk.ts';
 import { DirectoryError } from './directory.ts';
 import { continuesFrom, type IncarnationHistory, type LastSeen, lastSeenV4 } from './incarnations.ts';
 
 interface MutableLastSeen extends LastSeen {
   walBatches: number; // updated in place, because it can change with every message
 }
+
+type Replace = (file: string, text: string) => Promise<void>;
 
 const SAVE_DELAY_MS = 1_000;
 
@@ -20,26 +22,38 @@ export class KnownPeers {
   readonly #file: string;
   readonly #lastSeen: Map<NodeId, MutableLastSeen>;
   readonly #onFailed: (error: Error) => void;
+  readonly #replace: Replace;
   #writing: Promise<void> = Promise.resolve();
   #isSaved = true;
+  #isClosed = false;
   #timer: NodeJS.Timeout | null = null;
 
-  private constructor(file: string, lastSeenByNode: Map<NodeId, MutableLastSeen>, onFailed: (error: Error) => void) {
+  private constructor(
+    file: string,
+    lastSeenByNode: Map<NodeId, MutableLastSeen>,
+    onFailed: (error: Error) => void,
+    replace: Replace,
+  ) {
     this.#file = file;
     this.#lastSeen = lastSeenByNode;
     this.#onFailed = onFailed;
+    this.#replace = replace;
   }
 
   /** @throws DirectoryError if the file exists but is malformed */
-  static async open(file: string, onFailed: (error: Error) => void): Promise<KnownPeers> {
+  static async open(
+    file: string,
+    onFailed: (error: Error) => void,
+    replace: Replace = replaceDurably,
+  ): Promise<KnownPeers> {
     let text: string;
     try {
       text = await readFile(file, 'utf8');
     } catch (error) {
-      if (isMissing(error)) return new KnownPeers(file, new Map(), onFailed);
+      if (isMissing(error)) return new KnownPeers(file, new Map(), onFailed, replace);
       throw error;
     }
-    return new KnownPeers(file, parse(file, text), onFailed);
+    return new KnownPeers(file, parse(file, text), onFailed, replace);
   }
 
   lastSeen(node: NodeId): LastSeen | null {
@@ -67,6 +81,10 @@ export class KnownPeers {
     const lastSeen = this.#lastSeen.get(node);
     if (lastSeen === undefined || walBatches <= lastSeen.walBatches) return;
     lastSeen.walBatches = walBatches;
+    this.#saveSoon();
+  }
+
+  #saveSoon(): void {
     this.#isSaved = false;
     this.#timer ??= setTimeout(() => this.save(), SAVE_DELAY_MS).unref();
   }
@@ -78,11 +96,18 @@ export class KnownPeers {
     this.#isSaved = true;
     const stored = Array.from(this.#lastSeen, ([node, lastSeen]) => [node, lastSeenV4.save(lastSeen)]);
     const text = `${JSON.stringify(Object.fromEntries(stored), null, 2)}\n`;
-    this.#writing = this.#writing.then(() => replaceDurably(this.#file, text)).catch(this.#onFailed);
+    this.#writing = this.#writing.then(() => this.#replace(this.#file, text)).catch((error) => this.#onNotSaved(error));
+  }
+
+  #onNotSaved(error: Error): void {
+    if (isError(error, 'directoryLost')) return; // the node reports that itself
+    if (isOutOfDescriptors(error) && !this.#isClosed) this.#saveSoon();
+    this.#onFailed(error);
   }
 
   /** Saves pending changes and waits until they are durable. */
   close(): Promise<void> {
+    this.#isClosed = true;
     this.save();
     return this.#writing;
   }

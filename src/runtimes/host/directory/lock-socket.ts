@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { chmodSync, closeSync, existsSync, mkdtempSync, openSync, rmSync, symlinkSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
-import { isError } from '../disk.ts';
+import { isError, isOutOfDescriptors } from '../disk.ts';
 
 export type SocketState = 'listening' | 'refused' | 'missing' | 'unknown';
 
@@ -18,31 +18,66 @@ export interface LockDirectory {
   readonly id: string;
 }
 
+/**
+ * Closes a listening socket, which deletes its file.
+ * @param keepsFile  true if the file at the socket's path may be a copy, in a directory that has replaced this one
+ */
+export type StopListening = (keepsFile: boolean) => void;
+
 /** `sun_path` has 104 bytes on macOS and 108 on Linux, including the terminator. */
 const SOCKET_PATH_BYTES_MAX = 103;
+const DESCRIPTORS = '/proc/self/fd';
 
 /**
  * Listens on a Unix socket in the directory. Returns null if the file system or a sandbox does not allow sockets. The
  * socket does not keep the Node.js process alive. Resolves within the current turn of the event loop.
  */
-export async function listenIn(directory: LockDirectory, name: string): Promise<Server | null> {
+export async function listenIn(directory: LockDirectory, name: string): Promise<StopListening | null> {
   const server = createServer((connection) => connection.destroy()).unref();
+  let stop: StopListening;
   try {
-    // Without `exclusive`, the primary process of node:cluster would own the socket.
-    await withAddress(directory, name, (path) => once(server.listen({ path, exclusive: true }), 'listening'));
-  } catch {
+    stop = await listenOn(server, directory, name);
+  } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
     return null;
   }
-  server.on('error', () => undefined); // a failed accept leaves the socket listening
   try {
     // Connecting needs write permission, and the next process to start may belong to another user.
     chmodSync(join(directory.path, name), 0o666);
   } catch {
     // A named pipe has no file, and a socket's file may have been deleted already.
   }
-  return server;
+  return stop;
 }
 
+/**
+ * Makes a server listen in the directory. Node deletes the socket's path when the server closes, wherever that path then
+ * leads. On Linux it therefore leads through a descriptor of the directory, which can be closed first.
+ */
+export async function listenOn(server: Server, directory: LockDirectory, name: string): Promise<StopListening> {
+  const listen = async (path: string): Promise<void> => {
+    // Without `exclusive`, the primary process of node:cluster would own the socket.
+    await once(server.listen({ path, exclusive: true }), 'listening');
+    server.on('error', () => undefined); // a failed accept leaves the socket listening
+  };
+  if (hasDescriptorPaths()) {
+    const descriptor = openSync(directory.path, 'r');
+    try {
+      await listen(`${DESCRIPTORS}/${descriptor}/${name}`);
+      return (keepsFile) => {
+        if (keepsFile) closeSync(descriptor);
+        server.close();
+        if (!keepsFile) closeSync(descriptor);
+      };
+    } catch {
+      closeSync(descriptor); // a sandbox may still allow the plain path
+    }
+  }
+  await withAddress(directory, name, listen);
+  return () => void server.close();
+}
+
+/** @throws if there is no free file descriptor, which says nothing about the socket */
 export async function probeSocket(directory: LockDirectory, name: string): Promise<SocketState> {
   return withAddress(directory, name, async (path): Promise<SocketState> => {
     const socket = connect({ path });
@@ -52,11 +87,12 @@ export async function probeSocket(directory: LockDirectory, name: string): Promi
     } catch (error) {
       if (isError(error, 'EAGAIN')) return 'listening'; // the lock's holder exists but is suspended, so its listen backlog is full
       if (isError(error, 'ECONNREFUSED')) return 'refused';
+      if (isOutOfDescriptors(error)) throw error;
       return isError(error, 'ENOENT') ? 'missing' : 'unknown';
     } finally {
       socket.destroy();
     }
-  }).catch(() => 'unknown');
+  }).catch((error) => (isOutOfDescriptors(error) ? Promise.reject(error) : 'unknown'));
 }
 
 /**
@@ -71,10 +107,10 @@ export async function withAddress<T>(
   if (process.platform === 'win32') return use(`\\\\.\\pipe\\coterie-${directory.id}-${name}`);
   const direct = join(directory.path, name);
   if (Buffer.byteLength(direct) <= SOCKET_PATH_BYTES_MAX) return use(direct);
-  if (process.platform === 'linux' && existsSync('/proc/self/fd')) {
+  if (hasDescriptorPaths()) {
     const descriptor = openSync(directory.path, 'r');
     try {
-      return await use(`/proc/self/fd/${descriptor}/${name}`);
+      return await use(`${DESCRIPTORS}/${descriptor}/${name}`);
     } finally {
       closeSync(descriptor);
     }
@@ -85,5 +121,13 @@ export async function withAddress<T>(
     return await use(join(temporary, 'link', name));
   } finally {
     rmSync(temporary, { recursive: true, force: true });
+  }
+}
+
+function hasDescriptorPaths(): boolean {
+  try {
+    return process.platform === 'linux' && existsSync(DESCRIPTORS);
+  } catch {
+    return false; // Node's permission model denies the look
   }
 }

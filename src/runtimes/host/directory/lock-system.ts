@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { realpath, stat, statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { isError } from '../disk.ts';
+import { isError, isOutOfDescriptors } from '../disk.ts';
 
 /**
  * Placeholder for a value that the platform does not provide. It appears in file names that releases 0.1 and 0.2 read.
@@ -130,10 +130,12 @@ function shortHash(text: string): string {
   return hash('sha256', text).slice(0, 12);
 }
 
+/** A shortage of descriptors is thrown, because it would make a live holder of the lock look dead. */
 function orUnknown(read: () => string): string {
   try {
     return read() || UNKNOWN;
-  } catch {
+  } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
     return UNKNOWN;
   }
 }

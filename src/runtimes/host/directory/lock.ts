@@ -26,17 +26,17 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
-import { readdir, readFile, unlink, writeFile } from 'node:fs/promises';
-import type { Server } from 'node:net';
+import { closeSync, existsSync, openSync, readdirSync, statSync, unlinkSync, writeSync } from 'node:fs';
+import { readdir, readFile, unlink } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
-import { isMissing } from '../disk.ts';
+import { isError, isMissing } from '../disk.ts';
 import { privateMode } from '../file-modes.ts';
 import { isStorageOpen, wasStorageOpenedSince } from '../lmdb/users.ts';
 import { realSleep } from '../time.ts';
 import { type DataPath, dataPath } from './data-path.ts';
+import { isOpenAt } from './guard.ts';
 import {
   type Claim,
   claimName,
@@ -47,7 +47,7 @@ import {
   pidOfSocket,
   socketName,
 } from './lock-claim.ts';
-import { type LockDirectory, listenIn, probeSocket } from './lock-socket.ts';
+import { type LockDirectory, listenIn, probeSocket, type StopListening } from './lock-socket.ts';
 import { type Location, locate, processStartId } from './lock-system.ts';
 
 /** What is known about the process that holds a directory's lock. */
@@ -118,12 +118,16 @@ interface Contender extends HolderDetails {
 }
 
 export class DirectoryLock {
-  readonly #server: Server | null;
+  /** Null if the lock has no socket. */
+  readonly #stopListening: StopListening | null;
   readonly #claimPath: string;
   readonly #socketPath: string;
+  /** The open claim file, which tells it from a copy. Null until it is created. */
+  #claim: number | null = null;
+  #isReleased = false;
 
-  private constructor(server: Server | null, claimPath: string, socketPath: string) {
-    this.#server = server;
+  private constructor(stopListening: StopListening | null, claimPath: string, socketPath: string) {
+    this.#stopListening = stopListening;
     this.#claimPath = claimPath;
     this.#socketPath = socketPath;
   }
@@ -140,8 +144,7 @@ export class DirectoryLock {
     for (let attempt = 1; ; attempt += 1) {
       const found = (await lookForContender(directory, here)) ?? (await DirectoryLock.#contend(name, directory, self));
       if (found instanceof DirectoryLock) {
-        // Best effort: the description is not needed for safety, and a full disk must not prevent a start.
-        await writeFile(found.#claimPath, describeSelf() + (isShared ? SHARED_SUFFIX : '')).catch(() => undefined);
+        found.#describe(describeSelf() + (isShared ? SHARED_SUFFIX : ''));
         return found;
       }
       if (found !== null && (found.description !== null || attempt >= ATTEMPTS_MAX))
@@ -165,12 +168,12 @@ export class DirectoryLock {
   ): Promise<DirectoryLock | Contender | null> {
     const token = randomBytes(8).toString('hex');
     const socket = socketName({ pid: self.pid, token });
-    const server = await listenIn(directory, socket);
-    const claim = claimName({ ...self, token, hasSocket: server !== null });
-    const lock = new DirectoryLock(server, join(directory.path, claim), join(directory.path, socket));
+    const stopListening = await listenIn(directory, socket);
+    const claim = claimName({ ...self, token, hasSocket: stopListening !== null });
+    const lock = new DirectoryLock(stopListening, join(directory.path, claim), join(directory.path, socket));
     let isHeld = false;
     try {
-      writeFileSync(lock.#claimPath, '', { flag: 'wx', mode: privateMode(lock.#claimPath) });
+      lock.#claim = openSync(lock.#claimPath, 'wx', privateMode(lock.#claimPath));
       const others = lockFilesIn(directory).filter((name) => name !== claim && name !== socket);
       const { contender, stale } = await inspect(directory, self, others);
       if (contender !== null || !lock.#isIntact) return contender;
@@ -190,16 +193,30 @@ export class DirectoryLock {
    * socket: if it probed between this process's `bind` and `listen`, the socket looked like that of a dead owner.
    */
   get #isIntact(): boolean {
-    const hasSocketFile = this.#server !== null && process.platform !== 'win32';
+    const hasSocketFile = this.#stopListening !== null && process.platform !== 'win32';
     return existsSync(this.#claimPath) && (!hasSocketFile || existsSync(this.#socketPath));
   }
 
-  async release(): Promise<void> {
+  #describe(description: string): void {
     try {
-      await removeIfPresent(this.#claimPath);
+      if (this.#claim !== null) writeSync(this.#claim, description);
+    } catch {
+      // The description is not needed for safety, and a full disk must not prevent a start.
+    }
+  }
+
+  /** Deletes nothing in a copy of the directory that has taken its place, although the files there have the same names. */
+  async release(): Promise<void> {
+    if (this.#isReleased) return;
+    this.#isReleased = true;
+    const claim = this.#claim;
+    const isCopy = claim !== null && existsSync(this.#claimPath) && !isOpenAt(claim, this.#claimPath);
+    try {
+      if (claim !== null) closeSync(claim);
+      if (!isCopy) removeIfPresent(this.#claimPath);
     } finally {
-      this.#server?.close();
-      await removeIfPresent(this.#socketPath);
+      this.#stopListening?.(isCopy);
+      if (!isCopy) removeIfPresent(this.#socketPath);
     }
   }
 }
@@ -273,11 +290,11 @@ function livenessByStorage(directory: string, claimFile: string): Liveness {
   return isStorageOpen(directory) ? 'alive' : 'dead';
 }
 
-async function removeIfPresent(path: string): Promise<void> {
+function removeIfPresent(path: string): void {
   try {
-    await unlink(path);
+    unlinkSync(path);
   } catch (error) {
-    if (!isMissing(error)) throw error;
+    if (!isMissing(error) && !isError(error, 'ENOTDIR')) throw error;
   }
 }
 

@@ -10,14 +10,18 @@
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { readdirSync, rmSync } from 'node:fs';
 import { chmod, lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { errorMessage } from '../../../kernel/realms.ts';
+import { isError } from '../disk.ts';
+import { environmentRemedy } from '../environment-errors.ts';
 import type { GivenPath } from '../given-path.ts';
 import { adviseChown } from './changed-user.ts';
 import { DirectoryError } from './directory.ts';
-import { withAddress } from './lock-socket.ts';
+import type { DirectoryGuard } from './guard.ts';
+import { listenOn, type StopListening, withAddress } from './lock-socket.ts';
 import { processState, UNKNOWN } from './lock-system.ts';
 
 const FOLDER = 'sockets';
@@ -37,34 +41,57 @@ export interface PrivateSocket {
  * @throws DirectoryError if the file system has no sockets, or does not keep them private
  */
 export async function listenPrivately(
-  directory: GivenPath,
+  guard: DirectoryGuard,
   isCommand: boolean,
   onConnection: (socket: Socket) => void,
-): Promise<() => Promise<void>> {
+): Promise<() => void> {
+  const directory: GivenPath = guard.shared;
   const folder = join(directory.path, FOLDER);
   const name = `${isCommand ? 'command' : 'program'}-${process.pid}-${randomBytes(8).toString('hex')}`;
   const file = join(folder, name);
-  const server = createServer(onConnection);
+  let stop: StopListening | undefined;
+  guard.check();
   try {
     await preparePrivateFolder(directory, folder);
-    await withSocketPath({ folder, name }, (path) => once(server.listen({ path, exclusive: true }), 'listening'));
+    guard.check();
+    stop = await listenOn(createServer(onConnection), { path: folder, id: FOLDER }, name);
     await (process.platform === 'win32' ? writeFile(file, '') : chmod(file, 0o600));
   } catch (error) {
-    server.close();
+    stop?.(false);
+    guard.check();
     if (error instanceof DirectoryError) throw error;
     const problem = `cannot share "${directory.name}", because it cannot hold a private socket: ${errorMessage(error)}`;
-    const remedy = 'Move it to a local file system, or use it without sharing';
+    const remedy = environmentRemedy(error) ?? 'Move it to a local file system, or use it without sharing';
     throw new DirectoryError('directoryUnusable', `${problem}. ${remedy}`, error);
   }
-  server.on('error', () => undefined); // a failed accept leaves the socket listening
-  return async () => {
-    await rm(file, { force: true }).catch(() => undefined); // else the next holder deletes it
-    server.close();
+  return () => {
+    const isOwn = guard.isOwn();
+    if (isOwn) tryRemove(file);
+    stop(!isOwn);
   };
 }
 
+function tryRemove(file: string): void {
+  try {
+    rmSync(file, { force: true });
+  } catch {
+    // The next holder deletes it.
+  }
+}
+
+/** Returns false if the folder exists. Does not create its parent, which may just have been deleted. */
+async function createFolder(folder: string): Promise<boolean> {
+  try {
+    await mkdir(folder, { mode: 0o700 });
+    return true;
+  } catch (error) {
+    if (isError(error, 'EEXIST')) return false;
+    throw error;
+  }
+}
+
 async function preparePrivateFolder(directory: GivenPath, folder: string): Promise<void> {
-  const isNew = (await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined;
+  const isNew = await createFolder(folder);
   if (process.platform !== 'win32') {
     const found = await lstat(folder);
     const isOwn = found.uid === process.geteuid?.();
@@ -81,10 +108,13 @@ async function preparePrivateFolder(directory: GivenPath, folder: string): Promi
   for (const name of await readdir(folder)) if (NAME.test(name)) await rm(join(folder, name), { force: true });
 }
 
-/** Returns the directory's socket, which a process that was killed may have left, or null if there is none. */
-export async function findPrivateSocket(directory: string): Promise<PrivateSocket | null> {
+/**
+ * Returns the directory's socket, which a process that was killed may have left, or null if there is none. Synchronous,
+ * so that a reconnect does not wait for the application's work in Node's thread pool.
+ */
+export function findPrivateSocket(directory: string): PrivateSocket | null {
   const folder = join(directory, FOLDER);
-  for (const name of await readdir(folder).catch(() => [])) {
+  for (const name of namesIn(folder)) {
     const [, kind, digits] = NAME.exec(name) ?? [];
     if (digits === undefined) continue;
     const pid = Number(digits);
@@ -93,6 +123,14 @@ export async function findPrivateSocket(directory: string): Promise<PrivateSocke
     return { folder, name, pid, isCommand: kind === 'command' };
   }
   return null;
+}
+
+function namesIn(folder: string): string[] {
+  try {
+    return readdirSync(folder);
+  } catch {
+    return []; // the look at the lock that follows reports the cause
+  }
 }
 
 /** Returns a connection that does not keep the process alive, or null if nobody accepts one. */

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import type { Server, Socket } from 'node:net';
 import { countRefusal, type ListenerKind } from './refusals.ts';
 
@@ -14,8 +14,12 @@ const KEEP_ALIVE_MS = 30_000;
 
 /** Returns this process's limit on open file descriptors, or infinity if it is unknown. */
 export function descriptorsMax(): number {
-  const [, limit] = /^Max open files +(\d+)/m.exec(existsSync(LIMITS) ? readFileSync(LIMITS, 'utf8') : '') ?? [];
-  return Number(limit ?? Number.POSITIVE_INFINITY);
+  try {
+    const [, limit] = /^Max open files +(\d+)/m.exec(readFileSync(LIMITS, 'utf8')) ?? [];
+    return Number(limit ?? Number.POSITIVE_INFINITY);
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
 }
 
 /**
@@ -67,8 +71,8 @@ let shared: Admission | null = null;
 
 /** Applies the connection limit to a server. All listeners share one limit, because they share the file descriptors. */
 export function limitConnections(server: Server, listener: ListenerKind): void {
-  server.on('connection', (socket) => {
-    shared ??= new Admission(Math.min(CONNECTIONS_MAX, descriptorsMax() * DESCRIPTORS_SHARE));
-    shared.admit(socket, listener);
-  });
+  // The limit is read now, because the first connection may take the last free descriptor.
+  shared ??= new Admission(Math.min(CONNECTIONS_MAX, descriptorsMax() * DESCRIPTORS_SHARE));
+  const admission = shared;
+  server.on('connection', (socket) => admission.admit(socket, listener));
 }

@@ -194,6 +194,7 @@ export function openFailure(error: unknown): unknown {
   if (!isError(error) || !('code' in error) || typeof error.code !== 'string') return error;
   const { code, message } = error;
   if (code === 'badCertificate') return new CertificateError(message);
+  if (code === 'directoryLost') return new DirectoryError('directoryUnusable', message, { cause: error });
   if (code === 'directoryHeld') return new InUseError(message, { cause: error });
   if (isOneOf(MEMBER_ERROR_CODES, code)) return new MemberError(code, message);
   return isOneOf(DIRECTORY_ERROR_CODES, code) ? new DirectoryError(code, message, { cause: error }) : error;

@@ -69,10 +69,12 @@ async function attach(
   try {
     await findOtherUser(directory);
     await (isProgram ? ensureWritable(directory) : requireStore(directory));
-    opened = new Ownership(options);
-    await waitForOwner(directory, opened, occasion, signal);
-    opened = new SharedBackend(directory, opened, isProgram, timeoutMs);
+    const ownership = new Ownership(options);
+    opened = ownership;
+    await waitForOwner(directory, ownership, occasion, signal);
+    opened = new SharedBackend(directory, ownership, isProgram, timeoutMs);
     await opened.connect(signal);
+    ownership.onConnected();
     return opened;
   } catch (error) {
     await opened?.close();
@@ -94,7 +96,7 @@ async function waitForOwner(
   let occasion = firstOccasion;
   for (let obstacleMs = 0; ; await pause()) {
     signal?.throwIfAborted();
-    const at = await findPrivateSocket(directory.path);
+    const at = findPrivateSocket(directory.path);
     if (at !== null && (await canJoin(at, firstOccasion !== 'open'))) return;
     const outage = await untilAborted(ownership.claim(occasion), signal);
     if (outage === null) return;

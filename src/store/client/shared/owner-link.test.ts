@@ -29,7 +29,7 @@ function controlledLink(t) {
     beginRecovery: () =>
       new Promise((resolve) => {
         onRecover = resolve;
-        link.dial({ onMessages: () => {}, onClosed: () => {} });
+        setImmediate(() => link.dial({ onMessages: () => {}, onClosed: () => {} })); // after the last recovery has ended
       }),
     stallsWithinTimeout: () => {
       const before = stalls;

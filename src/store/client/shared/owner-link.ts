@@ -86,7 +86,7 @@ export class OwnerLink {
 
   async #connect(connection: OwnerConnection): Promise<void> {
     const { directory } = this.#options;
-    const at = await findPrivateSocket(directory.path);
+    const at = findPrivateSocket(directory.path);
     const socket = at && (await dialPrivateSocket(at));
     if (at === null || socket === null) {
       this.#waitingSinceMs ??= localClock.now();

@@ -3,8 +3,9 @@
 import { asError } from '../../../kernel/realms.ts';
 import { adviseChown } from '../../../runtimes/host/directory/changed-user.ts';
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
-import { lockDirectory } from '../../../runtimes/host/directory/directory.ts';
+import { lockDirectory, readOwner } from '../../../runtimes/host/directory/directory.ts';
 import { DirectoryHeldError, findHolder } from '../../../runtimes/host/directory/lock.ts';
+import { isError, isMissing, isOutOfDescriptors } from '../../../runtimes/host/disk.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import { needsMigration, ownerAfterMigration } from '../../migrations/index.ts';
 import { localClock } from '../kv/clock.ts';
@@ -12,6 +13,7 @@ import { DirectoryError, InUseError } from '../kv/errors.ts';
 import { warn } from '../kv/warnings.ts';
 import { findOtherUser, refuseClusterMember, refuseOldFormat, requireStore } from './directory-checks.ts';
 import { type Occasion, Owner, type OwnerOptions } from './owner.ts';
+import { Replacement } from './replacement.ts';
 
 /** After its member has failed, a process leaves the lock to the others for this long. Each further failure doubles it. */
 const BACKOFF_MS_MIN = 1_000;
@@ -32,6 +34,7 @@ export interface Outage {
 
 export class Ownership {
   readonly #options: OwnershipOptions;
+  readonly #replacement: Replacement;
   #owner: Owner | null = null;
   /** The last failure of this process as the owner. */
   #failure: { readonly error: Error; readonly atMs: number; readonly backoffMs: number } | null = null;
@@ -41,6 +44,12 @@ export class Ownership {
 
   constructor(options: OwnershipOptions) {
     this.#options = options;
+    this.#replacement = new Replacement(options.directory.path);
+  }
+
+  /** Call it once an owner has responded. */
+  onConnected(): void {
+    this.#replacement.rememberStore();
   }
 
   get isOwner(): boolean {
@@ -70,7 +79,8 @@ export class Ownership {
       const isHeld = outage === null || outage.isTakeover || outage.error instanceof InUseError;
       return isBackingOff && !isHeld ? this.#cannotTakeOver(failure.error) : outage;
     } catch (error) {
-      if (!isBackingOff) this.#backOff(asError(error));
+      // A shortage of descriptors may be over in a moment, and it fails an attempt before that has cost anything.
+      if (!isBackingOff && !isOutOfDescriptors(error)) this.#backOff(asError(error));
       return this.#cannotTakeOver(asError(error));
     }
   }
@@ -82,8 +92,13 @@ export class Ownership {
 
   async #claim(occasion: Occasion | null): Promise<Outage | null> {
     const { directory } = this.#options;
-    const holder = await findHolder(directory);
+    const holder = await findHolder(directory).catch((error) => {
+      if (isMissing(error) || isError(error, 'ENOTDIR')) return null;
+      throw error;
+    });
     if (holder !== null) throw holder;
+    const replacing = await this.#findReplacement();
+    if (replacing !== null) return replacing;
     const noOwner = `no process has "${directory.name}" open with { shared: true }`;
     if (occasion === null || this.#isClosed)
       return { isTakeover: false, error: notExecuted(`${noOwner}, and this command needs one: start your service`) };
@@ -94,6 +109,17 @@ export class Ownership {
     }
     await this.#start(occasion, await this.#prepare(occasion));
     return null;
+  }
+
+  /** Returns null unless the directory is being replaced, or has lost its store. */
+  async #findReplacement(): Promise<Outage | null> {
+    if (!this.#replacement.hasBegun) return null;
+    const { directory } = this.#options;
+    const lost = `the data directory "${directory.name}" was deleted, moved or replaced while the store was open`;
+    if (!this.#replacement.hasFinished())
+      return { isTakeover: true, error: notExecuted(`${lost}, and is still changing`) };
+    if ((await readOwner(directory)) !== null) return null;
+    return { isTakeover: false, error: notExecuted(`${lost}, and holds no store now: open it again to create one`) };
   }
 
   /** Returns the member's name. */
@@ -125,9 +151,11 @@ export class Ownership {
       throw error;
     }
     const owner = this.#owner;
+    this.#replacement.rememberStore();
     void owner.ended.then((cause) => {
       if (this.#owner === owner) this.#owner = null;
       if (this.#isClosed) return;
+      if (isError(cause, 'directoryLost')) this.#failure = null; // earlier failures concern another store
       const backoffMs = this.#backOff(cause);
       const retry = `this process will not open it for ${backoffMs / 1000} s`;
       warn('ownerFailed', `the store in "${options.directory.name}" has stopped, and ${retry}: ${cause.message}`);

@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { decode } from '../../../kernel/data/decode.ts';
 import { afterPrefix } from '../../../kernel/storage/storage.ts';
 import { DirectoryError } from '../../../runtimes/host/directory/directory.ts';
+import { isError } from '../../../runtimes/host/disk.ts';
+import { environmentRemedy } from '../../../runtimes/host/environment-errors.ts';
 import { loadLmdb } from '../../../runtimes/host/installation.ts';
 import { findDataFileFault } from '../../../runtimes/host/lmdb/check.ts';
 import { WalMissingError } from '../../../runtimes/host/wal/errors.ts';
@@ -77,8 +79,11 @@ export const REPLICA = 'replica';
 const DATABASE_PREFIX = 'storage/';
 
 export function damaged(path: string, problem: string, cause?: unknown): DirectoryError {
-  const message = `cannot migrate the data of release 0.1 in "${path}": ${problem}. Restore the directory from a copy`;
-  return new DirectoryError('directoryFormat', message, cause);
+  const what = `cannot migrate the data of release 0.1 in "${path}": ${problem}`;
+  const remedy =
+    environmentRemedy(cause) ?? (isError(cause, 'EACCES') ? "Run as the user who owns the store's files" : null);
+  if (remedy !== null) return new DirectoryError('directoryUnusable', `${what}. ${remedy}`, cause);
+  return new DirectoryError('directoryFormat', `${what}. Restore the directory from a copy`, cause);
 }
 
 /** @throws DirectoryError, WalCorruptError, WalMissingError */

@@ -1,11 +1,10 @@
-import { readdirSync, type StatsFs, statfsSync, statSync } from 'node:fs';
-import { statfs } from 'node:fs/promises';
+import { readdirSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Room } from '../../../replication/messages.ts';
-import type { Activity } from '../../../runtimes/host/activity.ts';
 import type { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
 import { FLUSH_SPACE_PER_BYTE, spaceOf } from '../../../runtimes/host/disk.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
+import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import { RetentionFile } from './retention-file.ts';
 
@@ -56,11 +55,22 @@ export interface DataDisk {
   readonly retentionFile: RetentionFile;
 }
 
-export function dataDisk(guard: DirectoryGuard, activity: Activity): DataDisk {
+type Space = ReturnType<typeof spaceOf>;
+type DiskHost = Pick<Host, 'activity' | 'freeDiskBytes'>;
+
+export function dataDisk(guard: DirectoryGuard, host: DiskHost): DataDisk {
   const directory: GivenPath = guard.shared;
+  let storageBytes = 0;
   return {
-    storageBytes: () => directorySize(join(directory.path, 'storage')),
-    monitorSpace: (options) => new DiskSpaceMonitor(directory, activity, options),
+    storageBytes: () => {
+      try {
+        storageBytes = directorySize(join(directory.path, 'storage'));
+      } catch {
+        // The status keeps the last size, as when there is no free descriptor.
+      }
+      return storageBytes;
+    },
+    monitorSpace: (options) => new DiskSpaceMonitor(directory, host, options),
     retentionFile: new RetentionFile(guard),
   };
 }
@@ -77,21 +87,22 @@ function directorySize(directory: string): number {
  */
 export class DiskSpaceMonitor {
   readonly #directory: GivenPath;
-  readonly #activity: Activity;
+  readonly #host: DiskHost;
   readonly #options: DiskSpaceOptions;
   readonly #stopPolling: () => void;
   #spareBytes = 0;
+  #totalBytes = 0;
   #reportedAtMs = 0;
   #isPolling = false;
   #isClosed = false;
   #isLow = false;
 
-  constructor(directory: GivenPath, activity: Activity, options: DiskSpaceOptions) {
+  constructor(directory: GivenPath, host: DiskHost, options: DiskSpaceOptions) {
     this.#directory = directory;
-    this.#activity = activity;
+    this.#host = host;
     this.#options = options;
-    this.#report(statfsSync(directory.path)); // the first check is synchronous, so that it precedes any write
-    this.#stopPolling = activity.repeat({
+    this.#report(spaceOf(statfsSync(directory.path))); // the first check is synchronous, so that it precedes any write
+    this.#stopPolling = host.activity.repeat({
       intervalMs: () => this.#pollIntervalMs(),
       onInterval: () => void this.#poll(),
       onResume: () => this.#checkNow(),
@@ -119,25 +130,26 @@ export class DiskSpaceMonitor {
     if (this.#isPolling) return;
     this.#isPolling = true;
     const startMs = performance.now();
-    const disk = await statfs(this.#directory.path).catch(() => null);
+    const freeBytes = await this.#host.freeDiskBytes().catch(() => null);
     this.#isPolling = false;
     const isOutdated = this.#reportedAtMs > startMs;
-    if (disk !== null && !isOutdated && !this.#isClosed) this.#report(disk);
+    if (freeBytes === null || isOutdated || this.#isClosed) return;
+    this.#report({ freeBytes, totalBytes: this.#totalBytes });
   }
 
   #checkNow(): void {
-    let disk: StatsFs;
+    let space: Space;
     try {
-      disk = statfsSync(this.#directory.path);
+      space = spaceOf(statfsSync(this.#directory.path));
     } catch {
       return;
     }
-    this.#report(disk);
+    this.#report(space);
   }
 
-  #report(disk: StatsFs): void {
+  #report({ freeBytes, totalBytes }: Space): void {
     const { unflushedBytes, reusableBytes, onSpace, onLog } = this.#options;
-    const { freeBytes, totalBytes } = spaceOf(disk);
+    this.#totalBytes = totalBytes;
     const leftBytes =
       freeBytes > AMPLE_BYTES ? freeBytes : Math.max(0, freeBytes - FLUSH_SPACE_PER_BYTE * unflushedBytes());
     const reserveBytes = Math.min(RESERVE_BYTES, totalBytes * RESERVE_SHARE_MAX);
@@ -153,7 +165,7 @@ export class DiskSpaceMonitor {
     this.#reportedAtMs = performance.now();
     const usage = { freeBytes: this.#spareBytes + reusableBytes(), totalBytes };
     const room = { type: 'room', isShort: isLow, flushBytesMax: leftBytes * FLUSH_SHARE_MAX, disk: usage } as const;
-    this.#activity.ignore(() => onSpace(room));
+    this.#host.activity.ignore(() => onSpace(room));
   }
 }
 

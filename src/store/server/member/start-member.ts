@@ -88,7 +88,7 @@ async function openMember(
     onFailed(error);
   });
   const node = await openHost(options, clusterExists, lifecycle, parts);
-  const disk = node.guard === null ? null : dataDisk(node.guard, node.activity);
+  const disk = node.guard === null ? null : dataDisk(node.guard, node);
   const runtime = { node, lifecycle, environment: realEnvironment, disk, holdsPeers: true };
   const member = new RunningMember(options, { ...runtime, closedTime: parts.closedTime });
   parts.member = member;

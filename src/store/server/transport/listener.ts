@@ -42,6 +42,7 @@ export async function listen(
   } catch (error) {
     throw new ListenError(`on ${formatEndpoint({ host, port })}`, error);
   }
+  listener.on('error', () => undefined); // a failed accept, as without a free descriptor, leaves the socket listening
   const { port: boundPort } = listener.address() as AddressInfo;
   return {
     address: formatEndpoint({ host, port: boundPort }),

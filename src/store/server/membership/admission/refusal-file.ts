@@ -5,7 +5,8 @@ import { list, record, type Schema, text } from '../../../../kernel/data/schema.
 import { errorMessage } from '../../../../kernel/realms.ts';
 import { DirectoryError } from '../../../../runtimes/host/directory/directory.ts';
 import type { DirectoryGuard } from '../../../../runtimes/host/directory/guard.ts';
-import { isMissing, replaceDurably } from '../../../../runtimes/host/disk.ts';
+import { isError, isMissing, replaceDurably } from '../../../../runtimes/host/disk.ts';
+import { environmentRemedy } from '../../../../runtimes/host/environment-errors.ts';
 import type { Log } from '../../../../runtimes/host/log.ts';
 import type { Duplicate, PeerRefusal } from './admit.ts';
 
@@ -102,6 +103,14 @@ export class RefusalFile<Refusal extends { readonly clusterId: string }> {
       if (schema.check(stored, 'ignore') === null) return schema.load(stored);
     } catch (error) {
       if (isMissing(error)) return null;
+      const remedy =
+        environmentRemedy(error) ?? (isError(error, 'EACCES') ? "Run as the user who owns the store's files" : null);
+      if (remedy !== null)
+        throw new DirectoryError(
+          'directoryUnusable',
+          `cannot read "${this.path}": ${errorMessage(error)}. ${remedy}`,
+          error,
+        );
     }
     throw new DirectoryError(
       'directoryFormat',

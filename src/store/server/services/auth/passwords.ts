@@ -27,7 +27,7 @@ const WAITING_PER_SOURCE_MAX = 256;
 /**
  * Queues of pending hashes, by client address.
  *
- * scrypt runs in Node's thread pool, which also syncs the log, so only one hash runs at a time. The addresses take turns
+ * scrypt runs in Node's thread pool, which the application shares, so only one hash runs at a time. The addresses take turns
  * of one hash each, so a password-guessing client delays each turn of another address by at most one hash. The running
  * hash is the first of the first queue.
  */
