@@ -64,11 +64,15 @@ test('the command protects backups and warns, also without --keep', async () => 
 test('a backup that overtakes another is neither protected nor deleted by it', async () => {
   const directory = await newDirectory();
   await using served = await serveMember();
-  const { removed, warnings } = await saveBackupAt({ path: directory, isDirectory: true }, 1, async (file) => {
-    const slower = await saveBackup(streamBackup(served.member), file);
-    await backUpAt([5], directory);
-    return slower;
-  });
+  const { removed, warnings } = await saveBackupAt(
+    { path: directory, name: directory, isDirectory: true },
+    1,
+    async (file) => {
+      const slower = await saveBackup(streamBackup(served.member), file);
+      await backUpAt([5], directory);
+      return slower;
+    },
+  );
   assert.deepEqual([removed, warnings], [[], []]);
 });
 

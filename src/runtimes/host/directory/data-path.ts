@@ -2,9 +2,11 @@
  * Finds a data directory once, when it is given. A running store thus stays in its own directory, even if the program
  * changes its working directory or a deploy repoints a symbolic link.
  */
-import { existsSync, realpathSync } from 'node:fs';
+
+import { realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path';
 import { absolutePath, type GivenPath, givenPath, workingDirectory } from '../given-path.ts';
+import { isVisible } from '../is-visible.ts';
 import { DirectoryError } from './directory-error.ts';
 import { IDENTITY_FILE } from './guard.ts';
 
@@ -47,11 +49,7 @@ function findDirectory(name: string, base: string): string {
 }
 
 function holdsIdentity(directory: string): boolean {
-  try {
-    return existsSync(join(/* turbopackIgnore: true */ directory, IDENTITY_FILE));
-  } catch {
-    return false; // Node's permission model denies the look
-  }
+  return isVisible(join(/* turbopackIgnore: true */ directory, IDENTITY_FILE));
 }
 
 /** Like `realpath`, for an absolute path whose end may not exist yet. */

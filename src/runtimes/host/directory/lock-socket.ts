@@ -3,11 +3,13 @@
  * pipe on Windows. The kernel accepts connections for as long as the holder exists, even while it is stopped, and
  * refuses them once it is gone. That works across pid, network and user namespaces.
  */
+
 import { once } from 'node:events';
-import { chmodSync, closeSync, existsSync, mkdtempSync, openSync, rmSync, symlinkSync } from 'node:fs';
+import { chmodSync, closeSync, mkdtempSync, openSync, rmSync, symlinkSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { isError, isOutOfDescriptors } from '../disk.ts';
+import { isVisible } from '../is-visible.ts';
 
 export type SocketState = 'listening' | 'refused' | 'missing' | 'unknown';
 
@@ -125,9 +127,5 @@ export async function withAddress<T>(
 }
 
 function hasDescriptorPaths(): boolean {
-  try {
-    return process.platform === 'linux' && existsSync(DESCRIPTORS);
-  } catch {
-    return false; // Node's permission model denies the look
-  }
+  return process.platform === 'linux' && isVisible(DESCRIPTORS);
 }

@@ -1,8 +1,8 @@
 /** Warns of a data directory that a development tool would delete, or would take for source code. */
 
-import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
+import { isVisible } from '../../../runtimes/host/is-visible.ts';
 import { warnOnce } from '../kv/warnings.ts';
 import { findNodemonProblem } from './nodemon.ts';
 
@@ -26,7 +26,7 @@ export async function warnOfDevelopmentTools(directory: string | DataPath): Prom
 function findNextBuild(path: string): string | null {
   for (let folder = path; folder !== dirname(folder); folder = dirname(folder)) {
     const manifest = join(/* turbopackIgnore: true */ folder, 'required-server-files.json');
-    if (basename(folder) === '.next' || existsSync(/* turbopackIgnore: true */ manifest)) return folder;
+    if (basename(folder) === '.next' || isVisible(manifest)) return folder;
   }
   return null;
 }
