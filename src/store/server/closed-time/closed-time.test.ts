@@ -10,10 +10,11 @@ import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-
 import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
 import { open } from '../../../exports/coterie.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
+import { Leases } from '../../machine/lease/leases.ts';
 import { put } from '../../machine/requests.ts';
 import { startMember } from '../member/start-member.ts';
 import { enableSharding } from '../served.fixture.ts';
-import { CLOCK_FILE, encodeRecord } from './clock-file.ts';
+import { CLOCK_FILE, ClockFile, encodeRecord } from './clock-file.ts';
 
 const newPath = pathsIn(temporaryDirectory());
 const HOUR_MS = 3_600_000;
@@ -174,6 +175,19 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), 'long,short,x');
     passHours(directory, 2);
     assert.equal(await keysIn(directory), 'long,x');
+  });
+
+  it('counts after a takeover that ended before it had a leader, and leaves no file open', async (t) => {
+    const directory = newStore();
+    const close = t.mock.method(ClockFile.prototype, 'close');
+    const reload = t.mock.method(Leases.prototype, 'reload', () => {
+      throw new Error('cut short');
+    });
+    await assert.rejects(startAs(directory, { occasion: 'takeover' }), /cut short/);
+    reload.mock.restore();
+    const closes = close.mock.callCount();
+    passHours(directory, 2);
+    assert.deepEqual([await keysIn(directory), closes], ['long', 1]);
   });
 
   wideTest('is nothing once the store has had a second member', {}, async () => {

@@ -51,14 +51,17 @@ export interface ClockRecords {
 }
 
 const CLOSED = 'closed';
-/** Added to `originMs`, so that the jitter between the two clocks causes no updates. Each start counts this much less. */
-const JITTER_MS = 20;
+/**
+ * Added to `originMs`, so that the rounding of the two clocks causes no updates. Each start counts this much less, which
+ * adds up in a program that opens its store for every request.
+ */
+const JITTER_MS = 4;
 /** An `originMs` that is too high only counts too little, and is corrected once it is off by this much. */
 const EXCESS_MS_MAX = 1_000;
 
 export class ClosedTime {
   readonly #records: ClockRecords;
-  readonly #resumed: { readonly process: string; readonly resumption: ClockResumption } | null;
+  readonly #resumed: { readonly process: string; readonly resumption: ClockResumption } | null = null;
   /** False for a command on a directory that `open()` did not use last, such as a server's, and after `close`. */
   #isRecording: boolean;
   #record: ClockRecord | null = null;
@@ -70,22 +73,16 @@ export class ClosedTime {
     const wallMs = records.wallNow();
     this.#records = records;
     this.#isRecording = occasion !== 'command' || previous !== null;
-    this.#resumed = null;
-    if (occasion === 'takeover' || previous === null || wallMs === null) return;
-    const isComplete = previous.boot === CLOSED || previous.boot === records.boot;
+    if (previous === null || wallMs === null) return;
+    const { process, originMs, renewedByMs, boot } = previous;
+    const isComplete = boot === CLOSED || boot === records.boot;
     const resumption = {
-      offsetMs: wallMs - previous.originMs - records.nodeNow(),
-      consultedByMs: isComplete ? previous.renewedByMs : Number.POSITIVE_INFINITY,
+      offsetMs: wallMs - originMs - records.nodeNow(),
+      consultedByMs: isComplete ? renewedByMs : Number.POSITIVE_INFINITY,
     };
-    this.#resumed = { process: previous.process, resumption };
+    if (occasion !== 'takeover') this.#resumed = { process, resumption };
     // Pass the record on at once, in case this start ends before it has a leader.
-    const { process, originMs, renewedByMs } = previous;
-    this.#save({
-      process,
-      originMs: originMs + JITTER_MS,
-      renewedByMs,
-      boot: isComplete ? records.boot : previous.boot,
-    });
+    this.#save({ process, originMs: originMs + JITTER_MS, renewedByMs, boot: isComplete ? records.boot : boot });
   }
 
   resumptionOf(process: string): ClockResumption | undefined {
@@ -96,7 +93,10 @@ export class ClosedTime {
     if (this.#resumed !== null) await settleLeases(context, signal);
   }
 
-  /** Must be called before each response leaves the member. */
+  /**
+   * Must be called before each response leaves the member, and after each write to the log. An idle store with leases
+   * logs its time every second, and so notices that the wall clock was set.
+   */
   update(context: MemberContext): void {
     const holder = this.#isRecording ? findLeaseHolder(context) : null;
     if (holder === null) return;

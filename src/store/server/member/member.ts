@@ -425,6 +425,10 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     for (const observer of this.#observers) observer.onSideMessage?.(nodeOf(from), message);
   }
 
+  onLogWritten(): void {
+    this.#closedTime?.update(this.#context);
+  }
+
   onDisconnected(peer: NodeId): void {
     for (const process of [REPLICA, PULSE, ROUTER]) this.node.deliver(process, { type: 'disconnected', node: peer });
     for (const observer of this.#observers) observer.onDisconnected?.(peer);

@@ -29,6 +29,7 @@ export type HostedMember = RunningMember<Host>;
 
 /** The receivers of the host's events. They are absent while `Host.open` runs, which already reports some. */
 interface Parts {
+  clockFile?: ClockFile;
   closedTime?: ClosedTime;
   member?: HostedMember;
   idleTrim?: IdleTrim;
@@ -87,7 +88,10 @@ async function openMember(
     parts.member.onFailure(error);
     onFailed(error);
   });
-  const node = await openHost(options, clusterExists, lifecycle, parts);
+  const node = await openHost(options, clusterExists, lifecycle, parts).catch((error) => {
+    parts.clockFile?.close();
+    throw error;
+  });
   const disk = node.guard === null ? null : dataDisk(node.guard, node);
   const runtime = { node, lifecycle, environment: realEnvironment, disk, holdsPeers: true };
   const member = new RunningMember(options, { ...runtime, closedTime: parts.closedTime });
@@ -113,7 +117,9 @@ function openHost(options: MemberOptions, clusterExists: boolean, lifecycle: Lif
       resumptionOf: (process) => parts.closedTime?.resumptionOf(process),
     }),
     onDirectory: (opened) => {
-      if (occasion !== undefined) parts.closedTime = new ClosedTime(new ClockFile(opened), occasion);
+      if (occasion === undefined) return;
+      parts.clockFile = new ClockFile(opened);
+      parts.closedTime = new ClosedTime(parts.clockFile, occasion);
     },
     listen: null,
     tls: options.tls,
@@ -131,7 +137,10 @@ function openHost(options: MemberOptions, clusterExists: boolean, lifecycle: Lif
       if (to !== sideChannel?.name) parts.idleTrim?.onActivity();
       parts.member?.onExternalMessage(to, from, message);
     },
-    onLogWritten: () => parts.idleTrim?.onActivity(),
+    onLogWritten: () => {
+      parts.idleTrim?.onActivity();
+      parts.member?.onLogWritten();
+    },
     onDisconnected: (peer) => parts.member?.onDisconnected(peer),
     onFatal: (error) => lifecycle.fail(error),
     // A format is never lowered, and the member list does not tell the cluster's, so a joining member starts with the

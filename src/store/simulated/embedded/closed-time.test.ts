@@ -126,6 +126,31 @@ describe('the time for which a simulated store is closed', () => {
       assert.equal(await hasKey(), true);
     }));
 
+  it('does not include a correction of the clock while the store was idle', () =>
+    withScripts(async ({ start, end, hasKey, simulation }) => {
+      await start(putLeased(60));
+      simulation.jumpClock('app', HOUR_MS);
+      await sleep(3_000);
+      await end();
+      assert.equal(await hasKey(), true);
+    }));
+
+  it('keeps pace in a program that opens its store for each request', () =>
+    simulate(CALM, ({ run }) =>
+      run('app', async () => {
+        const startMs = performance.now();
+        let store = await open('data');
+        await putLeased(3)(store);
+        while ((await store.get('key')) !== null) {
+          await store.close();
+          await sleep(50);
+          store = await open('data');
+        }
+        const livedMs = performance.now() - startMs;
+        assert.ok(livedMs >= 3_000 && livedMs < 3_400, `the key lived for ${livedMs} ms`);
+      }),
+    ));
+
   it('deletes expired keys on a full disk', () =>
     withScripts(async ({ run, hasKey, simulation }) => {
       await run(putLeased(10));

@@ -11,6 +11,7 @@ import type { HostingMachine } from '../machine.ts';
 export interface DirectoryUser {
   onOutput(process: string, output: unknown): void;
   onSend(from: Address, to: Address, message: Message): void;
+  onLogWritten(): void;
 }
 
 /**
@@ -92,6 +93,7 @@ export class SimulatedDirectory extends SimulatedMachine {
   }
 
   override write(resident: Resident<PendingTimer>, entry: Writing): number {
+    this.#user?.onLogWritten();
     return this.#isInMemory ? 0 : super.write(resident, entry);
   }
 

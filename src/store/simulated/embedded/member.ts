@@ -73,6 +73,9 @@ export class EmbeddedMember implements Backend {
     const resumptionOf = (process: string) => closedTime?.resumptionOf(process);
     directory.open(defineMemberNode(options, false, { resumptionOf }), {
       onOutput: (process, output) => this.#notify(() => this.member.onOutput(process, output)),
+      onLogWritten: () => {
+        if (this.#isRunning) this.member.onLogWritten();
+      },
       onSend: (from, to, message) => {
         if (nodeOf(to) === options.name) this.receive(from, { type: 'message', to, message });
         else this.#send(from, nodeOf(to), { type: 'message', to, message });
