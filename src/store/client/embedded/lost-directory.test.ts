@@ -20,6 +20,8 @@ const POSIX = { skip: skipWithoutPosix() };
 const SHARED = { shared: true };
 /** Longer than the interval at which a busy node checks its directory. */
 const CHECKED_MS = 20;
+/** Lets the writes that follow a put end, because they would find the loss before a read does. */
+const IDLE_MS = 1_000;
 
 const remove = (path) => rmSync(path, { recursive: true });
 const empty = (directory) => readdirSync(directory).map((name) => remove(join(directory, name)));
@@ -94,6 +96,7 @@ for (const [mode, how] of sample(CASES, ([mode, how]) => mode === 'plain' && how
       const directory = join(temporaryDirectory(t), 'data');
       await using store = await open(directory, await MODES[mode]());
       await store.put('seed', 'old');
+      await sleep(IDLE_MS);
       await REPLACEMENTS[how](directory);
       const before = listing(directory);
       await sleep(CHECKED_MS);
