@@ -4,14 +4,17 @@
  * When a thread exits, Node terminates the threads that it has started, and waits for them. A thread that is terminated
  * inside a transaction may never end: see lmdb/transaction.ts. So a parent has a gate for each thread that may run one,
  * or that may start another thread that does. A transaction passes the gates of all its ancestors, and an exit closes
- * the gates and waits until they are empty.
+ * the gates and waits until they are empty. A transaction that finds a gate closed aborts, and loses nothing, because its
+ * writes are in the log.
  */
 import { realSleep } from './time.ts';
 
-/** A commit usually takes a fraction of a second. Abandoning it loses nothing, because its writes are in the log. */
+/** Only a stalled disk takes this long. A thread can be terminated safely while it waits for the sync of its commit. */
 const WAIT_MS_MAX = 5_000;
 const POLL_MS = 5;
 const [IS_CLOSED, INSIDE] = [0, 1];
+
+class GateClosedError extends Error {}
 
 /** In shared memory: whether the gate is closed, and how many threads are inside. */
 export type ExitGate = Int32Array;
@@ -42,18 +45,30 @@ export async function closeGate(gate: ExitGate): Promise<void> {
     await realSleep(POLL_MS);
 }
 
-/** Runs `work` inside the gates. While one of them is closed, blocks until this thread is terminated. */
+/**
+ * Runs `work` inside the gates. While one of them is closed, blocks until this thread is terminated. If the gate opens
+ * again instead, `work` starts over.
+ */
 export function runInsideGates<Result>(ancestors: readonly ExitGate[], work: () => Result): Result {
   for (;;) {
     // Enter before looking, so that either this thread sees the closed gate, or its ancestor sees this thread.
     for (const gate of ancestors) Atomics.add(gate, INSIDE, 1);
-    const closed = ancestors.find((gate) => Atomics.load(gate, IS_CLOSED) === 1);
     try {
-      if (closed === undefined) return work();
+      leaveIfClosed(ancestors);
+      return work();
+    } catch (error) {
+      if (!(error instanceof GateClosedError)) throw error;
     } finally {
       for (const gate of ancestors) Atomics.sub(gate, INSIDE, 1);
     }
-    Atomics.wait(closed, IS_CLOSED, 1, POLL_MS);
+    for (const gate of ancestors) while (Atomics.load(gate, IS_CLOSED) === 1) Atomics.wait(gate, IS_CLOSED, 1, POLL_MS);
+  }
+}
+
+/** Interrupts the work of `runInsideGates` if a gate is closed, by throwing an error that the work must pass on. */
+export function leaveIfClosed(ancestors: readonly ExitGate[]): void {
+  for (const gate of ancestors) {
+    if (Atomics.load(gate, IS_CLOSED) === 1) throw new GateClosedError('the thread is about to be terminated');
   }
 }
 

@@ -3,6 +3,7 @@
  * `node --watch`, Node reports each loaded module on it, and loaders and monitoring agents use it too.
  */
 import {
+  isMainThread,
   MessageChannel,
   type MessagePort,
   workerData as ownData,
@@ -11,7 +12,15 @@ import {
   type WorkerOptions,
 } from 'node:worker_threads';
 import { asError } from '../../kernel/realms.ts';
-import { addGate, closeGate, createGate, type ExitGate, removeGate, runInsideGates } from './exit-gate.ts';
+import {
+  addGate,
+  closeGate,
+  createGate,
+  type ExitGate,
+  leaveIfClosed,
+  removeGate,
+  runInsideGates,
+} from './exit-gate.ts';
 import { type ThreadScript, threadFile } from './installation.ts';
 
 /** The `workerData` of each of our threads. */
@@ -25,6 +34,12 @@ const GATED_SCRIPTS: readonly ThreadScript[] = ['member', 'owner', 'lmdbWriter']
 
 /** The gates between this thread and the nearest ancestor that is the application's. */
 const ancestorGates: readonly ExitGate[] = ownData?.coterieExitGates ?? [];
+
+/**
+ * Whether this thread or an ancestor is a worker thread of the application. Such a worker closes no gate if it is
+ * terminated, or if its main thread exits, because it then runs no exit listener.
+ */
+export const IS_IN_APPLICATION_WORKER: boolean = ownData?.coterieIsInApplicationWorker ?? !isMainThread;
 
 export interface Thread {
   /** Keeps the process alive until `unref` is called. */
@@ -54,7 +69,8 @@ export function startThread<Message>(
   const file = threadFile(script);
   const { port1: port, port2 } = new MessageChannel();
   const gate = GATED_SCRIPTS.includes(script) ? createGate() : null;
-  const workerData = { port: port2, data, coterieExitGates: gate === null ? [] : [...ancestorGates, gate] };
+  const coterieExitGates = gate === null ? [] : [...ancestorGates, gate];
+  const workerData = { port: port2, data, coterieExitGates, coterieIsInApplicationWorker: IS_IN_APPLICATION_WORKER };
   const transferList = [port2, ...(options.transferList ?? [])];
   const settings = { ...options, workerData, transferList, env: threadEnvironment(), execArgv: [] };
   // Avoid writing `new Worker(…)`, because bundlers detect that and try to compile the script as an entry point.
@@ -84,6 +100,11 @@ export function startThread<Message>(
 /** Runs `work` in one of our threads. An exit of the threads above waits for it, and keeps it from starting. */
 export function runBeforeExit<Result>(work: () => Result): Result {
   return runInsideGates(ancestorGates, work);
+}
+
+/** Throws out of the work of `runBeforeExit` if an exit is waiting for it. */
+export function stopIfExiting(): void {
+  leaveIfClosed(ancestorGates);
 }
 
 function threadEnvironment(): NodeJS.ProcessEnv {

@@ -1,61 +1,74 @@
-// Needs its own process: it counts the listeners of the process.
+// Needs its own process: it counts and calls the exit listeners of the process.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
+import { freePorts } from '../../../../test/e2e/ports.ts';
 import { sample } from '../../../../test/seeds.ts';
 import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { loadLmdb } from '../installation.ts';
 import { LmdbEngine } from './engine.ts';
+import { openEnvironment } from './environment.ts';
+import { isAnyThreadInside, watchGates } from './exit.fixture.ts';
+import { transact } from './transaction.ts';
 
-const FLUSH_BYTES = 8_000_000;
-const urlOf = (path: string) => JSON.stringify(new URL(path, import.meta.url).href);
+const PROGRAM = join(import.meta.dirname, 'exit-program.fixture.ts');
+const STORES = ['plain', 'shared', 'member'];
+const ENDINGS = ['exit', 'error', 'rejection', 'worker exits', 'worker is terminated', 'main thread of worker exits'];
+const USUAL = ['shared, exit', 'plain, worker is terminated'];
 
-const WRITERS = {
-  'an engine': `
-    const { LmdbEngine } = await import(${urlOf('./engine.ts')});
-    const storage = LmdbEngine.open(directory + '/storage').storage('kv');
-    for (let row = 0; row < ${FLUSH_BYTES / 200}; row += 1) storage.set(String(row), new Uint8Array(200));
-    void storage.flush();`,
-  'a shared store, whose writer is the thread of a thread': `
-    const { open } = await import(${urlOf('../../../exports/coterie.ts')});
-    const store = await open(directory, { shared: true });
-    void (async () => {
-      for (let row = 0; ; row += 1) await store.put(String(row), new Uint8Array(500_000));
-    })();`,
-};
+const CASES = STORES.flatMap((store) => ENDINGS.map((ending) => [store, ending]));
 
-const ENDINGS = {
-  'process.exit()': 'process.exit(1)',
-  'an uncaught error': 'setImmediate(() => { throw new Error("uncaught"); })',
-  'an unhandled rejection': 'Promise.reject(new Error("unhandled"))',
-};
-
-const CASES = Object.entries(WRITERS).flatMap((writer) => Object.entries(ENDINGS).map((ending) => [writer, ending]));
-
-for (const [[writer, write], [ending, end]] of sample(CASES, (_, index) => index === 1 || index === 3)) {
-  test(`${ending} waits for the running commit of ${writer}`, async (t) => {
-    const directory = temporaryDirectory(t);
-    // The program finds the exit gates by their size, to end while a thread is inside.
-    const program = `
-      const directory = ${JSON.stringify(directory)};
-      const gates = [];
-      globalThis.SharedArrayBuffer = class extends SharedArrayBuffer {
-        constructor(bytes) {
-          super(bytes);
-          if (bytes === 8) gates.push(new Int32Array(this));
-        }
-      };
-      ${write}
-      while (!gates.some((gate) => Atomics.load(gate, 1) > 0)) await new Promise(setImmediate);
-      ${end}`;
-    await using child = new Subprocess('program').spawn(process.execPath, ['--input-type=module', '--eval', program]);
-    assert.equal(await child.ended, 1, child.complaints);
-    assert.ok(statSync(join(directory, 'storage', 'data.mdb')).size > FLUSH_BYTES / 2, child.complaints);
+for (const [store, ending] of sample(CASES, (each) => USUAL.includes(each.join(', ')))) {
+  test(`a program ends during a flush, and keeps its writes: ${store}, ${ending}`, {
+    skip: ending.includes('worker') && process.platform !== 'linux',
+  }, async (t) => {
+    const [port] = await freePorts(1);
+    const settings = JSON.stringify({ directory: temporaryDirectory(t), port, store, ending });
+    await using program = new Subprocess('program').spawn(process.execPath, [PROGRAM, settings]);
+    const written = Number(await program.line(/^\d+$/));
+    assert.equal(await program.ended, 1, program.complaints);
+    if (!program.stdout.includes('found')) program.spawn(process.execPath, [PROGRAM, settings, 'count']);
+    const found = Number((await program.line(/^found/)).split(' ')[1]);
+    assert.ok(found >= written, `${found} of ${written} keys`);
   });
 }
+
+test('an exit aborts the running transaction, which starts over if the process goes on', async (t) => {
+  t.after(watchGates());
+  const engine = LmdbEngine.open(temporaryDirectory(t));
+  t.after(() => engine.close());
+  const storage = engine.storage('kv');
+  const flushedVersion = (): number | undefined => {
+    storage.pin('flushed');
+    const value = storage.pinned('flushed')?.get('0');
+    storage.unpin('flushed');
+    return value?.[0];
+  };
+  // An attempt misses if this thread does not run until the transaction has committed.
+  for (let version = 0, isAborted = false; !isAborted; version += 1) {
+    assert.ok(version < 20, 'every transaction has committed');
+    for (let row = 0; row < 20_000; row += 1) storage.set(String(row), Uint8Array.of(version));
+    const flush = storage.flush();
+    while (!isAnyThreadInside() && flushedVersion() !== version) await nextTurn();
+    process.listeners('exit')[0](0);
+    assert.equal(isAnyThreadInside(), false);
+    isAborted = flushedVersion() !== version;
+    await flush;
+    assert.equal(flushedVersion(), version);
+  }
+});
+
+test("the binding's memory is left alone outside of the application's worker threads", async (t) => {
+  const root = openEnvironment(temporaryDirectory(t));
+  const access = t.mock.method(loadLmdb().nativeAddon, 'createBufferForAddress');
+  transact(root, () => root.putSync('key', Buffer.alloc(1)));
+  await root.close();
+  assert.equal(access.mock.callCount(), 0);
+});
 
 test('a thread that is terminated inside a transaction ends, and commits nothing', {
   skip: process.platform !== 'linux',

@@ -3,16 +3,16 @@
  *
  * lmdb-js locks a mutex of its own for the length of a transaction, and locks it again when the thread ends
  * (`EnvWrap::cleanupStrayTxns` in 3.5.9). So a thread that is terminated in between waits for itself, and its process can
- * never exit. The exit gates avoid that where an exit listener runs. None runs in a worker thread of the application
- * that is terminated, or whose main thread exits.
+ * never exit. The exit gates avoid that, except in a worker thread of the application.
  *
- * The mutex serves only lmdb-js's asynchronous writes, which we do not use, so it is released at once. The binding has no
- * call for that. Ending a nested transaction releases the mutex, but also clears the binding's pointer to the outer
- * transaction, which is therefore put back. The commit then unlocks a free mutex, which glibc and musl allow. Other
+ * Only there, the mutex is released at once. It serves lmdb-js's asynchronous writes, which we do not use. The binding
+ * has no call for that. Ending a nested transaction releases the mutex, but also clears the binding's pointer to the
+ * outer transaction, which is therefore put back. The commit then unlocks a free mutex, which glibc and musl allow. Other
  * systems may not, and rely on the gates alone.
  */
 import type { RootDatabase } from 'lmdb';
 import { loadLmdb } from '../installation.ts';
+import { IS_IN_APPLICATION_WORKER } from '../thread.ts';
 
 /** lmdb-js's binding of an environment in one thread. */
 interface NativeEnvironment {
@@ -30,8 +30,13 @@ const SHARE_OUTER = 0;
 const memories = new WeakMap<NativeEnvironment, BigUint64Array>();
 
 export function transact(root: RootDatabase<Buffer, string>, work: () => void): void {
+  if (IS_IN_APPLICATION_WORKER && CAN_RELEASE_MUTEX) transactWithoutMutex(root, work);
+  else root.transactionSync(work);
+}
+
+function transactWithoutMutex(root: RootDatabase<Buffer, string>, work: () => void): void {
   const binding: NativeEnvironment = Reflect.get(root, 'env');
-  const memory = CAN_RELEASE_MUTEX ? memoryOf(binding) : new BigUint64Array(0);
+  const memory = memoryOf(binding);
   const before = memory.slice();
   root.transactionSync(() => {
     const [at, ...others] = memory.keys().filter((index) => memory[index] !== before[index]);

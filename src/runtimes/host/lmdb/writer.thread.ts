@@ -11,7 +11,7 @@ import { errorMessage, isError } from '../../../kernel/realms.ts';
 import { DirectoryGuard } from '../directory/guard.ts';
 import { FLUSH_SPACE_PER_BYTE, spaceOf, syncDirectoryNow } from '../disk.ts';
 import { loadLmdb } from '../installation.ts';
-import { runBeforeExit, type ThreadData } from '../thread.ts';
+import { runBeforeExit, stopIfExiting, type ThreadData } from '../thread.ts';
 import { isDamage } from './check.ts';
 import { removeEnvironment } from './compaction.ts';
 import { copyEnvironment } from './copy.ts';
@@ -76,8 +76,12 @@ async function handle(request: WriterRequest): Promise<void> {
   switch (request.type) {
     case 'commit':
       return runBeforeExit(() => {
-        commitIfRoom(environmentAt(request.environment), request.storage);
-        if (request.isStamped) stamp(request.environment);
+        const environment = environmentAt(request.environment);
+        try {
+          commitIfRoom(environment, request.storage);
+        } finally {
+          stamp(request.environment); // an aborted transaction may have written to free pages
+        }
       });
     case 'copy': {
       const { root } = runBeforeExit(() => environmentAt(request.environment));
@@ -86,8 +90,7 @@ async function handle(request: WriterRequest): Promise<void> {
     case 'confirm':
       guard.check();
       syncDirectoryNow(directory);
-      if (request.isStamped) stamp(request.environment);
-      return;
+      return stamp(request.environment);
     case 'remove':
       await environments.get(request.environment)?.root.close();
       environments.delete(request.environment);
@@ -162,6 +165,7 @@ function commit({ root, databases }: OpenEnvironment, storage: string): void {
       const writes = unpackWrites(slice);
       breakPages(rows, writes);
       for (const { key, value } of writes) {
+        stopIfExiting();
         if (value !== null) rows.putSync(key, value);
         else if (storage === SHARED && key.length === PREFIX_BYTES) erase(database, key);
         else rows.removeSync(key);
@@ -183,7 +187,10 @@ function erase(database: RawDatabase, start: Uint8Array): void {
   for (;;) {
     const keys = Array.from(database.getKeys({ start, end, limit: ERASED_AT_ONCE }), (key) => Buffer.from(key));
     if (keys.length === 0) return;
-    for (const key of keys) database.removeSync(key);
+    for (const key of keys) {
+      stopIfExiting();
+      database.removeSync(key);
+    }
   }
 }
 
