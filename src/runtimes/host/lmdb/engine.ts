@@ -8,6 +8,7 @@ import type { StorageEngine } from '../durable-storage.ts';
 import { closeToOthers } from '../file-modes.ts';
 import { loadLmdb } from '../installation.ts';
 import { renameSync } from '../rename.ts';
+import { runBeforeExit } from '../thread.ts';
 import { realSleep } from '../time.ts';
 import { checkLockFile } from './check.ts';
 import { currentEnvironment, measureFreePages, nextEnvironment } from './compaction.ts';
@@ -82,8 +83,6 @@ export class LmdbEngine implements StorageEngine {
   /** Null if not measured since a database was opened, whose pages an earlier measurement took for free. */
   #reusableBytes: number | null = null;
   #isClosing = false;
-  /** Set if a compaction has left it unclear which environment the next start will use. No flush is then safe. */
-  #failure: unknown = null;
 
   /**
    * Opens or creates the database in `directory`.
@@ -113,7 +112,7 @@ export class LmdbEngine implements StorageEngine {
     this.#retries = retries;
     this.#environment = currentEnvironment(directory);
     this.#integrity = new Integrity(this.file, { directory, guard, retries, onFailed });
-    this.#writer = new LmdbWriter({ directory, guard, retries, integrity: this.#integrity });
+    this.#writer = new LmdbWriter({ directory, guard, retries, onDamage: (error) => this.#integrity.distrust(error) });
     checkLockFile(lockFileOf(this.#environment));
     this.#root = openAsReader(this.#environment);
     try {
@@ -148,7 +147,9 @@ export class LmdbEngine implements StorageEngine {
       const write = (writes: Iterable<Write>): Promise<void> =>
         number === null ? this.#flush(name, writes) : this.#flushShared(writes);
       const prefix = number === null ? '' : prefixOf(number);
-      storage = new LmdbStorage(this.#database(name), this.file, write, prefix, () => this.#integrity.distrust());
+      storage = new LmdbStorage(this.#database(name), this.file, write, prefix, (error) =>
+        this.#integrity.distrust(error),
+      );
       this.#storages.set(name, storage);
     }
     return storage;
@@ -203,24 +204,27 @@ export class LmdbEngine implements StorageEngine {
   }
 
   async #flush(name: string, writes: Iterable<Write>): Promise<void> {
-    const flush = Promise.all([this.#integrity.checked, this.#compaction]).then(() => {
-      if (this.#failure !== null) throw this.#failure;
-      return this.#writer.write(this.#environment, name, writes);
-    });
+    const flush = Promise.all([this.#integrity.checked, this.#compaction]).then(() => this.#write(name, writes));
     this.#flushes.add(flush);
     try {
       await flush;
-    } catch (error) {
-      if (this.#integrity.isTrusted) this.#integrity.distrust();
-      throw error;
     } finally {
       this.#flushes.delete(flush);
     }
     const { bytes, isMostlyFree } = measureFreePages(this.#root, [...this.#databases.values()]);
     this.#reusableBytes = bytes;
-    if (!isMostlyFree || !this.#integrity.isTrusted) return;
-    if (this.#flushes.size > 0 || this.#reclaims > 0 || this.#isPinned) return;
+    if (!isMostlyFree || this.#flushes.size > 0 || this.#reclaims > 0 || this.#isPinned) return;
     this.#compaction = this.#compact().catch(() => undefined); // on failure the old environment stays in use, and a later flush retries
+  }
+
+  async #write(name: string, writes: Iterable<Write>): Promise<void> {
+    this.#integrity.requireTrust();
+    try {
+      await this.#writer.write(this.#environment, name, writes);
+    } catch (error) {
+      this.#integrity.distrust(error);
+      throw error;
+    }
   }
 
   /** Compacts the database file, once no snapshot is pinned. Rejects if the disk has no space for a copy. */
@@ -245,6 +249,7 @@ export class LmdbEngine implements StorageEngine {
 
   /** Flushes wait for this, so the copy stays equal to the original until one of the two is deleted. */
   async #compact(): Promise<void> {
+    this.#integrity.requireTrust();
     const original = { environment: this.#environment, root: this.#root };
     const { copy, unfinished } = nextEnvironment(this.#directory, original.environment);
     try {
@@ -257,8 +262,8 @@ export class LmdbEngine implements StorageEngine {
       await this.#switchTo(copy, unfinished);
     } finally {
       if (this.#root === original.root) await this.#writer.remove(unfinished);
+      else await original.root.close();
     }
-    await original.root.close();
     await this.#writer.remove(original.environment);
   }
 
@@ -274,7 +279,7 @@ export class LmdbEngine implements StorageEngine {
       if (openFailure !== null) renameSync(copy, unfinished);
       await this.#writer.confirm(this.#environment);
     } catch (error) {
-      this.#failure = error;
+      this.#integrity.distrust(error); // it is unclear which environment the next start will use
       throw error;
     }
     if (openFailure !== null) throw openFailure;
@@ -300,7 +305,7 @@ export class LmdbEngine implements StorageEngine {
 /** Takes a reader slot at once, which shows other processes that the storage is open. See users.ts. */
 function openAsReader(environment: string): RootDatabase<Buffer, string> {
   mkdirSync(environment, { recursive: true, mode: 0o700 });
-  const root = openEnvironment(environment);
+  const root = runBeforeExit(() => openEnvironment(environment));
   // LMDB creates files that everybody can read. `openNodeData` reports those that cannot be closed.
   for (const path of [dataFileOf(environment), lockFileOf(environment)]) closeToOthers(path);
   root.useReadTransaction().done();
@@ -317,12 +322,11 @@ function prefixOf(number: number): string {
   return prefix.toString('latin1');
 }
 
+/** Runs a write transaction, as opening an environment does. */
 function openDatabase(root: RootDatabase<Buffer, string>, storage: string): Database<Buffer, string> {
-  return root.openDB<Buffer, string>({
-    name: storageDatabaseName(storage),
-    encoding: 'binary',
-    keyEncoder: BYTE_STRINGS,
-  } as { name: string }); // the cast is needed because lmdb's types allow `keyEncoder` for the root database only
+  // lmdb's types allow `keyEncoder` for the root database only, which a variable gets around.
+  const options = { name: storageDatabaseName(storage), encoding: 'binary', keyEncoder: BYTE_STRINGS } as const;
+  return runBeforeExit(() => root.openDB<Buffer, string>(options));
 }
 
 /** Encodes keys as Latin-1, one byte per character, so that LMDB's order matches `<` on strings. */

@@ -136,3 +136,16 @@ test('damage that a read or a compaction finds removes the stamp at once', async
     assert.equal(existsSync(join(directory, 'clean-close')), false);
   }
 });
+
+test('a file in which a compaction has found damage gets no further flush', async (t) => {
+  const { directory, file } = await killedAfterFlush(t);
+  const engine = LmdbEngine.open(directory);
+  t.after(() => engine.close());
+  const storage = engine.storage('kv');
+  damage(file);
+  const damaged = readFileSync(file);
+  await assert.rejects(engine.reclaim(), /is damaged/);
+  storage.set('row-36', VALUE);
+  await assert.rejects(storage.flush(), /is damaged/);
+  assert.ok(readFileSync(file).equals(damaged));
+});

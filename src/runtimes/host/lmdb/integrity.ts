@@ -6,10 +6,9 @@
  *     anything else                             before the file is opened, with the repair of keys
  *
  * Until the thread has passed the file, nothing is written to it: LMDB would spread the damage, and the log that could
- * be replayed would be cut. A finding removes the stamp. So does, in effect, a second check that never finishes,
- * because the damage may be what ends the process.
+ * be replayed would be cut. For the same reason, any later finding ends all flushes. A finding also removes the stamp.
+ * So does, in effect, a second check that never finishes, because the damage may be what ends the process.
  */
-import { existsSync } from 'node:fs';
 import { type DirectoryGuard, DirectoryLostError } from '../directory/guard.ts';
 import { startThread, type Thread } from '../thread.ts';
 import { findDataFileFault } from './check.ts';
@@ -28,15 +27,17 @@ export interface IntegrityOptions {
   readonly onFailed: ((error: Error) => void) | null;
 }
 
-type State = 'checking' | 'trusted' | 'suspect' | 'abandoned';
+type CheckState = 'checking' | 'ended' | 'abandoned';
 
 export class Integrity {
   readonly #options: IntegrityOptions;
   /** The database file at the start. No compaction replaces it before it has been checked. */
   readonly #file: string;
   readonly #checked = Promise.withResolvers<void>();
-  #state: State = 'trusted';
+  #state: CheckState = 'ended';
   #thread: Thread | null = null;
+  /** The first reason for doubt in the file, or null. */
+  #doubt: unknown = null;
 
   /**
    * Checks as much of the file as is needed before LMDB opens it.
@@ -63,12 +64,7 @@ export class Integrity {
     return this.#state === 'checking';
   }
 
-  /** Whether the file has passed its check, and has given no reason for doubt since. Only such a file is stamped. */
-  get isTrusted(): boolean {
-    return this.#state === 'trusted';
-  }
-
-  /** Resolves once the file may be written. Rejects if its check has failed or was abandoned. */
+  /** Resolves once the file has passed its check. Rejects if that has failed or was abandoned. */
   get checked(): Promise<void> {
     return this.#checked.promise;
   }
@@ -97,11 +93,16 @@ export class Integrity {
     }
   }
 
-  /** Makes the next start check the file before it opens it. */
-  distrust(): void {
+  /** Refuses further writes, and makes the next start check the file before it opens it. */
+  distrust(cause: unknown): void {
     const { directory, guard } = this.#options;
-    if (!this.isChecking) this.#state = 'suspect'; // a running check is about to find the same damage, and to report it
+    this.#doubt ??= cause;
     if (guard.isOwn()) removeStamp(directory, 'last-flush');
+  }
+
+  /** Throws the reason, if the file has given one for doubt. */
+  requireTrust(): void {
+    if (this.#doubt !== null) throw this.#doubt;
   }
 
   /** Ends the check, which stays unfinished. */
@@ -117,7 +118,7 @@ export class Integrity {
   stampClosed(file: string): void {
     const { directory, guard } = this.#options;
     if (this.#state === 'abandoned' || !guard.isOwn()) return;
-    if (!this.isTrusted || writeStamp(directory, 'clean-close', file)) removeStamp(directory, 'last-flush');
+    if (this.#doubt !== null || writeStamp(directory, 'clean-close', file)) removeStamp(directory, 'last-flush');
   }
 
   async #checkInThread(): Promise<string | null> {
@@ -137,8 +138,8 @@ export class Integrity {
   }
 
   #pass(): void {
-    this.#state = 'trusted';
-    if (existsSync(this.#file)) writeStamp(this.#options.directory, 'last-flush', this.#file);
+    this.#state = 'ended';
+    if (this.#doubt === null) writeStamp(this.#options.directory, 'last-flush', this.#file); // unless there is no file yet
     this.#checked.resolve();
   }
 
@@ -146,8 +147,8 @@ export class Integrity {
     const { directory, onFailed } = this.#options;
     const error = cause instanceof DirectoryLostError ? cause : new StorageOpenError(directory, cause);
     if (this.isChecking) {
-      this.#state = 'suspect';
-      this.distrust();
+      this.#state = 'ended';
+      this.distrust(error);
       this.#checked.reject(error);
       onFailed?.(error);
     }

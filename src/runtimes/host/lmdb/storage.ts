@@ -41,10 +41,8 @@ interface StoredRow {
 interface KeyDamage {
   /** The damaged key under which a row is stored, by its original key. */
   readonly storedKeys: Map<string, string>;
-  /** Set if keys are out of order. LMDB would then write to the wrong places, so all flushes fail. */
-  disorder: Error | null;
-  /** Called when a read finds that the trees are damaged. */
-  readonly onTreeDamage: () => void;
+  /** Called when a read finds that the trees are damaged. LMDB would then write to the wrong places. */
+  readonly onTreeDamage: (error: unknown) => void;
 }
 
 /** lmdb's types omit the options of `getBinaryFast`, which are those of `get`. */
@@ -84,10 +82,10 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
     file: string,
     write: (writes: Iterable<Write>) => Promise<void>,
     prefix = '',
-    onTreeDamage: () => void = () => undefined,
+    onTreeDamage: (error: unknown) => void = () => undefined,
   ) {
     super();
-    this.#keyDamage = { storedKeys: new Map(), disorder: null, onTreeDamage };
+    this.#keyDamage = { storedKeys: new Map(), onTreeDamage };
     this.#prefix = prefix;
     this.#database = database;
     this.#file = file;
@@ -190,7 +188,6 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
   }
 
   async #write(layer: Layer): Promise<void> {
-    if (this.#keyDamage.disorder !== null) throw this.#keyDamage.disorder;
     const prefix = this.#prefix;
     const writes = Iterator.from(layer.entries());
     await this.#writeDurably(prefix === '' ? writes : writes.map(([key, value]) => [prefix + key, value]));
@@ -352,16 +349,17 @@ class LmdbView implements View {
   }
 
   #explain(error: unknown): unknown {
-    if (isDamage(error)) this.#keyDamage.onTreeDamage();
-    return explainDamage(error, this.#file);
+    const explained = explainDamage(error, this.#file);
+    if (isDamage(error)) this.#keyDamage.onTreeDamage(explained);
+    return explained;
   }
 
   #noteDisorder(): Error {
-    this.#keyDamage.onTreeDamage();
-    this.#keyDamage.disorder ??= new Error(
+    const error = new Error(
       `"${this.#file}" is damaged: it has keys out of order. A restart repairs a single wrong byte. ${DAMAGE_REMEDY}`,
     );
-    return this.#keyDamage.disorder;
+    this.#keyDamage.onTreeDamage(error);
+    return error;
   }
 }
 

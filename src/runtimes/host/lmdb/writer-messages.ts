@@ -9,15 +9,10 @@ export interface WriterData {
 
 /** Each request gets one reply, in order. */
 export type WriterRequest =
-  | {
-      readonly type: 'commit';
-      readonly environment: string;
-      readonly storage: string;
-      readonly isStamped: boolean;
-    }
+  | { readonly type: 'commit'; readonly environment: string; readonly storage: string }
   | { readonly type: 'copy'; readonly environment: string; readonly into: string }
   /** Syncs the storage directory after a rename, which has made or left this environment the current one. */
-  | { readonly type: 'confirm'; readonly environment: string; readonly isStamped: boolean }
+  | { readonly type: 'confirm'; readonly environment: string }
   | { readonly type: 'remove'; readonly environment: string }
   /** Shows that the thread has started. */
   | { readonly type: 'ping' };

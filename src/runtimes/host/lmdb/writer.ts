@@ -5,7 +5,6 @@ import { startThread, type Thread } from '../thread.ts';
 import { nextTurn } from '../time.ts';
 import { explainDamage } from './check.ts';
 import { dataFileOf } from './environment.ts';
-import type { Integrity } from './integrity.ts';
 import { type ShortageRetries, withDescriptorsForThread } from './shortage.ts';
 import { DataFileFault } from './tree-check.ts';
 import type { WriterData, WriterInput, WriterOutput, WriterRequest } from './writer-messages.ts';
@@ -23,7 +22,7 @@ export interface WriterOptions {
   readonly directory: string;
   readonly guard: DirectoryGuard;
   readonly retries: ShortageRetries;
-  readonly integrity: Integrity;
+  readonly onDamage: (error: unknown) => void;
 }
 
 /**
@@ -42,7 +41,7 @@ export class LmdbWriter {
 
   /** Commits the writes as one durable transaction. Waits out a shortage of disk space or descriptors. */
   async write(environment: string, storage: string, writes: Iterable<Write>): Promise<void> {
-    const { retries, integrity } = this.#options;
+    const { retries } = this.#options;
     const connection = await retries.run(() => this.#connect());
     let turnEndMs = performance.now() + TURN_MS;
     for (const bytes of packWrites(writes)) {
@@ -51,7 +50,7 @@ export class LmdbWriter {
       await nextTurn();
       turnEndMs = performance.now() + TURN_MS;
     }
-    await retries.run(() => this.#request({ type: 'commit', environment, storage, isStamped: integrity.isTrusted }));
+    await retries.run(() => this.#request({ type: 'commit', environment, storage }));
   }
 
   /** Writes a compacted copy. It does not wait out a shortage, because flushes that could go on would wait too. */
@@ -61,8 +60,7 @@ export class LmdbWriter {
 
   /** Makes the renames of a compaction durable, after which `environment` is the current one. */
   confirm(environment: string): Promise<void> {
-    const { retries, integrity } = this.#options;
-    return retries.run(() => this.#request({ type: 'confirm', environment, isStamped: integrity.isTrusted }));
+    return this.#options.retries.run(() => this.#request({ type: 'confirm', environment }));
   }
 
   /** Deletes an environment that is not the current one. If that fails, the next start deletes it. */
@@ -79,8 +77,9 @@ export class LmdbWriter {
     const reply = await (await this.#connect()).request(request);
     if (reply.type === 'done') return;
     if (!reply.isDamage) throw Object.assign(new Error(reply.reason), { code: reply.code });
-    this.#options.integrity.distrust();
-    throw explainDamage(new DataFileFault(reply.reason), dataFileOf(request.environment));
+    const error = explainDamage(new DataFileFault(reply.reason), dataFileOf(request.environment));
+    this.#options.onDamage(error);
+    throw error;
   }
 
   #connect(): Promise<WriterConnection> {
