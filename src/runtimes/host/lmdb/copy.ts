@@ -74,6 +74,8 @@ class PageCopy {
   readonly #snapshot: Snapshot;
   /** The pages of the copy from `#firstBuffered` up to `#nextPage`. */
   readonly #buffer = Buffer.alloc(BUFFER_BYTES);
+  /** Buffers for single pages that are not in use, which saves an allocation for each page. */
+  readonly #sparePages: Buffer[] = [];
   #firstBuffered = META_PAGES;
   #nextPage = META_PAGES;
 
@@ -130,7 +132,7 @@ class PageCopy {
   }
 
   #readFirstPage(number: number): Buffer {
-    const page = this.#read(number, Buffer.allocUnsafe(this.#snapshot.pageBytes));
+    const page = this.#read(number, this.#sparePages.pop() ?? Buffer.allocUnsafe(this.#snapshot.pageBytes));
     if (wordAt(page, PAGE.numberAt) !== number) throw new DataFileFault(`page ${number} has another page's number`);
     return page;
   }
@@ -139,6 +141,7 @@ class PageCopy {
     const number = this.#nextPage;
     setWord(page, PAGE.numberAt, number);
     page.copy(this.#allocate(1));
+    this.#sparePages.push(page);
     return number;
   }
 
