@@ -7,6 +7,7 @@ import { describe, it } from 'node:test';
 import { sample, wideTest } from '../../../../test/seeds.ts';
 import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { eventually } from '../../../../test/support/until.ts';
 import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
 import { open } from '../../../exports/coterie.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
@@ -328,6 +329,17 @@ describe('the record of a running store', () => {
     await store.put('key', '', { lease: await store.lease(3_600, { keepAlive: false }) });
     await store.get('key');
     assert.equal(JSON.parse(readClockFile(directory)).renewedByMs, renewedByMs);
+  });
+
+  wideTest('follows the clocks while the store is idle', {}, async (t) => {
+    const directory = newStore();
+    await using store = await open(directory);
+    await store.get('long');
+    const originMs = () => JSON.parse(readClockFile(directory)).originMs;
+    const beforeMs = originMs();
+    const now = performance.now.bind(performance);
+    t.mock.method(performance, 'now', () => now() + 5_000);
+    await eventually(() => originMs() < beforeMs - 1_000);
   });
 
   it('moves with its directory, and is not written over the files of another store', async () => {
