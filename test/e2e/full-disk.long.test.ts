@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, rm, statfs, writeFile } from 'node:fs/promises';
+import { appendFile, mkdtemp, readdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -125,4 +125,31 @@ test('a leader whose disk is full transfers leadership to a member with free spa
   );
   for (let index = 0; index < 20; index += 1) await store.put(`key/${index}`, VALUE);
   assert.deepEqual((await store.get('key/7'))?.value, VALUE);
+});
+
+test('a second restart on a full disk says so, leaves no file behind, and loses nothing', async (t) => {
+  const disk = await smallDisk(24);
+  if (disk === null) return t.skip(skipUnless(false, 'needs root, to mount a file system'));
+  t.after(async () => {
+    execFileSync('umount', ['--lazy', disk]);
+    await rm(disk, { recursive: true });
+  });
+  const [directory, ballast] = [join(disk, 'data'), join(disk, 'ballast')];
+  const fill = () => assert.rejects(appendFile(ballast, new Uint8Array(1 << 25)), { code: 'ENOSPC' });
+  const readKey = async () => {
+    await using store = await open(directory);
+    return (await store.get('key')).valueText;
+  };
+  {
+    await using store = await open(directory);
+    await store.put('key', 'kept');
+  }
+  await fill();
+  assert.equal(await readKey(), 'kept'); // this start uses up the reserve
+  await fill();
+  const names = await readdir(directory);
+  await assert.rejects(readKey(), { code: 'directoryUnusable', message: /The disk is full: free some space/ });
+  assert.deepEqual(await readdir(directory), names);
+  await rm(ballast);
+  assert.equal(await readKey(), 'kept');
 });

@@ -1,9 +1,9 @@
-import { closeSync, constants, fsyncSync, lchownSync, openSync, statSync } from 'node:fs';
-import { mkdir, open as openHandle, readdir, readFile, stat, statfs, unlink, writeFile } from 'node:fs/promises';
+import { closeSync, constants, fsyncSync, lchownSync, openSync, statSync, unlinkSync, writeFileSync } from 'node:fs';
+import { mkdir, open as openHandle, readdir, readFile, stat, statfs, unlink } from 'node:fs/promises';
 import { dirname, resolve as resolvePath } from 'node:path';
 import { isError as isAnyError } from '../../kernel/realms.ts';
 import { privateMode } from './file-modes.ts';
-import { rename } from './rename.ts';
+import { renameSync } from './rename.ts';
 
 /** A file whose `write` resolves only once the data is on stable storage. `at` is a byte offset. */
 export interface DurableFile {
@@ -102,18 +102,30 @@ export function syncDirectoryNow(directory: string): void {
   }
 }
 
-/** Replaces a file atomically and durably: writes and syncs a temporary file, renames it, and syncs the directory. */
-export async function replaceDurably(file: string, text: string): Promise<void> {
+/**
+ * Replaces a file atomically and durably: writes and syncs a temporary file, renames it, and syncs the directory. It
+ * blocks, so a running node calls it through its `ThreadDisk`.
+ */
+export function replaceDurably(file: string, text: string): void {
   const temporary = `${file}.${crypto.randomUUID()}`;
   try {
-    await writeFile(temporary, text, { flag: 'wx', flush: true, mode: privateMode(file) });
+    writeFileSync(temporary, text, { flag: 'wx', flush: true, mode: privateMode(file) });
     copyOwner(file, temporary);
-    await rename(temporary, file);
+    renameSync(temporary, file);
   } catch (error) {
-    await unlink(temporary).catch(() => undefined);
+    tryRemove(temporary);
     throw error;
   }
-  await syncDirectory(dirname(file));
+  syncDirectoryNow(dirname(file));
+}
+
+/** Deletes a file that may be missing, and that does no harm if it remains. */
+export function tryRemove(path: string): void {
+  try {
+    unlinkSync(path);
+  } catch {
+    // The caller has nothing to do about it.
+  }
 }
 
 export function isMissing(error: unknown): boolean {

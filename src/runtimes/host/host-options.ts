@@ -2,6 +2,7 @@ import type { Address, NodeId } from '../../kernel/address.ts';
 import type { Message, NodeDefinition } from '../../kernel/process.ts';
 import type { DataPath } from './directory/data-path.ts';
 import type { DataDirectory } from './directory/directory.ts';
+import type { HeldFile } from './directory/guard.ts';
 import type { Disk } from './disk.ts';
 import type { StorageEngine } from './durable-storage.ts';
 import type { Endpoint } from './net/endpoint.ts';
@@ -25,8 +26,8 @@ export interface HostOptions extends PeerOptions {
   readonly directory: string | null;
   /** Where `directory` was found, if the caller was given it earlier. Default: it is found now. @internal */
   readonly dataPath?: DataPath | undefined;
-  /** Whether the caller holds the directory's lock, and will release it. Default: false. @internal */
-  readonly isLocked?: boolean | undefined;
+  /** The claim file of the directory's lock, if the caller holds that and will release it. @internal */
+  readonly claim?: HeldFile | undefined;
   /** The format of a new directory, until `Host.upgrade` raises it. Default: `BASE_FORMAT`. @internal */
   readonly initialFormat?: number;
   /** Creates the processes that this node runs. */

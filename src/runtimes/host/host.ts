@@ -31,7 +31,7 @@ import { type NodeData, openNodeData, type RecoveredRecords } from './node-data.
 import { NodeStartError } from './node-start-error.ts';
 import { FlightRecorder } from './recording/flight-recorder.ts';
 import { createRuntime, createSpawner, now, type RuntimeParts } from './runtime.ts';
-import { defer, keepProcess, Timeout } from './time.ts';
+import { defer, keepProcess, realNow, Timeout } from './time.ts';
 import type { ServerTls } from './tls/tls.ts';
 
 const CONNECT_POLL_MS = 10;
@@ -127,10 +127,11 @@ export class Host {
       await host.#start(records);
       return host;
     } catch (error) {
+      const explained = explainStartError(data.directory.guard, error);
       if (host !== null) await host.#abandon();
       data.directory.stopWaiting();
       for (const part of [data.wal, data.storage, data.knownPeers, data.directory]) await part.close();
-      throw explainStartError(directory, error);
+      throw explained;
     }
   }
 
@@ -422,7 +423,7 @@ export class Host {
 
   /** A read writes nothing, so without this check it would be answered from a store that has been replaced. */
   #checkDirectoryIfDue(guard: DirectoryGuard): void {
-    const nowMs = now();
+    const nowMs = realNow();
     if (nowMs < this.#directoryCheckDueMs) return;
     this.#directoryCheckDueMs = nowMs + DIRECTORY_CHECK_MS;
     guard.check();

@@ -1,10 +1,10 @@
-import { readdirSync, rmSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { errorMessage } from '../../kernel/realms.ts';
 import type { DataPath } from './directory/data-path.ts';
 import { DataDirectory, explainStartError } from './directory/directory.ts';
 import { KnownPeers } from './directory/known-peers.ts';
 import { checkLookAlike } from './directory/look-alike.ts';
-import { isOutOfDescriptors } from './disk.ts';
+import { isOutOfDescriptors, tryRemove } from './disk.ts';
 import { closeToOthers } from './file-modes.ts';
 import type { HostOptions } from './host-options.ts';
 import { LazyEngine } from './lazy-engine.ts';
@@ -67,7 +67,7 @@ export async function openNodeData(
 
   const misspelling = await checkLookAlike(given);
   if (misspelling !== null) warn(misspelling, { level: 'warn', event: 'lookAlikeDirectory' }, options);
-  const directory = await DataDirectory.open(given, { node, cluster, clusterId, format }, options.isLocked);
+  const directory = await DataDirectory.open(given, { node, cluster, clusterId, format }, options.claim);
   const opened: { close(): Promise<void> }[] = [directory];
   try {
     removeTemporaryFiles(directory);
@@ -102,8 +102,9 @@ export async function openNodeData(
     await directory.beginIncarnation(wal.batches);
     return { data: { directory, knownPeers, wal, storage }, records };
   } catch (error) {
+    const explained = explainStartError(directory.guard, error);
     for (const part of opened.reverse()) await part.close();
-    throw explainStartError(given, error);
+    throw explained;
   }
 }
 
@@ -122,11 +123,7 @@ function describeShortage(name: string, cause: unknown): [string, LogFields] {
 function removeTemporaryFiles(directory: DataDirectory): void {
   for (const name of readdirSync(directory.path)) {
     const [, replaced = ''] = TEMPORARY_FILE.exec(name) ?? [];
-    try {
-      if (OWN_ENTRIES.includes(replaced)) rmSync(directory.file(name));
-    } catch {
-      // Another user's file must not prevent a start.
-    }
+    if (OWN_ENTRIES.includes(replaced)) tryRemove(directory.file(name));
   }
 }
 

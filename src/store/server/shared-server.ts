@@ -3,6 +3,7 @@
 import { assert } from '../../kernel/assert.ts';
 import type { DataPath } from '../../runtimes/host/directory/data-path.ts';
 import { DirectoryError } from '../../runtimes/host/directory/directory.ts';
+import type { HeldFile } from '../../runtimes/host/directory/guard.ts';
 import { listenPrivately } from '../../runtimes/host/directory/private-socket.ts';
 import { repeat } from '../../runtimes/host/time.ts';
 import { acceptsNativeClients } from './keyspace/cluster-format.ts';
@@ -13,9 +14,10 @@ import { trust } from './transport/origin.ts';
 const DIRECTORY_CHECK_MS = 1_000;
 
 export interface SharedServerOptions extends Omit<ServerOptions, 'cluster'> {
-  /** The caller holds its lock. */
   readonly directory: string;
   readonly dataPath: DataPath;
+  /** The caller holds the directory's lock. */
+  readonly claim: HeldFile;
   readonly raisesFormat: boolean;
   readonly isCommand: boolean;
 }
@@ -27,7 +29,6 @@ export function startSharedServer(options: SharedServerOptions): Promise<Server>
     cluster: null,
     isOffline: true,
     isShared: true,
-    isLocked: true,
     listeners: [...(options.listeners ?? []), (parts) => serveSocket(parts, options)],
   });
 }

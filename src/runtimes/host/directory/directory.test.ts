@@ -6,7 +6,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { TEST_HOST } from '../test-host.fixture.ts';
+import { keepProcess } from '../time.ts';
 import { DataDirectory, DirectoryError, ownerOf } from './directory.ts';
+import { EMPTY_HISTORY, withNewIncarnation } from './incarnations.ts';
+import { KnownPeers } from './known-peers.ts';
 import { DirectoryHeldError } from './lock.ts';
 
 const IDENTITY = { node: 'a', cluster: 'test' };
@@ -164,4 +167,35 @@ test('of many who start at once at most one holds the directory', async (t) => {
     await rm(join(path, 'identity.json'), { force: true });
   }
   assert.ok(won > 0);
+});
+
+const outOfDescriptors = () => Promise.reject(Object.assign(new Error('too many open files'), { code: 'EMFILE' }));
+
+test('an update of the identity waits for a free descriptor, until the node closes', async (t) => {
+  t.after(keepProcess());
+  const path = temporaryDirectory(t);
+  const directory = await DataDirectory.open(path, IDENTITY);
+  const replace = t.mock.method(directory.disk, 'replace');
+  replace.mock.mockImplementationOnce(outOfDescriptors);
+  await directory.identify('first');
+  assert.equal(replace.mock.callCount(), 2);
+
+  replace.mock.mockImplementation(outOfDescriptors);
+  const update = directory.identify('second', { leaves: true });
+  directory.stopWaiting();
+  await assert.rejects(update, { code: 'EMFILE' });
+  await directory.close();
+  assert.equal((await ownerOf(path)).clusterId, 'first');
+});
+
+test('peers.json is saved again after a save that had no free descriptor', async (t) => {
+  t.after(keepProcess());
+  const saved = Promise.withResolvers();
+  const [replace, onFailed] = [t.mock.fn((_file, text) => saved.resolve(text)), t.mock.fn()];
+  replace.mock.mockImplementationOnce(outOfDescriptors);
+  const peers = await KnownPeers.open(join(temporaryDirectory(t), 'peers.json'), onFailed, replace);
+  peers.recordIncarnation('b', withNewIncarnation(EMPTY_HISTORY, 0));
+  assert.deepEqual(Object.keys(JSON.parse(await saved.promise)), ['b']);
+  assert.equal(onFailed.mock.callCount(), 1);
+  await peers.close();
 });

@@ -9,12 +9,13 @@ import { withoutByteOrderMark } from '../../../kernel/text/text-file.ts';
 import { copyOwner, isMissing, isOutOfDescriptors, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
 import { ThreadDisk } from '../disk-thread/thread-disk.ts';
 import { environmentRemedy } from '../environment-errors.ts';
-import { Timeout } from '../time.ts';
+import type { GivenPath } from '../given-path.ts';
+import { ShortageRetries } from '../lmdb/shortage.ts';
 import { describeDenial } from './changed-user.ts';
 import { type DataPath, dataPath } from './data-path.ts';
 import { DirectoryError, type DirectoryErrorCode } from './directory-error.ts';
 import { BASE_FORMAT, FORMAT, OPENED_FORMATS } from './format.ts';
-import { DirectoryGuard, IDENTITY_FILE, WAL_FOLDER } from './guard.ts';
+import { DirectoryGuard, DirectoryLostError, type HeldFile, IDENTITY_FILE, WAL_FOLDER } from './guard.ts';
 import { archiveIncarnation, INCARNATION_ARCHIVE_FILE, readArchivedIncarnation } from './incarnation-archive.ts';
 import {
   currentIncarnation,
@@ -65,8 +66,6 @@ export const RESTORE_INCOMPLETE_FILE = 'restore-incomplete';
 /** A ballast file, deleted at start-up if the disk is nearly full, so that the node can still start and serve reads. */
 const RESERVE_FILE = 'reserve';
 const RESERVE_BYTES = 1024 * 1024;
-/** Delay before retrying an update of the identity file for which there was no file descriptor. */
-const UPDATE_RETRY_MS = 200;
 
 let migration: ((directory: DataPath) => Promise<void>) | null = null;
 
@@ -90,16 +89,15 @@ export class DataDirectory {
   readonly disk: ThreadDisk;
   /** Null if the caller holds the lock. */
   readonly #lock: DirectoryLock | null;
+  readonly #retries: ShortageRetries;
   #identity: IdentityFile;
-  #mayWait = true;
-  /** Ends the delay before the latest retry of an update. */
-  #retryNow: () => void = () => {};
 
-  private constructor({ path, name }: DataPath, contents: IdentityFile, lock: DirectoryLock | null) {
-    this.path = path;
-    this.name = name;
-    this.guard = DirectoryGuard.create(path, name);
+  private constructor(guard: DirectoryGuard, contents: IdentityFile, lock: DirectoryLock | null) {
+    this.path = guard.shared.path;
+    this.name = guard.shared.name;
+    this.guard = guard;
     this.disk = new ThreadDisk(this.guard);
+    this.#retries = new ShortageRetries(guard, () => {});
     this.#identity = contents;
     this.#lock = lock;
   }
@@ -107,20 +105,22 @@ export class DataDirectory {
   /**
    * Locks a directory for a node, creating it if needed. The cluster's name is compared only while the cluster has no
    * id.
-   * @param isLocked  whether the caller holds the lock already, and will release it
+   * @param claim  the claim file, if the caller holds the lock already and will release it
    * @throws DirectoryError if the directory is unusable or belongs to another node
    * @throws DirectoryHeldError if it is locked
    */
-  static async open(given: string | DataPath, identity: RequestedIdentity, isLocked = false): Promise<DataDirectory> {
+  static async open(given: string | DataPath, identity: RequestedIdentity, claim?: HeldFile): Promise<DataDirectory> {
     const directory = dataPath(given);
-    if (!isLocked) await ensureWritable(directory); // a locked directory that is missing was deleted just now
+    if (claim === undefined) await ensureWritable(directory); // a locked directory that is missing was deleted just now
     await migration?.(directory);
-    const lock = isLocked ? null : await lockDirectory(directory, false);
+    const lock = claim === undefined ? await lockDirectory(directory, false) : null;
+    const guard = DirectoryGuard.create(directory.path, directory.name, claim ?? lock?.claim);
     try {
-      return new DataDirectory(directory, await loadOrCreateIdentity(directory, identity), lock);
+      return new DataDirectory(guard, await loadOrCreateIdentity(directory, identity, guard), lock);
     } catch (error) {
+      const explained = explainStartError(guard, error);
       await lock?.release();
-      throw explainStartError(directory, error);
+      throw explained;
     }
   }
 
@@ -148,11 +148,11 @@ export class DataDirectory {
     const [oldest] = before.incarnations;
     if (oldest !== undefined && !history.incarnations.includes(oldest)) {
       const archive = this.file(INCARNATION_ARCHIVE_FILE);
+      this.guard.check();
       await archiveIncarnation(archive, droppedStarts(before) + 1, oldest);
       copyOwner(this.file(IDENTITY_FILE), archive);
     }
-    await writeIdentityFile(this.path, { ...this.#identity, history });
-    this.#identity = { ...this.#identity, history };
+    await this.#save({ ...this.#identity, history });
     await makeDirectory(this.file(WAL_FOLDER));
     this.guard.start(currentIncarnation(history));
   }
@@ -184,27 +184,18 @@ export class DataDirectory {
     if (this.#identity.format < format) await this.#update({ ...this.#identity, format });
   }
 
-  /** Lets updates of the identity file fail that would wait for a free file descriptor. The next start repeats them. */
+  /** Lets updates of the identity file fail that would wait out a shortage. The next start repeats them. */
   stopWaiting(): void {
-    this.#mayWait = false;
-    this.#retryNow();
+    this.#retries.stop();
   }
 
-  async #update(contents: IdentityFile): Promise<void> {
-    for (;;) {
-      try {
-        await this.disk.replace(this.file(IDENTITY_FILE), formatIdentityFile(contents));
-        this.#identity = contents;
-        return;
-      } catch (error) {
-        if (!isOutOfDescriptors(error) || !this.#mayWait) throw error;
-      }
-      const retry = Promise.withResolvers<void>();
-      this.#retryNow = retry.resolve;
-      const timeout = new Timeout(UPDATE_RETRY_MS, retry.resolve, false);
-      await retry.promise;
-      timeout.cancel();
-    }
+  #update(contents: IdentityFile): Promise<void> {
+    return this.#retries.run(() => this.#save(contents));
+  }
+
+  async #save(contents: IdentityFile): Promise<void> {
+    await this.disk.replace(this.file(IDENTITY_FILE), formatIdentityFile(contents));
+    this.#identity = contents;
   }
 
   /** Returns the path of an entry in the directory. */
@@ -249,8 +240,8 @@ export function writeInitialIdentity(
   path: string,
   identity: Identity,
   history: IncarnationHistory = EMPTY_HISTORY,
-): Promise<void> {
-  return writeIdentityFile(path, { ...identity, format: BASE_FORMAT, history });
+): void {
+  writeIdentityFile(path, { ...identity, format: BASE_FORMAT, history });
 }
 
 export async function ensureWritable(directory: DataPath): Promise<void> {
@@ -271,8 +262,13 @@ export async function lockDirectory(directory: DataPath, isShared: boolean): Pro
   }
 }
 
-/** Explains a plain error of the system. The log and the storage explain theirs in errors of their own. */
-export function explainStartError(directory: DataPath, error: unknown): unknown {
+/**
+ * Explains a plain error of the system, and any error in a directory that is lost. The log and the storage explain
+ * theirs in errors of their own. Call it before the directory is closed.
+ */
+export function explainStartError(guard: DirectoryGuard, error: unknown): unknown {
+  const directory = guard.shared;
+  if (!guard.isOwn()) return new DirectoryLostError(directory.name);
   const isPlain = isError(error) && error.cause === undefined;
   const isExplained =
     environmentRemedy(error) !== null || describeDenial(directory.path, IDENTITY_FILE, error) !== null;
@@ -280,7 +276,7 @@ export function explainStartError(directory: DataPath, error: unknown): unknown 
 }
 
 /** Explains an error of the file system that keeps a node from starting. */
-function unusable({ path, name }: DataPath, error: unknown): DirectoryError {
+function unusable({ path, name }: GivenPath, error: unknown): DirectoryError {
   const remedy =
     environmentRemedy(error) ??
     describeDenial(path, IDENTITY_FILE, error) ??
@@ -295,13 +291,18 @@ async function useOrMakeReserve(path: string): Promise<void> {
   else await writeFile(file, Buffer.alloc(RESERVE_BYTES), { flag: 'wx' }).catch(() => undefined); // an error usually means that the file already exists
 }
 
-async function loadOrCreateIdentity(directory: DataPath, requested: RequestedIdentity): Promise<IdentityFile> {
+async function loadOrCreateIdentity(
+  directory: DataPath,
+  requested: RequestedIdentity,
+  guard: DirectoryGuard,
+): Promise<IdentityFile> {
   const found = await readIdentityFile(directory);
+  if (found === null) await mustBeEmpty(directory);
+  guard.check();
   if (found === null) {
-    await mustBeEmpty(directory);
     const { format = BASE_FORMAT } = requested;
     const contents = { clusterId: '', ...requested, format, history: EMPTY_HISTORY };
-    await writeIdentityFile(directory.path, contents);
+    writeIdentityFile(directory.path, contents);
     return contents;
   }
   const isSameCluster = found.clusterId !== '' || found.cluster === requested.cluster;
@@ -361,8 +362,8 @@ function describeOtherVersion(path: string, format: number): string {
   return `${what}. ${remedy}, or use another directory`;
 }
 
-function writeIdentityFile(path: string, contents: IdentityFile): Promise<void> {
-  return replaceDurably(join(path, IDENTITY_FILE), formatIdentityFile(contents));
+function writeIdentityFile(path: string, contents: IdentityFile): void {
+  replaceDurably(join(path, IDENTITY_FILE), formatIdentityFile(contents));
 }
 
 function formatIdentityFile({ format, node, cluster, clusterId, history }: IdentityFile): string {

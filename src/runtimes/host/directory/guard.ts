@@ -7,7 +7,8 @@
  *   - The folder `wal`, which the node holds open, is no longer at its path.
  *   - identity.json lacks the name of this incarnation, so another store's files were copied over ours.
  *
- * A file that cannot be examined proves nothing, and neither do missing lock files. A loss is final, for all threads.
+ * A starting node has neither yet, and relies on the claim file of its lock. Once it runs, missing lock files prove
+ * nothing. Nor does a file that cannot be examined. A loss is final, for all threads.
  */
 import { type BigIntStats, closeSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,12 +31,20 @@ export class DirectoryLostError extends Error {
   }
 }
 
+/** A file that is held open, by any thread of this process. */
+export interface HeldFile {
+  readonly descriptor: number;
+  readonly path: string;
+}
+
 /** A guard in a form that can be sent to another thread. */
 export interface SharedGuard {
   /** Absolute, and without symbolic links. */
   readonly path: string;
   /** The directory as its user gave it, for messages. */
   readonly name: string;
+  /** The claim file of the directory's lock, or null if it is not locked. */
+  readonly claim: HeldFile | null;
   /** The state, the descriptor of the folder `wal`, and the name of the incarnation. */
   readonly memory: SharedArrayBuffer;
 }
@@ -43,8 +52,8 @@ export interface SharedGuard {
 const [STATE, DESCRIPTOR, INCARNATION_BYTES] = [0, 1, 2];
 const INCARNATION_AT = 3 * Int32Array.BYTES_PER_ELEMENT;
 const MEMORY_BYTES = 64;
-/** A starting node has just locked the directory, and its checks pass. Those of a closed node fail. */
-const [STARTING, RUNNING, LOST, CLOSED] = [0, 1, 2, 3];
+/** A guard has ended once its directory is lost or closed, and then fails every check. */
+const [STARTING, RUNNING, ENDED] = [0, 1, 2];
 
 export class DirectoryGuard {
   readonly shared: SharedGuard;
@@ -56,8 +65,8 @@ export class DirectoryGuard {
   /** The change time of identity.json when this thread last found the incarnation in it. */
   #identityChangedNs: bigint | null = null;
 
-  static create(path: string, name: string = path): DirectoryGuard {
-    return new DirectoryGuard({ path, name, memory: new SharedArrayBuffer(MEMORY_BYTES) });
+  static create(path: string, name: string = path, claim: HeldFile | null = null): DirectoryGuard {
+    return new DirectoryGuard({ path, name, claim, memory: new SharedArrayBuffer(MEMORY_BYTES) });
   }
 
   constructor(shared: SharedGuard) {
@@ -67,24 +76,28 @@ export class DirectoryGuard {
     this.#identityFile = join(shared.path, IDENTITY_FILE);
   }
 
-  /** Starts guarding. The folder `wal` must exist, and identity.json must name the incarnation. */
+  /**
+   * Ends the start. The folder `wal` must exist, and identity.json must name the incarnation.
+   * @throws DirectoryLostError
+   */
   start(incarnation: string): void {
     this.#descriptor ??= openSync(this.#walFolder, 'r');
+    this.check();
     this.#words[DESCRIPTOR] = this.#descriptor;
     this.#words[INCARNATION_BYTES] = Buffer.from(this.shared.memory).write(incarnation, INCARNATION_AT);
     Atomics.store(this.#words, STATE, RUNNING);
   }
 
   close(): void {
-    Atomics.store(this.#words, STATE, CLOSED);
+    Atomics.store(this.#words, STATE, ENDED);
     if (this.#descriptor !== null) closeSync(this.#descriptor);
     this.#descriptor = null;
   }
 
   isOwn(): boolean {
     const state = Atomics.load(this.#words, STATE);
-    if (state !== RUNNING) return state === STARTING;
-    if (isOpenAt(Atomics.load(this.#words, DESCRIPTOR), this.#walFolder) && !this.#hasOtherIdentity()) return true;
+    if (state === STARTING && this.#hasClaim()) return true;
+    if (state === RUNNING && this.#hasWalFolder() && !this.#hasOtherIdentity()) return true;
     this.#markLost();
     return false;
   }
@@ -104,7 +117,16 @@ export class DirectoryGuard {
   }
 
   #markLost(): void {
-    Atomics.compareExchange(this.#words, STATE, RUNNING, LOST);
+    Atomics.store(this.#words, STATE, ENDED);
+  }
+
+  #hasClaim(): boolean {
+    const { claim } = this.shared;
+    return claim === null || isOpenAt(claim.descriptor, claim.path);
+  }
+
+  #hasWalFolder(): boolean {
+    return isOpenAt(Atomics.load(this.#words, DESCRIPTOR), this.#walFolder);
   }
 
   #hasOtherIdentity(): boolean {

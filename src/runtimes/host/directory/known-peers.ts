@@ -9,7 +9,7 @@ interface MutableLastSeen extends LastSeen {
   walBatches: number; // updated in place, because it can change with every message
 }
 
-type Replace = (file: string, text: string) => Promise<void>;
+type Replace = (file: string, text: string) => Promise<void> | void;
 
 const SAVE_DELAY_MS = 1_000;
 

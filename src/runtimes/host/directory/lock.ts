@@ -31,12 +31,13 @@ import { readdir, readFile, unlink } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
+import { assert } from '../../../kernel/assert.ts';
 import { isError, isMissing } from '../disk.ts';
 import { privateMode } from '../file-modes.ts';
 import { isStorageOpen, wasStorageOpenedSince } from '../lmdb/users.ts';
 import { realSleep } from '../time.ts';
 import { type DataPath, dataPath } from './data-path.ts';
-import { isOpenAt } from './guard.ts';
+import { type HeldFile, isOpenAt } from './guard.ts';
 import {
   type Claim,
   claimName,
@@ -186,6 +187,12 @@ export class DirectoryLock {
     } finally {
       if (!isHeld) await lock.release();
     }
+  }
+
+  /** The claim file, which stays open until the lock is released. */
+  get claim(): HeldFile {
+    assert(this.#claim !== null, 'a lock that is held has a claim file');
+    return { descriptor: this.#claim, path: this.#claimPath };
   }
 
   /**

@@ -10,12 +10,12 @@
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, rmSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { chmod, lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { errorMessage } from '../../../kernel/realms.ts';
-import { isError } from '../disk.ts';
+import { isError, tryRemove } from '../disk.ts';
 import { environmentRemedy } from '../environment-errors.ts';
 import type { GivenPath } from '../given-path.ts';
 import { adviseChown } from './changed-user.ts';
@@ -66,17 +66,9 @@ export async function listenPrivately(
   }
   return () => {
     const isOwn = guard.isOwn();
-    if (isOwn) tryRemove(file);
+    if (isOwn) tryRemove(file); // if it remains, the next holder deletes it
     stop(!isOwn);
   };
-}
-
-function tryRemove(file: string): void {
-  try {
-    rmSync(file, { force: true });
-  } catch {
-    // The next holder deletes it.
-  }
 }
 
 /** Returns false if the folder exists. Does not create its parent, which may just have been deleted. */

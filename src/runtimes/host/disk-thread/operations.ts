@@ -1,19 +1,9 @@
 /** The file operations of one node, as blocking calls. Each first checks that the data directory is still the node's. */
-import {
-  closeSync,
-  constants,
-  fdatasyncSync,
-  openSync,
-  statfsSync,
-  statSync,
-  unlinkSync,
-  writeFileSync,
-  writeSync,
-} from 'node:fs';
+import { closeSync, constants, fdatasyncSync, openSync, statfsSync, statSync, unlinkSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { assert } from '../../../kernel/assert.ts';
 import type { DirectoryGuard } from '../directory/guard.ts';
-import { copyOwner, spaceOf, syncDirectoryNow } from '../disk.ts';
+import { copyOwner, replaceDurably, spaceOf, syncDirectoryNow } from '../disk.ts';
 import { privateMode } from '../file-modes.ts';
 import { renameSync } from '../rename.ts';
 import { realNow } from '../time.ts';
@@ -114,19 +104,13 @@ export class DiskOperations {
     syncDirectoryNow(directory);
   }
 
-  /** Replaces a file atomically and durably: writes and syncs a temporary file, renames it, and syncs the directory. */
   replace(file: string, text: string): void {
     this.#guard.check();
-    const temporary = `${file}.${crypto.randomUUID()}`;
     try {
-      writeFileSync(temporary, text, { flag: 'wx', flush: true, mode: privateMode(file) });
-      copyOwner(file, temporary);
-      this.rename(temporary, file);
-    } catch (error) {
-      tryRemove(temporary);
-      throw error;
+      replaceDurably(file, text);
+    } finally {
+      this.#guard.check(); // a loss during the sync is the cause of any error
     }
-    this.syncDirectory(dirname(file));
   }
 
   #open(path: string, flags: number): Descriptors {
@@ -146,13 +130,5 @@ export class DiskOperations {
     const file = this.#files.get(descriptor);
     assert(file !== undefined, `descriptor ${descriptor} is not an open file of this disk`);
     return file;
-  }
-}
-
-function tryRemove(path: string): void {
-  try {
-    unlinkSync(path);
-  } catch {
-    // The file was never created.
   }
 }

@@ -27,7 +27,6 @@ function failing(t, name, pattern, code) {
   const real = fs.promises[name];
   const fake = t.mock.method(fs.promises, name, async (path, ...rest) => {
     if (!pattern.test(String(path))) return real(path, ...rest);
-    if (name === 'writeFile') await real(path, '');
     throw systemError(code);
   });
   syncBuiltinESMExports();
@@ -50,17 +49,23 @@ function explains(remedy) {
 
 test('a start on a full disk says so, and leaves no temporary file, not even an old one', async (t) => {
   const directory = temporaryDirectory(t);
+  const { writeFileSync: write } = fs;
+  const full = t.mock.method(fs, 'writeFileSync', (path) => {
+    write(path, '');
+    throw systemError('ENOSPC');
+  });
+  syncBuiltinESMExports();
+  await assert.rejects(open(directory), explains(/disk is full/));
+  full.mock.restore();
+  syncBuiltinESMExports();
+  assert.deepEqual(readdirSync(directory), ['reserve']);
+
   await seed(directory, 'kept');
   writeFileSync(join(directory, `notes.${randomUUID()}`), "the user's");
   const names = readdirSync(directory);
   for (const name of ['identity.json', 'peers.json']) writeFileSync(join(directory, `${name}.${randomUUID()}`), '');
-  {
-    using _full = failing(t, 'writeFile', /identity\.json/, 'ENOSPC');
-    await assert.rejects(open(directory), explains(/disk is full/));
-  }
+  await seed(directory, 'again');
   assert.deepEqual(readdirSync(directory), names);
-  await using store = await open(directory);
-  assert.equal((await store.get('seed')).valueText, 'kept');
 });
 
 test('a file that cannot be read for lack of descriptors is taken neither as missing nor as damaged', async (t) => {

@@ -1,6 +1,8 @@
+// Needs its own process: it replaces a function of node:fs.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,6 +13,7 @@ import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../../test/support/until.ts';
 import { skipWithoutPosix } from '../../../../test/tools.ts';
+import { DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
 import { connect } from '../connect.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 import { open } from '../open.ts';
@@ -107,6 +110,54 @@ for (const [mode, how] of sample(CASES, ([mode, how]) => mode === 'plain' && how
     });
   }
 }
+
+test('under fake timers, a get also finds that the directory is gone', POSIX, async (t) => {
+  const directory = join(temporaryDirectory(t), 'data');
+  await using store = await open(directory);
+  await store.put('seed', 'old');
+  await sleep(IDLE_MS);
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  await store.get('seed');
+  remove(directory);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, CHECKED_MS);
+  await assert.rejects(store.get('seed'), isLoss);
+});
+
+test('a store whose directory is replaced while it reads its log touches nothing in the new one', POSIX, async (t) => {
+  const directory = join(temporaryDirectory(t), 'data');
+  await seed(directory, 'old');
+  const { readFile } = fs.promises;
+  let before = null;
+  const slowRead = t.mock.method(fs.promises, 'readFile', async (path, ...rest) => {
+    const contents = await readFile(path, ...rest);
+    if (!String(path).includes(join(directory, 'wal'))) return contents;
+    slowRead.mock.restore();
+    syncBuiltinESMExports();
+    await REPLACEMENTS['rm -rf DIR'](directory);
+    before = listing(directory);
+    return contents;
+  });
+  syncBuiltinESMExports();
+  await assert.rejects(open(directory), isLoss);
+  assert.deepEqual(listing(directory), before);
+  await assertSeed(directory, 'rm -rf DIR');
+});
+
+test('an owner whose directory is replaced while its thread starts does not use the new one', POSIX, async (t) => {
+  const [directory, other] = ['data', 'other'].map((name) => join(temporaryDirectory(t), name));
+  await seed(other, 'new');
+  const before = listing(other).map((entry) => entry.replace(other, directory));
+  const { take } = DirectoryLock;
+  const slowStart = t.mock.method(DirectoryLock, 'take', async (...parameters) => {
+    const lock = await take(...parameters);
+    remove(directory);
+    renameSync(other, directory);
+    return lock;
+  });
+  await assert.rejects(open(directory, SHARED), (error) => error.code === 'directoryUnusable' && isLoss(error));
+  slowStart.mock.restore();
+  assert.deepEqual(listing(directory), before);
+});
 
 test('a store closes when a file has taken the place of its directory', POSIX, async (t) => {
   const directory = join(temporaryDirectory(t), 'data');

@@ -6,9 +6,9 @@ import type { Listener, ServerParts } from '../../server/index.ts';
 import { startSharedServer } from '../../server/shared-server.ts';
 import { serializeError } from '../backends/thread-errors.ts';
 import { isWarningEvent } from '../kv/warnings.ts';
-import type { OwnerMessage, OwnerOptions } from './owner.ts';
+import type { OwnerMessage, OwnerThreadData } from './owner.ts';
 
-const { port, data: options } = enterNodeThread<OwnerOptions>();
+const { port, data: options } = enterNodeThread<OwnerThreadData>();
 const post = (message: OwnerMessage): void => port.postMessage(message);
 const NO_LISTENER: Listener = { close: async () => {} };
 let consoleUrl: string | null = null;
@@ -17,7 +17,7 @@ await run().catch((error) => post({ type: 'failed', failure: serializeError(erro
 process.exit(); // ends only this thread
 
 async function run(): Promise<void> {
-  const { directory, name, occasion, settings } = options;
+  const { directory, claim, name, occasion, settings } = options;
   const closing = new AbortController();
   const closeRequested = once(port, 'message').then(() => closing.abort());
   const failed = Promise.withResolvers<Error>();
@@ -25,6 +25,7 @@ async function run(): Promise<void> {
     ...settings,
     directory: directory.name,
     dataPath: directory,
+    claim,
     name,
     occasion,
     signal: closing.signal,

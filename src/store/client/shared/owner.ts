@@ -1,4 +1,5 @@
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
+import type { HeldFile } from '../../../runtimes/host/directory/guard.ts';
 import type { DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
 import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
 import type { Thread } from '../../../runtimes/host/thread.ts';
@@ -18,6 +19,10 @@ export interface OwnerOptions {
   readonly settings: MemberSettings;
   readonly console: ConsoleSettings;
   readonly access: SecurityOptions;
+}
+
+export interface OwnerThreadData extends OwnerOptions {
+  readonly claim: HeldFile;
 }
 
 export type OwnerMessage =
@@ -40,7 +45,7 @@ export class Owner {
     this.#isCommand = options.occasion === 'command';
     this.#thread = startNodeThread('owner', {
       name: `member ${options.name}`,
-      data: options,
+      data: { ...options, claim: lock.claim } satisfies OwnerThreadData,
       onMessage: (message: OwnerMessage) => this.#onMessage(message),
     });
     this.#thread.worker.unref();

@@ -26,8 +26,8 @@ export async function stageOf(directory: string): Promise<'format2' | 'committed
 
 export async function commit(directory: string): Promise<void> {
   await makeDirectory(join(directory, ORIGINAL));
-  await replaceDurably(join(directory, ORIGINAL, IDENTITY), await readFile(join(directory, IDENTITY), 'utf8'));
-  await replaceDurably(join(directory, IDENTITY), `${JSON.stringify({ format: FORMAT, migrating: true })}\n`);
+  replaceDurably(join(directory, ORIGINAL, IDENTITY), await readFile(join(directory, IDENTITY), 'utf8'));
+  replaceDurably(join(directory, IDENTITY), `${JSON.stringify({ format: FORMAT, migrating: true })}\n`);
 }
 
 export async function moveIntoPlace(directory: string): Promise<void> {

@@ -100,7 +100,7 @@ async function migrateHost(host: HostData): Promise<void> {
   const { path, node, cluster, lineage } = host;
   await stage(path, path, async (staging, full) => {
     await convertHost(host, staging, full);
-    await writeInitialIdentity(staging, { node, cluster, clusterId: '' }, { starts: lineage.starts, incarnations: [] });
+    writeInitialIdentity(staging, { node, cluster, clusterId: '' }, { starts: lineage.starts, incarnations: [] });
   });
   await commit(path);
   await moveIntoPlace(path);
@@ -134,7 +134,7 @@ async function migrate(sources: readonly Source[], log: MergedLog): Promise<Migr
       await withNewStorages(join(staging, 'storage'), full, (storageOf) =>
         convert(log, membership, storageOf(REPLICA)),
       );
-      await writeInitialIdentity(staging, { node, cluster, clusterId });
+      writeInitialIdentity(staging, { node, cluster, clusterId });
     });
   }
   for (const { directory } of pending) await commit(directory);

@@ -108,7 +108,7 @@ async function restoreLocked(state: InitialState, options: RestoreOptions): Prom
   });
   // The identity files are written last, so that no member can start from the directory of an interrupted restore.
   await inEachDirectory(async (directory, node) => {
-    await writeInitialIdentity(directory, { node, cluster: clusterLabel(voters), clusterId: cluster });
+    writeInitialIdentity(directory, { node, cluster: clusterLabel(voters), clusterId: cluster });
     await rm(join(directory, RESTORE_INCOMPLETE_FILE));
   });
   return cluster;

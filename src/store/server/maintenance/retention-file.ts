@@ -3,10 +3,11 @@
  * retention period would never compact. The file is only a hint: if it is lost or damaged, compaction happens later.
  */
 
-import { readFileSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { count, finite, list, oneOf, record } from '../../../kernel/data/schema.ts';
 import type { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
+import { tryRemove } from '../../../runtimes/host/disk.ts';
 import type { Sample } from './retention.ts';
 
 export interface SavedSamples {
@@ -50,15 +51,7 @@ export class RetentionFile {
       // Not retried on Windows, because that would block the member. The next write makes up for a failure.
       renameSync(`${this.#path}.new`, this.#path);
     } catch {
-      this.#removeTemporary(); // a full disk must not stop the compaction that would free it
-    }
-  }
-
-  #removeTemporary(): void {
-    try {
-      unlinkSync(`${this.#path}.new`);
-    } catch {
-      // It was not created, or the next write replaces it.
+      tryRemove(`${this.#path}.new`); // a full disk must not stop the compaction that would free it
     }
   }
 }

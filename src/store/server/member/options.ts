@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { NodeId } from '../../../kernel/address.ts';
 import type { ReadMode, Timing } from '../../../replication/options.ts';
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
+import type { HeldFile } from '../../../runtimes/host/directory/guard.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../../runtimes/host/tls/tls.ts';
@@ -18,8 +19,8 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   readonly directory: string | null;
   /** Where `directory` was found, if the caller was given it earlier. Default: it is found when the member starts. */
   readonly dataPath?: DataPath | undefined;
-  /** Whether the caller holds the directory's lock, and will release it. Default: false. */
-  readonly isLocked?: boolean | undefined;
+  /** The claim file of the directory's lock, if the caller holds that and will release it. */
+  readonly claim?: HeldFile | undefined;
   /**
    * Peer addresses of the initial members, including this one. Null for a store that starts with a single member. Once
    * the cluster exists, its replicated membership decides who is a member, and these are only extra addresses to try.

@@ -112,7 +112,7 @@ function openHost(options: MemberOptions, clusterExists: boolean, lifecycle: Lif
     leaves: options.forceNewCluster ?? false,
     directory,
     dataPath: options.dataPath,
-    isLocked: options.isLocked,
+    claim: options.claim,
     definition: defineMemberNode(options, clusterExists, {
       resumptionOf: (process) => parts.closedTime?.resumptionOf(process),
     }),

@@ -65,12 +65,14 @@ export class RefusalFile<Refusal extends { readonly clusterId: string }> {
     const file = this.#ownFile();
     if (file === null) return;
     const { schema, meaning } = this.#kind;
-    await replaceDurably(file, `${JSON.stringify(schema.save(refusal))}\n`).catch((error) =>
+    try {
+      replaceDurably(file, `${JSON.stringify(schema.save(refusal))}\n`);
+    } catch (error) {
       this.#onLog?.(
         `cannot record in "${this.path}" that it ${meaning}, so do not start it again: ${errorMessage(error)}`,
         { level: 'error', event: 'failed' },
-      ),
-    );
+      );
+    }
   }
 
   /**
