@@ -3,6 +3,8 @@
  * new, be it a record, a stamp or a file, add an entry to `CONTENTS`.
  */
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Namespace, Store } from '../../src/exports/coterie.ts';
 import { firstOf } from './contents.ts';
 import { verifyContents04, writeContents04 } from './contents-0.4.ts';
@@ -45,6 +47,17 @@ export const CONTENTS: Readonly<Record<string, Contents>> = {
     async verify(view) {
       // A put to a lease that the store has lost is refused.
       for (const key of ['expiring', 'leased']) await view.put(key, 'again', { lease: (await view.get(key)).lease });
+    },
+  },
+  stamps: {
+    writtenSince: 8,
+    async write(view, { store, directory }) {
+      await view.put('flushed', 'yes');
+      await store.backup(`${directory}.flushed`); // a backup flushes first
+      assert.ok(existsSync(join(directory, 'storage', 'last-flush')));
+    },
+    async verify(view) {
+      assert.equal((await view.get('flushed')).valueText, 'yes');
     },
   },
   history: {
