@@ -38,8 +38,9 @@ async function writeUntilFlush(): Promise<void> {
 }
 
 async function count(): Promise<void> {
-  await using store = await openStore();
+  const store = await openStore();
   writeSync(1, `found ${await store.count({ prefix: 'key/' })}\n`);
+  await store.close();
 }
 
 async function runWorker(): Promise<void> {
