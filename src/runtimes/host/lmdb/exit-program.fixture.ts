@@ -38,9 +38,8 @@ async function writeUntilFlush(): Promise<void> {
 }
 
 async function count(): Promise<void> {
-  const store = await openStore();
+  await using store = await openStore();
   writeSync(1, `found ${await store.count({ prefix: 'key/' })}\n`);
-  await store.close();
 }
 
 async function runWorker(): Promise<void> {
