@@ -2,8 +2,9 @@
  * Starts and ends the disk thread. A thread costs memory, so all nodes of a process share one, and it ends soon after
  * the last of them has closed. A thread of the application that opens a store has its own.
  */
+import { realpathSync } from 'node:fs';
 import { MessageChannel, type MessagePort, workerData } from 'node:worker_threads';
-import { isError } from '../disk.ts';
+import { isError, isMissing } from '../disk.ts';
 import type { ThreadScript } from '../installation.ts';
 import { startThread, type Thread, type ThreadData, type ThreadOptions } from '../thread.ts';
 import { unfakedSleep } from '../time.ts';
@@ -80,23 +81,37 @@ export function enterNodeThread<Data>(): ThreadData<Data> {
 }
 
 function startAcceptor(): Acceptor {
-  let thread: Thread;
-  try {
-    thread = startThread('disk', { name: 'log writer', data: null, resourceLimits: THREAD_LIMITS });
-  } catch (error) {
-    if (!isError(error, 'bundled') && !isError(error, 'ERR_ACCESS_DENIED')) throw error;
-    // A node that uses no storage needs no other thread, so it must also run in a bundle and without --allow-worker.
-    return { accept: acceptConnection, ended: new Promise(() => {}), stop: () => {}, connections: 0 };
-  }
-  thread.worker.unref();
+  const thread = startDiskThread();
+  thread?.worker.unref();
   const stop = (): void => {
     if (current === acceptor) current = null;
-    thread.port.close();
+    thread?.port.close();
   };
-  const accept = (connection: Connection): void => send(thread.port, connection);
-  const acceptor: Acceptor = { accept, ended: thread.ended, stop, connections: 0 };
-  void thread.ended.then(stop);
+  // A node needs no other thread until it flushes a storage, so without one it writes its log itself.
+  const accept = thread === null ? acceptConnection : (connection: Connection) => send(thread.port, connection);
+  const acceptor: Acceptor = { accept, ended: thread?.ended ?? new Promise(() => {}), stop, connections: 0 };
+  void acceptor.ended.then(stop);
   return acceptor;
+}
+
+/** Returns null where Node starts no thread: in a bundle, without --allow-worker, or in a deleted working directory. */
+function startDiskThread(): Thread | null {
+  if (isWorkingDirectoryDeleted()) return null;
+  try {
+    return startThread('disk', { name: 'log writer', data: null, resourceLimits: THREAD_LIMITS });
+  } catch (error) {
+    if (isError(error, 'bundled') || isError(error, 'ERR_ACCESS_DENIED')) return null;
+    throw error;
+  }
+}
+
+function isWorkingDirectoryDeleted(): boolean {
+  try {
+    realpathSync.native('.'); // `process.cwd()` may answer from its cache
+    return false;
+  } catch (error) {
+    return isMissing(error);
+  }
 }
 
 function send(port: MessagePort, connection: Connection): void {

@@ -1,5 +1,5 @@
 import { errorMessage } from '../../../kernel/realms.ts';
-import { isError, isFullDisk, isOutOfDescriptors } from '../disk.ts';
+import { environmentRemedy } from '../environment-errors.ts';
 
 /** The location and nature of corruption in the write-ahead log. `at` is a byte offset in `file`. */
 export interface Damage {
@@ -63,10 +63,8 @@ export class WalMissingError extends Error {
 }
 
 function remedyFor(cause: unknown): string {
-  const stops = 'The node stops because it cannot make writes durable';
-  if (isFullDisk(cause)) return `${stops}: free some disk space`;
-  if (isOutOfDescriptors(cause)) return `${stops}: close some files or sockets, or raise the limit (ulimit -n)`;
-  return isError(cause, 'EIO') ? `${stops}: repair the disk` : `${stops}: remove this cause, and start it again`;
+  const remedy = environmentRemedy(cause) ?? 'Remove this cause, and start it again';
+  return `The node stops because it cannot make writes durable. ${remedy}`;
 }
 
 /**

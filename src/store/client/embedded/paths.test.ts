@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
+import { execute } from '../../../../test/e2e/command.ts';
 import { sample } from '../../../../test/seeds.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { skipWithoutPosix } from '../../../../test/tools.ts';
@@ -103,6 +104,18 @@ test('a relative path is refused once the working directory is deleted', POSIX, 
   const { own } = enterProject(t);
   rmSync(own, { recursive: true });
   await assert.rejects(open('.data'), { code: 'directoryUnusable', message: /working directory was deleted/ });
+});
+
+test('an absolute path opens although the working directory is deleted', POSIX, async (t) => {
+  const { own, other } = enterProject(t);
+  const program = `import { rmdirSync } from 'node:fs';
+    import { open } from '${new URL('../open.ts', import.meta.url)}';
+    rmdirSync(process.cwd());
+    const store = await open(${JSON.stringify(other)});
+    console.log(await store.increment('count'));
+    await store.close();`;
+  const { stdout, stderr } = await execute(process.execPath, ['--input-type=module', '-e', program], { cwd: own });
+  assert.equal(stdout, '1\n', stderr);
 });
 
 test('TLS files are read where they were given, and through their links', POSIX, async (t) => {
