@@ -1,7 +1,7 @@
 // Needs its own process: it replaces a function of node:fs.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import fs, { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { appendFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -200,6 +200,23 @@ wideTest('an idle owner gives way to a new owner', POSIX, async (t) => {
   await successor.put('seed', 'new');
   isLoss(await eventually(() => warnings.find(({ code }) => code === 'ownerFailed')));
   assert.equal(await readSeed(old), 'new');
+});
+
+wideTest('a client that has moved to the new store takes it over without waiting for quiet', POSIX, async (t) => {
+  collectWarnings(t);
+  const directory = join(temporaryDirectory(t), 'data');
+  await using client = await open(directory, SHARED);
+  remove(directory);
+  await using successor = await open(directory, SHARED);
+  await successor.put('seed', 'new');
+  await eventually(async () => (await readSeed(client)) === 'new');
+  const logging = setInterval(() => appendFileSync(join(directory, 'application.log'), 'line\n'), 50);
+  try {
+    await successor.close();
+    assert.equal(await client.increment('count'), 1);
+  } finally {
+    clearInterval(logging);
+  }
 });
 
 wideTest('no client writes into a directory that is half deleted, or creates it again', POSIX, async (t) => {

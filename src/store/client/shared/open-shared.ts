@@ -69,12 +69,10 @@ async function attach(
   try {
     await findOtherUser(directory);
     await (isProgram ? ensureWritable(directory) : requireStore(directory));
-    const ownership = new Ownership(options);
-    opened = ownership;
-    await waitForOwner(directory, ownership, occasion, signal);
-    opened = new SharedBackend(directory, ownership, isProgram, timeoutMs);
+    opened = new Ownership(options);
+    await waitForOwner(directory, opened, occasion, signal);
+    opened = new SharedBackend(directory, opened, isProgram, timeoutMs);
     await opened.connect(signal);
-    ownership.onConnected();
     return opened;
   } catch (error) {
     await opened?.close();

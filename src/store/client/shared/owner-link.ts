@@ -61,6 +61,7 @@ export class OwnerLink {
     const connection = new OwnerConnection({
       ...listener,
       onMessages: (messages) => {
+        if (this.connection !== connection) this.#options.ownership.onConnected();
         this.connection = connection;
         this.#stalledMs = 0;
         this.#waitingSinceMs = null;

@@ -47,7 +47,7 @@ export class Ownership {
     this.#replacement = new Replacement(options.directory.path);
   }
 
-  /** Call it once an owner has responded. */
+  /** Call it whenever an owner first responds on a connection. */
   onConnected(): void {
     this.#replacement.rememberStore();
   }

@@ -23,7 +23,11 @@ export class Replacement {
 
   /** Takes the store that is now in the directory as the known one. */
   rememberStore(): void {
-    this.#knownLog = this.#identifyLog() ?? this.#knownLog;
+    try {
+      this.#knownLog = this.#identifyLog() ?? this.#knownLog;
+    } catch {
+      // A client needs no access to the log. A takeover reports the cause.
+    }
   }
 
   /** Whether the known store has left the directory. */
