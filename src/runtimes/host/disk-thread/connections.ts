@@ -107,7 +107,7 @@ function startDiskThread(): Thread | null {
 
 function isWorkingDirectoryDeleted(): boolean {
   try {
-    realpathSync.native('.'); // `process.cwd()` may answer from its cache
+    realpathSync.native(/* turbopackIgnore: true */ '.'); // `process.cwd()` may answer from its cache
     return false;
   } catch (error) {
     return isMissing(error);

@@ -1,5 +1,6 @@
 import { isError } from '../../../kernel/realms.ts';
 import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
+import { environmentRemedy } from '../../../runtimes/host/environment-errors.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { loadLmdb } from '../../../runtimes/host/installation.ts';
 import { fireMissedTimeouts } from '../../../runtimes/host/time.ts';
@@ -195,6 +196,8 @@ export function openFailure(error: unknown): unknown {
   const { code, message } = error;
   if (code === 'badCertificate') return new CertificateError(message);
   if (code === 'directoryLost') return new DirectoryError('directoryUnusable', message, { cause: error });
+  if (code === 'ERR_WORKER_INIT_FAILED')
+    return new DirectoryError('directoryUnusable', `${message}. ${environmentRemedy(error)}`, { cause: error });
   if (code === 'directoryHeld') return new InUseError(message, { cause: error });
   if (isOneOf(MEMBER_ERROR_CODES, code)) return new MemberError(code, message);
   return isOneOf(DIRECTORY_ERROR_CODES, code) ? new DirectoryError(code, message, { cause: error }) : error;
