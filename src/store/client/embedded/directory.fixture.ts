@@ -5,6 +5,9 @@ import { freePorts } from '../../../../test/e2e/ports.ts';
 import { open } from '../open.ts';
 import type { OpenOptions } from '../open-options.ts';
 
+/** The first line of a program that runs in a process of its own. */
+export const IMPORT_OPEN = `import { open } from ${JSON.stringify(new URL('../open.ts', import.meta.url))};`;
+
 /** The options of each kind of store that has a data directory. */
 export const MODES: Readonly<Record<string, () => Promise<OpenOptions>>> = {
   plain: async () => ({}),

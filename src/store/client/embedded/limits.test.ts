@@ -5,7 +5,6 @@ import fs, { readdirSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pathToFileURL } from 'node:url';
 import { execute } from '../../../../test/e2e/command.ts';
 import { sample, wideTest } from '../../../../test/seeds.ts';
 import { ROOT } from '../../../../test/support/paths.ts';
@@ -14,10 +13,9 @@ import { skipWithoutPosix } from '../../../../test/tools.ts';
 import { ownerOf } from '../../../runtimes/host/directory/directory.ts';
 import { NodeStartError } from '../../../runtimes/host/node-start-error.ts';
 import { open } from '../open.ts';
-import { MODES, seed } from './directory.fixture.ts';
+import { IMPORT_OPEN, MODES, seed } from './directory.fixture.ts';
 
 const POSIX = { skip: skipWithoutPosix() };
-const IMPORT_OPEN = `import { open } from '${pathToFileURL(join(ROOT, 'src/store/client/open.ts'))}';`;
 const DAMAGE_ADVICE = /restore|repair|backup|replace/i;
 
 const systemError = (code) => Object.assign(new Error(`${code}: injected`), { code, syscall: 'open' });

@@ -13,7 +13,7 @@ import { Credentials } from '../../../runtimes/host/tls/credentials.ts';
 import { CertificateAuthority } from '../../admin/certificate-authority.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 import { open } from '../open.ts';
-import { listing, MODES, seed } from './directory.fixture.ts';
+import { IMPORT_OPEN, listing, MODES, seed } from './directory.fixture.ts';
 
 const POSIX = { skip: skipWithoutPosix() };
 const START = process.cwd();
@@ -109,7 +109,7 @@ test('a relative path is refused once the working directory is deleted', POSIX, 
 test('an absolute path opens although the working directory is deleted', POSIX, async (t) => {
   const { own, other } = enterProject(t);
   const program = `import { rmdirSync } from 'node:fs';
-    import { open } from '${new URL('../open.ts', import.meta.url)}';
+    ${IMPORT_OPEN}
     rmdirSync(process.cwd());
     const store = await open(${JSON.stringify(other)});
     console.log(await store.increment('count'));

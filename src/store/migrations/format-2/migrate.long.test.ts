@@ -72,15 +72,20 @@ test('open() migrates, keeps the original files, and later writes survive a rest
 
 /** Runs something while the rename of this number, and all later ones, fail. Returns whether it came that far. */
 async function crashingAtRename(t, number: number, work: () => Promise<unknown>): Promise<boolean> {
-  const { rename } = fs.promises;
+  const { renameSync } = fs;
   let renames = 0;
-  const mock = t.mock.method(fs.promises, 'rename', (from, to) => {
+  const rename = (from, to) => {
     renames += 1;
-    return renames >= number ? Promise.reject(new Error('crash')) : rename(from, to);
-  });
+    if (renames >= number) throw new Error('crash');
+    renameSync(from, to);
+  };
+  const mocks = [
+    t.mock.method(fs, 'renameSync', rename),
+    t.mock.method(fs.promises, 'rename', async (from, to) => rename(from, to)),
+  ];
   syncBuiltinESMExports();
   await work().catch((error) => assert.equal(error.message, 'crash'));
-  mock.mock.restore();
+  for (const { mock } of mocks) mock.restore();
   syncBuiltinESMExports();
   return renames >= number;
 }
