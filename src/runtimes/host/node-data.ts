@@ -76,7 +76,8 @@ export async function openNodeData(
       directory.disk.replace(file, text),
     );
     opened.push(knownPeers);
-    const owner = { guard: directory.guard, onFull, onFailed: walCallbacks.onFailed };
+    const { guard } = directory;
+    const owner = { guard, onCreated: () => guard.hold('storage'), onFull, onFailed: walCallbacks.onFailed };
     const storagePath = directory.file('storage');
     const storage = new LazyEngine(
       () => options.openStorage?.(storagePath, onFull) ?? LmdbEngine.openFor(storagePath, owner),

@@ -81,7 +81,7 @@ export function startThread<Message>(
   const ended = Promise.withResolvers<Error>();
   let failure: Error | null = null;
   worker.on('error', (error) => {
-    failure ??= asError(error);
+    failure ??= explainFailure(asError(error));
   });
   worker.once('exit', (code) => {
     if (gate !== null) removeGate(gate);
@@ -95,6 +95,14 @@ export function startThread<Message>(
     return worker.terminate();
   };
   return { worker: { ref: () => worker.ref(), unref: () => worker.unref(), terminate }, port, ended: ended.promise };
+}
+
+function explainFailure(error: Error): Error {
+  if (!('syscall' in error) || error.syscall !== 'uv_cwd') return error;
+  const problem = 'Node cannot start a thread, because the working directory of this process was deleted';
+  return new Error(`${problem}. Call process.chdir with a directory that exists, and open the store again`, {
+    cause: error,
+  });
 }
 
 /** Runs `work` in one of our threads. An exit of the threads above waits for it, and keeps it from starting. */

@@ -53,6 +53,15 @@ for (const [name, lose] of Object.entries(LOSSES)) {
   });
 }
 
+test('a check fails when only the storage is deleted', { skip: skipWithoutPosix() }, async (t) => {
+  const { path, guard } = await guarded(t);
+  mkdirSync(join(path, 'storage'));
+  guard.hold('storage');
+  guard.check();
+  rmSync(join(path, 'storage'), { recursive: true });
+  assert.equal(new DirectoryGuard(guard.shared).isOwn(), false);
+});
+
 test('a check passes after a change of mode, and while identity.json is saved again', async (t) => {
   const { path, guard } = await guarded(t);
   const file = join(path, 'identity.json');

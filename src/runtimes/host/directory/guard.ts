@@ -4,7 +4,7 @@
  *
  * Whatever acts by path calls `check` first, in the same thread and with no `await` in between. Either of two findings
  * means that the directory is lost:
- *   - The folder `wal`, which the node holds open, is no longer at its path.
+ *   - The folder `wal` or `storage`, which the node holds open, is no longer at its path.
  *   - identity.json lacks the name of this incarnation, so another store's files were copied over ours.
  *
  * A starting node has neither yet, and relies on the claim file of its lock. Once it runs, missing lock files prove
@@ -16,6 +16,8 @@ import { isError, isMissing } from '../disk.ts';
 
 export const IDENTITY_FILE = 'identity.json';
 export const WAL_FOLDER = 'wal';
+type Folder = 'wal' | 'storage';
+const FOLDERS: readonly Folder[] = [WAL_FOLDER, 'storage'];
 
 /** The data directory was deleted or replaced while its node was running. */
 export class DirectoryLostError extends Error {
@@ -45,12 +47,13 @@ export interface SharedGuard {
   readonly name: string;
   /** The claim file of the directory's lock, or null if it is not locked. */
   readonly claim: HeldFile | null;
-  /** The state, the descriptor of the folder `wal`, and the name of the incarnation. */
+  /** The state, the descriptors of the folders, and the name of the incarnation. */
   readonly memory: SharedArrayBuffer;
 }
 
-const [STATE, DESCRIPTOR, INCARNATION_BYTES] = [0, 1, 2];
-const INCARNATION_AT = 3 * Int32Array.BYTES_PER_ELEMENT;
+const [STATE, INCARNATION_BYTES, FIRST_DESCRIPTOR] = [0, 1, 2];
+const INCARNATION_AT = (FIRST_DESCRIPTOR + FOLDERS.length) * Int32Array.BYTES_PER_ELEMENT;
+const NOT_HELD = -1;
 const MEMORY_BYTES = 64;
 /** A guard has ended once its directory is lost or closed, and then fails every check. */
 const [STARTING, RUNNING, ENDED] = [0, 1, 2];
@@ -58,21 +61,21 @@ const [STARTING, RUNNING, ENDED] = [0, 1, 2];
 export class DirectoryGuard {
   readonly shared: SharedGuard;
   readonly #words: Int32Array;
-  readonly #walFolder: string;
+  readonly #folders: readonly string[];
   readonly #identityFile: string;
-  /** Null unless this object has opened the folder. */
-  #descriptor: number | null = null;
   /** The change time of identity.json when this thread last found the incarnation in it. */
   #identityChangedNs: bigint | null = null;
 
   static create(path: string, name: string = path, claim: HeldFile | null = null): DirectoryGuard {
-    return new DirectoryGuard({ path, name, claim, memory: new SharedArrayBuffer(MEMORY_BYTES) });
+    const memory = new SharedArrayBuffer(MEMORY_BYTES);
+    new Int32Array(memory).fill(NOT_HELD, FIRST_DESCRIPTOR, FIRST_DESCRIPTOR + FOLDERS.length);
+    return new DirectoryGuard({ path, name, claim, memory });
   }
 
   constructor(shared: SharedGuard) {
     this.shared = shared;
     this.#words = new Int32Array(shared.memory);
-    this.#walFolder = join(shared.path, WAL_FOLDER);
+    this.#folders = FOLDERS.map((folder) => join(shared.path, folder));
     this.#identityFile = join(shared.path, IDENTITY_FILE);
   }
 
@@ -81,23 +84,30 @@ export class DirectoryGuard {
    * @throws DirectoryLostError
    */
   start(incarnation: string): void {
-    this.#descriptor ??= openSync(this.#walFolder, 'r');
+    this.hold(WAL_FOLDER);
     this.check();
-    this.#words[DESCRIPTOR] = this.#descriptor;
     this.#words[INCARNATION_BYTES] = Buffer.from(this.shared.memory).write(incarnation, INCARNATION_AT);
     Atomics.store(this.#words, STATE, RUNNING);
   }
 
+  /** Makes later checks require this folder, which must exist. */
+  hold(folder: Folder): void {
+    const at = FIRST_DESCRIPTOR + FOLDERS.indexOf(folder);
+    if (this.#words[at] === NOT_HELD) Atomics.store(this.#words, at, openSync(join(this.shared.path, folder), 'r'));
+  }
+
   close(): void {
     Atomics.store(this.#words, STATE, ENDED);
-    if (this.#descriptor !== null) closeSync(this.#descriptor);
-    this.#descriptor = null;
+    for (const index of FOLDERS.keys()) {
+      const descriptor = Atomics.exchange(this.#words, FIRST_DESCRIPTOR + index, NOT_HELD);
+      if (descriptor !== NOT_HELD) closeSync(descriptor);
+    }
   }
 
   isOwn(): boolean {
     const state = Atomics.load(this.#words, STATE);
     if (state === STARTING && this.#hasClaim()) return true;
-    if (state === RUNNING && this.#hasWalFolder() && !this.#hasOtherIdentity()) return true;
+    if (state === RUNNING && this.#hasFolders() && !this.#hasOtherIdentity()) return true;
     this.#markLost();
     return false;
   }
@@ -125,8 +135,11 @@ export class DirectoryGuard {
     return claim === null || isOpenAt(claim.descriptor, claim.path);
   }
 
-  #hasWalFolder(): boolean {
-    return isOpenAt(Atomics.load(this.#words, DESCRIPTOR), this.#walFolder);
+  #hasFolders(): boolean {
+    return this.#folders.every((path, index) => {
+      const descriptor = Atomics.load(this.#words, FIRST_DESCRIPTOR + index);
+      return descriptor === NOT_HELD || isOpenAt(descriptor, path);
+    });
   }
 
   #hasOtherIdentity(): boolean {

@@ -50,6 +50,8 @@ const PIN_POLL_MS = 5;
 /** What an engine needs of the node that it belongs to. */
 interface EngineOwner {
   readonly guard: DirectoryGuard;
+  /** Called once the storage's directory exists. */
+  readonly onCreated?: () => void;
   /** Called when a flush starts waiting for disk space or file descriptors. */
   readonly onFull: (cause?: unknown) => void;
   /** Called if a check in the background finds damage. Null makes every check run before the file is opened. */
@@ -105,7 +107,7 @@ export class LmdbEngine implements StorageEngine {
     }
   }
 
-  private constructor(directory: string, { guard, onFull, onFailed }: EngineOwner) {
+  private constructor(directory: string, { guard, onCreated, onFull, onFailed }: EngineOwner) {
     const retries = new ShortageRetries(guard, onFull);
     this.#directory = directory;
     this.#guard = guard;
@@ -117,6 +119,7 @@ export class LmdbEngine implements StorageEngine {
     this.#root = openAsReader(this.#environment);
     try {
       for (const made of [directory, dirname(directory)]) syncDirectoryNow(made); // LMDB does not sync directories
+      onCreated?.();
     } catch (error) {
       void this.#root.close();
       throw error;

@@ -111,10 +111,10 @@ async function closeAndExit(): Promise<void> {
 /** Checks the guard even if the environment is open, because another store may have been copied over its files. */
 function environmentAt(path: string): OpenEnvironment {
   guard.check();
+  statSync(dataFileOf(path)); // a flush into a deleted file would be lost, and the log cut all the same
   let environment = environments.get(path);
   if (environment === undefined) {
-    // The engine has these files open. If they were deleted, LMDB would create others, which the engine never reads.
-    for (const file of [dataFileOf(path), lockFileOf(path)]) statSync(file);
+    statSync(lockFileOf(path)); // if it was deleted, LMDB would create another, which the engine's readers do not use
     environment = { root: openEnvironment(path), databases: new Map() };
     environments.set(path, environment);
   }

@@ -258,3 +258,12 @@ for (const how of Object.keys(REPLACEMENTS)) {
     await assertSeed(directory, how);
   });
 }
+
+test('a store stops when only its storage is deleted', POSIX, async (t) => {
+  const directory = join(temporaryDirectory(t), 'data');
+  await using store = await open(directory);
+  await store.put('early', '');
+  remove(join(directory, 'storage'));
+  await sleep(2 * CHECKED_MS);
+  await assert.rejects(store.put('late', ''), isLoss);
+});

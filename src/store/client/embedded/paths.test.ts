@@ -118,6 +118,16 @@ test('an absolute path opens although the working directory is deleted', POSIX, 
   assert.equal(stdout, '1\n', stderr);
 });
 
+test('a thread that cannot start in a deleted working directory says so', POSIX, async (t) => {
+  const { own, other } = enterProject(t);
+  const program = `import { rmdirSync } from 'node:fs';
+    ${IMPORT_OPEN}
+    rmdirSync(process.cwd());
+    await open(${JSON.stringify(other)}, { shared: true });`;
+  const { stderr } = await execute(process.execPath, ['--input-type=module', '-e', program], { cwd: own });
+  assert.match(stderr, /working directory of this process was deleted\. Call process\.chdir/);
+});
+
 test('TLS files are read where they were given, and through their links', POSIX, async (t) => {
   const { own, other } = enterProject(t);
   for (const folder of ['1', '2']) await (await CertificateAuthority.open(folder)).issue('a', ['127.0.0.1'], 30);

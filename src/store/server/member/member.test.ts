@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtemp, rename, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,12 +18,11 @@ test('status touches the disk only when the storage size is read', async (t) => 
     await member.close();
     await rm(directory, { recursive: true });
   });
-  const storage = join(directory, 'storage');
-  assert(member.status().storageBytes > 0);
-  await rename(storage, `${storage}-elsewhere`);
-  assert.equal(member.status().name, 'a');
-  assert.throws(() => member.status().storageBytes, { code: 'ENOENT' });
-  await rename(`${storage}-elsewhere`, storage);
+  const before = member.status().storageBytes;
+  assert(before > 0);
+  const status = member.status();
+  await writeFile(join(directory, 'storage', 'added'), Buffer.alloc(10_000_000));
+  assert(status.storageBytes >= before + 10_000_000);
 });
 
 test('a member that was closed after many writes does not execute them again when it starts', async (t) => {
