@@ -33,8 +33,9 @@ export function acceptConnection({ port, disk }: Connection): void {
 function serveDisk(port: MessagePort, operations: DiskOperations, sharedWrite: SharedWrite): void {
   const serve = (request: DiskRequest): void =>
     port.postMessage(execute(operations, request ?? ['write', ...sharedWrite.load()]));
-  // A port delivers up to a thousand messages in a row. Deferring the work lets the other ports take turns.
-  port.on('message', (request: DiskRequest) => defer(() => serve(request)));
+  // A port delivers up to a thousand messages in a row. Deferring the work lets the other ports take turns. The write in
+  // shared memory need not wait, because a disk sends it only while it has no other request.
+  port.on('message', (request: DiskRequest) => (request === null ? serve(request) : defer(() => serve(request))));
   port.on('close', () => defer(() => operations.closeAll()));
 }
 
