@@ -104,7 +104,7 @@ export function syncDirectoryNow(directory: string): void {
 
 /**
  * Replaces a file atomically and durably: writes and syncs a temporary file, renames it, and syncs the directory. It
- * blocks, so a running node calls it through its `ThreadDisk`.
+ * blocks, so a node that still serves calls it through its `ThreadDisk`.
  */
 export function replaceDurably(file: string, text: string): void {
   const temporary = `${file}.${crypto.randomUUID()}`;

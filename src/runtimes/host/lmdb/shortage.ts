@@ -16,10 +16,10 @@ const THREAD_ATTEMPTS_MAX = 3;
  * Throws EMFILE or ENFILE unless several descriptors are free. It goes before steps that do not fail cleanly without
  * them: lmdb-js may crash if it can open only some of its files.
  */
-export function requireDescriptors(directory: string): void {
+export function requireDescriptors(directory: string, count: number = SPARE_DESCRIPTORS): void {
   const descriptors: number[] = [];
   try {
-    while (descriptors.length < SPARE_DESCRIPTORS) descriptors.push(openSync(directory, 'r'));
+    while (descriptors.length < count) descriptors.push(openSync(directory, 'r'));
   } catch (error) {
     if (isOutOfDescriptors(error)) throw error;
   } finally {

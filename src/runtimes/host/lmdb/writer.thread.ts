@@ -139,6 +139,7 @@ function commitIfRoom(environment: OpenEnvironment, storage: string): void {
       commit(environment, storage);
       return;
     } catch (error) {
+      stopIfExiting();
       if (freeBytes() >= FULL_BELOW_BYTES) throw error;
     }
   }

@@ -10,10 +10,13 @@ import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { requireDescriptors } from '../../../runtimes/host/lmdb/shortage.ts';
 import { DirectoryError } from '../kv/errors.ts';
 
+/** No store opens with fewer. With more, a shortage strikes only at steps that name it. */
+const DESCRIPTORS_MIN = 16;
+
 /** @throws DirectoryError */
 export function checkDescriptors({ name }: GivenPath): void {
   try {
-    requireDescriptors(devNull); // the directory may not exist yet
+    requireDescriptors(devNull, DESCRIPTORS_MIN); // the directory may not exist yet
   } catch (cause) {
     const message = `cannot open "${name}": ${errorMessage(cause)}. ${environmentRemedy(cause)}`;
     throw new DirectoryError('directoryUnusable', message, { cause });

@@ -57,6 +57,8 @@ export class ClockFile implements ClockRecords {
   readonly #path: string;
   /** Null until the first write, and after `close`. */
   #descriptor: number | null = null;
+  /** Resolves when the disk thread no longer uses the descriptor. */
+  #synced: Promise<void> = Promise.resolve();
 
   /** @param directory  has recorded the current start */
   constructor(directory: DataDirectory) {
@@ -81,17 +83,15 @@ export class ClockFile implements ClockRecords {
   }
 
   sync(): void {
-    if (this.#descriptor !== null) this.#directory.disk.syncDescriptor(this.#descriptor).catch(() => this.#discard());
+    if (this.#descriptor === null) return;
+    this.#synced = this.#directory.disk.syncDescriptor(this.#descriptor).catch(() => this.#discard());
   }
 
   close(): void {
     const descriptor = this.#descriptor;
     this.#descriptor = null;
-    try {
-      if (descriptor !== null) closeSync(descriptor);
-    } catch {
-      // The store's own files report a failed disk.
-    }
+    // The store's own files report a failed disk.
+    if (descriptor !== null) this.#synced.then(() => closeSync(descriptor)).catch(() => undefined);
   }
 
   #open(): number {
