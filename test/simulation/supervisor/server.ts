@@ -54,6 +54,7 @@ export class SimulatedServer {
       onRefused: (code, reason) => lifecycle.fail(Object.assign(new Error(reason), { code })),
     };
     this.#directory.open(definition, {
+      onLogWritten: () => {},
       onOutput: (process, output) => {
         time.wake();
         this.member?.onOutput(process, output);

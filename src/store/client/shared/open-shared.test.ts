@@ -162,7 +162,11 @@ test('without a private folder the option is refused, and the lock is released',
 test('an owner that has responded is not reported as stopped when its connection ends', async (t) => {
   const directory = temporaryDirectory(t);
   await using _owner = await open(directory, SHARED);
-  const link = new OwnerLink({ directory: dataPath(directory), onStalled: () => {} });
+  const link = new OwnerLink({
+    directory: dataPath(directory),
+    ownership: { onConnected: () => {} },
+    onStalled: () => {},
+  });
   t.after(() => link.close());
   t.after(localClock.keepProcess());
   await new Promise((onMessages) => link.dial({ onMessages, onClosed: () => {} }));
