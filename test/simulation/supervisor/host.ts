@@ -155,7 +155,6 @@ export class Host {
     this.machine = machine;
     this.incarnation = incarnation;
     return {
-      onLogWritten: () => {},
       onOutput: (process, event) => {
         if (event.type !== 'external') incarnation.onOutput(process, event);
         else if (event.to === this.member?.name) this.#server.receive(event.from, event.message);
