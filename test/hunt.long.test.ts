@@ -43,6 +43,8 @@ const LEFT_TO_THE_HUNT = [
   'test/e2e/studio-lab',
   'test/e2e/studio-lessons',
   'test/e2e/studio-pages',
+  'test/e2e/upgrade-from-0.3',
+  'test/e2e/upgrade-from-0.4',
   'test/manual/lab',
   'test/manual/site',
   'test/mutate',
