@@ -16,7 +16,13 @@ const STAGES = {
   member: ['store/client/backends/embedded.js', 'store/client/embedded/development-tools.js', 'store/server/index.js'],
 };
 
-/** These threads need only a few small modules. They are not merged, so that the threads load no bundle. */
+/** It uses `import.meta`, so it cannot be merged. */
+const INSTALLATION = 'runtimes/host/installation.js';
+
+/**
+ * These threads need only a few modules, which get bundles of their own: `common` for those that the client loads too,
+ * and `thread` for the others.
+ */
 const SMALL_THREADS = [
   'runtimes/host/lmdb/writer.thread.js',
   'runtimes/host/lmdb/check.thread.js',
@@ -63,21 +69,33 @@ export async function mergeModules(output) {
     writeFileSync(file, getBuiltIns(readFileSync(file, 'utf8')));
 }
 
-/** Returns the name of each merged module's bundle by the module's path, and the modules of the small threads. */
+/** Returns the name of each merged module's bundle by the module's path, and the small threads' unmerged modules. */
 function assignBundles(output) {
-  const seen = new Set();
-  /** Returns the modules that `path` loads, and that no earlier call has returned. */
-  const newModules = (path) => {
-    if (seen.has(path) || path.startsWith('..')) return [];
-    seen.add(path);
-    const imports = [...readFileSync(join(output, path), 'utf8').matchAll(STATIC_IMPORT)];
-    return [path, ...imports.flatMap(([, name]) => newModules(posix.join(posix.dirname(path), name)))];
+  const unmerged = [...SMALL_THREADS, INSTALLATION];
+  const [threads, client] = [SMALL_THREADS, STAGES.client].map((roots) => modulesOf(output, roots));
+  const stages = [
+    ['common', [...threads].filter((path) => client.has(path))],
+    ['thread', threads],
+    ...Object.entries(STAGES).map(([stage, roots]) => [stage, modulesOf(output, roots)]),
+  ];
+  const bundles = new Map();
+  for (const [stage, paths] of stages)
+    for (const path of paths)
+      if (!bundles.has(path) && !unmerged.includes(path)) bundles.set(path, `${folderOf(path)}/${stage}`);
+  return { bundles, unmerged };
+}
+
+/** Returns `roots` and the modules that they import statically, directly or not. */
+function modulesOf(output, roots) {
+  const modules = new Set();
+  const add = (path) => {
+    if (modules.has(path) || path.startsWith('..')) return;
+    modules.add(path);
+    for (const [, name] of readFileSync(join(output, path), 'utf8').matchAll(STATIC_IMPORT))
+      add(posix.join(posix.dirname(path), name));
   };
-  const unmerged = SMALL_THREADS.flatMap(newModules);
-  const merged = Object.entries(STAGES).flatMap(([stage, roots]) =>
-    roots.flatMap(newModules).map((path) => [path, `${folderOf(path)}/${stage}`]),
-  );
-  return { bundles: new Map(merged), unmerged };
+  for (const root of roots) add(root);
+  return modules;
 }
 
 /** Code stays in its top folder, by which `framesOf` tells the frames of a runtime from those of a protocol. */
