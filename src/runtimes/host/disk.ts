@@ -40,10 +40,7 @@ export const localDisk: Pick<Disk, 'makeDirectory' | 'list' | 'read' | 'sync' | 
   makeDirectory,
   list: (directory) => readdir(directory),
   read: (path) => readFile(path),
-  sync: async (path) => {
-    await using handle = await openHandle(path, constants.O_RDWR);
-    await handle.sync();
-  },
+  sync: (path) => syncPath(path, constants.O_RDWR),
   roomIn: async (directory) => spaceOf(await statfs(directory)).freeBytes,
   remove: unlink,
 };
@@ -88,8 +85,13 @@ async function tryMakeDirectory(path: string): Promise<boolean> {
 
 export async function syncDirectory(directory: string): Promise<void> {
   if (process.platform === 'win32') return; // Windows cannot open a directory
-  await using handle = await openHandle(directory, constants.O_RDONLY);
-  await handle.sync();
+  await syncPath(directory, constants.O_RDONLY);
+}
+
+/** Avoids `using`, because our threads load this module, and Node 22 runs their sources without a loader. */
+async function syncPath(path: string, flags: number): Promise<void> {
+  const handle = await openHandle(path, flags);
+  await handle.sync().finally(() => handle.close());
 }
 
 export function syncDirectoryNow(directory: string): void {
