@@ -8,7 +8,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { brandErrors } from '../../kernel/error-brand.ts';
-import { isError } from '../../kernel/realms.ts';
 
 /** The script of each worker thread, as a path under `src/` or `dist/` without the extension. */
 const THREADS = {
@@ -69,7 +68,7 @@ export function requireInstallation(): NodeJS.Require {
   try {
     load.resolve('lmdb');
   } catch (error) {
-    if (!isError(error) || !('code' in error) || error.code !== 'MODULE_NOT_FOUND') throw error;
+    if (Reflect.get(Object(error), 'code') !== 'MODULE_NOT_FOUND') throw error;
     throw new BundledError(); // a file tracer, such as that of Next.js, can copy our files without this dependency
   }
   return load;
