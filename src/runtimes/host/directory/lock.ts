@@ -123,7 +123,7 @@ export class DirectoryLock {
   readonly #stopListening: StopListening | null;
   readonly #claimPath: string;
   readonly #socketPath: string;
-  /** The open claim file, which tells it from a copy. Null until it is created. */
+  /** The claim file, held open to distinguish it from a copy. Null until it is created. */
   #claim: number | null = null;
   #isReleased = false;
 

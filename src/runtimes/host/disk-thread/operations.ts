@@ -1,4 +1,4 @@
-/** The file operations of one node, as blocking calls. Each first checks that the data directory is still the node's. */
+/** The file operations of one node, as blocking calls. Those that act by path first check the directory's guard. */
 import { closeSync, constants, fdatasyncSync, openSync, statfsSync, statSync, unlinkSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { assert } from '../../../kernel/assert.ts';

@@ -23,7 +23,7 @@ export interface IntegrityOptions {
   readonly directory: string;
   readonly guard: DirectoryGuard;
   readonly retries: ShortageRetries;
-  /** Called if the check in the background fails. Null if nobody could be told, and a check must therefore block. */
+  /** Called if the check in the background fails. Null if there is no listener, so a check must block. */
   readonly onFailed: ((error: Error) => void) | null;
 }
 

@@ -126,7 +126,7 @@ export class Leases {
   }
 
   /**
-   * Tells this new leader that no earlier one renewed a lease after `renewedByMs`, so that leases without a checkpoint
+   * Records that no earlier leader renewed a lease after `renewedByMs`, so that leases without a checkpoint
    * need not get their full TTL again. It takes effect in `due`, once the log's leases are all known.
    */
   resume(renewedByMs: number): void {

@@ -30,7 +30,7 @@ const FILE_BYTES = 512;
 const BOOT_TIME_STEP_MS = 10_000;
 
 interface StoredRecord extends ClockRecord {
-  /** The directory's count of starts, and the name of that start, which tells apart directories with the same count. */
+  /** The directory's count of starts, and the name of that start, which distinguishes directories with the same count. */
   readonly starts: number;
   readonly incarnation: string;
   /** CRC-32 of the other fields. */

@@ -16,7 +16,7 @@ const IDLE_POLLS_MAX = 2_500;
 export async function settleLeases(context: MemberContext, signal: AbortSignal | undefined): Promise<void> {
   const { core } = context;
   const waitFor = (isDone: () => boolean) => waitWhileProgressing(context, isDone, signal);
-  // Only the core's log tells whether the store is sharded.
+  // Only the core's log shows whether the store is sharded.
   if (!(await waitFor(() => hasRecovered(core) && hasRecovered(findLeaseHolder(context)?.replica)))) return;
   const holder = findLeaseHolder(context);
   const term = holder?.replica.leader.term;
