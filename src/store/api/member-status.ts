@@ -94,6 +94,22 @@ export interface MemberStatus {
   readonly isMostlyHistory?: boolean;
   /** The member's retention setting, if it has one. The leader's setting applies. */
   readonly keepHistory?: RetentionPolicy;
+  /** Present if this member follows the store for the option `backup` of `open()`. In a cluster, the leader does. */
+  readonly backup?: ContinuousBackupStatus;
+}
+
+/** How far a continuous backup has come. */
+export interface ContinuousBackupStatus {
+  /** The destination, without credentials. */
+  readonly to: string;
+  /** Every change up to this revision is uploaded. Null until the follower has found or started its chain. */
+  readonly revision: number | null;
+  /** Age of the oldest change that a restore would lack, or 0 if there is none. It may be up to a second too high. */
+  readonly lagMs: number;
+  /** Why the backup is failing, or null if it is not. */
+  readonly error: string | null;
+  /** When the newest full backup was taken, in milliseconds since the Unix epoch. Null if none is known. */
+  readonly lastFullBackupAtMs: number | null;
 }
 
 /** How much history to keep: a number of revisions, or a period of time. */

@@ -1,0 +1,43 @@
+import type { WatchResponse } from '../../api/watch_pb.ts';
+import type { RestoreRecord } from '../../server/maintenance/restore-source.ts';
+
+/**
+ * What a follower needs of a store: a member in this thread, or Coterie or etcd over the network. No method writes to
+ * the store, or keeps an embedding process alive. Any of them may fail, and the follower then starts again.
+ */
+export interface FollowedStore {
+  /** A linearizable read. */
+  readHead(signal: AbortSignal): Promise<StoreHead>;
+  /** Watches all keys from a revision on, with fragments and without previous values. */
+  watch(startRevision: number, signal: AbortSignal): ChangeStream;
+  /** Returns the TTL with which a lease was granted, in seconds, or null if the lease has ended. */
+  readLeaseTtl(id: bigint, signal: AbortSignal): Promise<number | null>;
+  /** Contains every write that was acknowledged before the call. */
+  takeSnapshot(signal: AbortSignal): Promise<Snapshot>;
+}
+
+export interface StoreHead {
+  readonly clusterId: bigint;
+  readonly revision: number;
+  /** Changes when the users or roles do. All members of a store return the same text for the same users. */
+  readonly authVersion: string;
+}
+
+/**
+ * Ends when its signal aborts, and after a response with `compactRevision`. A response that has no events, and is neither
+ * `created` nor a fragment, must prove that all changes up to its `revision` have been delivered.
+ */
+export interface ChangeStream extends AsyncIterable<WatchResponse> {
+  /**
+   * Asks for a response that reaches `revision`, which the store has reported, even if it has no changes. Only a sharded
+   * store skips revisions, so a source may ignore this for any other store.
+   */
+  requestProgress(revision: number): void;
+}
+
+export interface Snapshot {
+  readonly revision: number;
+  /** The leases, the users, and the latest version of each key that exists. No history. They can be read once. */
+  readonly records: AsyncIterable<RestoreRecord>;
+  release(): Promise<void>;
+}

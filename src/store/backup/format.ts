@@ -1,0 +1,225 @@
+/**
+ * The objects of a continuous backup. `layout.ts` says where they are kept, and `docs/internals/backup.md` why.
+ *
+ *     object = "coterie chain\n" · version, one byte · gzip(body in the kernel's codec) · SHA-256 of all preceding bytes
+ *
+ * Times are those of the follower's wall clock, in milliseconds since the Unix epoch.
+ */
+import { hash } from 'node:crypto';
+import { promisify } from 'node:util';
+import { constants, gunzip, gzip } from 'node:zlib';
+import { decode } from '../../kernel/data/decode.ts';
+import {
+  bigint,
+  bytes,
+  count,
+  flag,
+  list,
+  nullable,
+  oneOf,
+  record,
+  type Schema,
+  text,
+  tuple,
+} from '../../kernel/data/schema.ts';
+import { describeMismatch, encodeStored } from '../../kernel/data/stored.ts';
+import { errorMessage } from '../../kernel/realms.ts';
+import { type Users, usersRowV6 } from '../machine/auth/users.ts';
+import { BackupError } from '../server/maintenance/backup-file.ts';
+
+/** The first object of a chain. A chain holds an unbroken sequence of one store's changes. */
+export interface ChainStart {
+  /** Random. Every object of the chain repeats it, so that no object of another chain can be taken for one of these. */
+  readonly chainId: string;
+  /** The store's cluster id, in hexadecimal. */
+  readonly storeId: string;
+  /**
+   * - `first`: the destination was empty.
+   * - `gap`: the store's previous chain could not be continued, for example because the history was compacted.
+   * - `fork`: a copy of the store has continued the previous chain with other changes. Both may be running.
+   * - `takeover`: an operator has given the destination to this store. Earlier chains are never continued.
+   */
+  readonly cause: 'first' | 'gap' | 'fork' | 'takeover';
+  readonly startedAtMs: number;
+}
+
+/** The changes of one revision, or some of them if the revision spans segments. */
+export interface Commit {
+  readonly revision: number;
+  /** A time at which the revision had not been committed yet. */
+  readonly afterMs: number;
+  /** When the follower received these changes. The revision had been committed by then. */
+  readonly seenAtMs: number;
+  /**
+   * Number of the revision's changes in earlier segments. A follower that restarts begins an incomplete revision again,
+   * so 0 discards what a reader has collected of it.
+   */
+  readonly offset: number;
+  /** Whether these are the last changes of the revision. Until then, none of its changes count. */
+  readonly isComplete: boolean;
+  /** Each is an encoded `KeyValue`. A deletion has version 0. */
+  readonly changes: readonly Uint8Array[];
+}
+
+/** Identifies the changes of one revision, which a store must have in its history to continue a chain. */
+export interface Fingerprint {
+  readonly revision: number;
+  /** SHA-256 of the changes, of which there may be none. */
+  readonly digest: string;
+}
+
+export type LeaseTtl = readonly [id: bigint, ttlSeconds: number];
+
+/** How far a chain has come. */
+export interface Position {
+  /** The chain has every change up to this revision. Shards skip revisions, so this one may have no changes. */
+  readonly revision: number;
+  /** The chain has every change that was committed before this time. */
+  readonly completeAtMs: number;
+  /** Of the last revision with changes, or else of the revision at which the chain starts. */
+  readonly fingerprint: Fingerprint;
+}
+
+export interface Segment {
+  readonly chainId: string;
+  /** From 1, without gaps. */
+  readonly number: number;
+  readonly writtenAtMs: number;
+  /** The revision of the previous segment's position. In the first segment, that at which the chain starts. */
+  readonly previousRevision: number;
+  /** Includes this segment. */
+  readonly position: Position;
+  /** In revision order. Empty in a segment that only records the position. */
+  readonly commits: readonly Commit[];
+  /** The leases that changes name for the first time, unless they had ended before the follower could ask. */
+  readonly leases: readonly LeaseTtl[];
+}
+
+/** A piece of a full backup. */
+export interface Part {
+  readonly chainId: string;
+  /** The name of the full backup. */
+  readonly backup: string;
+  /** From 1. */
+  readonly number: number;
+  /** The latest version of each key, in no order, as an encoded `KeyValue`. */
+  readonly keys: readonly Uint8Array[];
+  readonly leases: readonly LeaseTtl[];
+  /** In at most one part. */
+  readonly users: Users | null;
+}
+
+/** Completes a full backup. It is written after the parts, and after the chain has reached `revision`. */
+export interface Manifest {
+  readonly chainId: string;
+  readonly backup: string;
+  /** No earlier segment has a change after `revision`. This segment exists. */
+  readonly firstSegment: number;
+  readonly revision: number;
+  /** A time at which `revision` had been committed. */
+  readonly takenAtMs: number;
+  readonly parts: number;
+  readonly keys: number;
+  /** Total size of the parts, as stored. */
+  readonly bytes: number;
+  /** Changes when the users or roles do. */
+  readonly authVersion: string;
+}
+
+const CHAIN_ID = { chainId: ['chainId', text] } as const;
+const leasesV1 = list(tuple<LeaseTtl>(bigint, count));
+
+export const chainStartV1: Schema<ChainStart> = record<ChainStart>({
+  ...CHAIN_ID,
+  storeId: ['storeId', text],
+  cause: ['cause', oneOf('first', 'gap', 'fork', 'takeover')],
+  startedAtMs: ['startedAtMs', count],
+});
+
+const commitV1 = record<Commit>({
+  revision: ['revision', count],
+  afterMs: ['afterMs', count],
+  seenAtMs: ['seenAtMs', count],
+  offset: ['offset', count],
+  isComplete: ['isComplete', flag],
+  changes: ['changes', list(bytes)],
+});
+
+const positionV1 = record<Position>({
+  revision: ['revision', count],
+  completeAtMs: ['completeAtMs', count],
+  fingerprint: ['fingerprint', record<Fingerprint>({ revision: ['revision', count], digest: ['digest', text] })],
+});
+
+export const segmentV1: Schema<Segment> = record<Segment>({
+  ...CHAIN_ID,
+  number: ['number', count],
+  writtenAtMs: ['writtenAtMs', count],
+  previousRevision: ['previousRevision', count],
+  position: ['position', positionV1],
+  commits: ['commits', list(commitV1)],
+  leases: ['leases', leasesV1],
+});
+
+export const partV1: Schema<Part> = record<Part>({
+  ...CHAIN_ID,
+  backup: ['backup', text],
+  number: ['number', count],
+  keys: ['keys', list(bytes)],
+  leases: ['leases', leasesV1],
+  users: ['users', nullable(usersRowV6)],
+});
+
+export const manifestV1: Schema<Manifest> = record<Manifest>({
+  ...CHAIN_ID,
+  backup: ['backup', text],
+  firstSegment: ['firstSegment', count],
+  revision: ['revision', count],
+  takenAtMs: ['takenAtMs', count],
+  parts: ['parts', count],
+  keys: ['keys', count],
+  bytes: ['bytes', count],
+  authVersion: ['authVersion', text],
+});
+
+const MAGIC = Buffer.from('coterie chain\n');
+const VERSION = 1;
+const CHECKSUM_BYTES = 32;
+const compress = promisify(gzip);
+const decompress = promisify(gunzip);
+
+export async function encodeObject<T>(schema: Schema<T>, value: T): Promise<Uint8Array> {
+  const body = await compress(encodeStored(schema, value), { level: constants.Z_BEST_SPEED });
+  const content = Buffer.concat([MAGIC, Uint8Array.of(VERSION), body]);
+  return Buffer.concat([content, hash('sha256', content, 'buffer')]);
+}
+
+/**
+ * @param what  how messages refer to the object
+ * @throws BackupError  `backupDamaged`, or `backupFormat` for an object of a later version
+ */
+export async function decodeObject<T>(schema: Schema<T>, object: Uint8Array, what: string): Promise<T> {
+  const content = object.subarray(0, -CHECKSUM_BYTES);
+  if (!hash('sha256', content, 'buffer').equals(object.subarray(content.length)))
+    throw damagedObject(what, 'its checksum is wrong');
+  if (!MAGIC.equals(content.subarray(0, MAGIC.length))) throw damagedObject(what, 'its header is wrong');
+  const version = content[MAGIC.length];
+  if (version !== VERSION) {
+    const found = `a later version of coterie wrote ${what} (format ${version}, this version reads ${VERSION})`;
+    throw new BackupError('backupFormat', `${found}: use that version or a newer one`);
+  }
+  const stored = await decompress(content.subarray(MAGIC.length + 1))
+    .then(decode)
+    .catch((error) => Promise.reject(damagedObject(what, errorMessage(error))));
+  const mismatch = schema.check(stored, 'refuse');
+  if (mismatch !== null) throw damagedObject(what, describeMismatch(mismatch));
+  return schema.load(stored);
+}
+
+export function damagedObject(what: string, why: string): BackupError {
+  return new BackupError('backupDamaged', `${what} is damaged: ${why}`);
+}
+
+export function isDamage(error: unknown): error is BackupError {
+  return error instanceof BackupError && error.code === 'backupDamaged';
+}
