@@ -7,6 +7,22 @@ export interface BackupPart {
   readonly revision: number;
 }
 
+/** Where a continuous backup is kept. All options but `to` are only for a bucket. */
+export interface DestinationOptions {
+  /** A directory, or `s3://BUCKET/PREFIX` for an S3-compatible bucket. */
+  readonly to: string;
+  /** The URL of a server other than AWS. Default: `AWS_ENDPOINT_URL_S3`, or else `AWS_ENDPOINT_URL`. */
+  readonly endpoint?: string | undefined;
+  /** Default: `AWS_REGION`, or else `AWS_DEFAULT_REGION`, or else `us-east-1`. */
+  readonly region?: string | undefined;
+  /** Default: `AWS_ACCESS_KEY_ID`. If any credential is an option, none is read from the environment. */
+  readonly accessKeyId?: string | undefined;
+  /** Default: `AWS_SECRET_ACCESS_KEY`. */
+  readonly secretAccessKey?: string | undefined;
+  /** For temporary credentials. Default: `AWS_SESSION_TOKEN`. */
+  readonly sessionToken?: string | undefined;
+}
+
 /** A single letter is a Windows drive. One slash is enough, because `path.join` removes the second. */
 const URL_START = /^\s*([a-z][a-z0-9+.-]+):\//i;
 

@@ -1,0 +1,156 @@
+/**
+ * A destination in a directory, which may be on a network file system. An object is written to a temporary file, and
+ * then linked to its name: unlike a rename, a link fails if the name exists.
+ */
+import { randomBytes } from 'node:crypto';
+import { link, lstat, mkdir, readdir, readFile, rm, rmdir, unlink, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { copyOwner, isError, isMissing, syncDirectory } from '../../../runtimes/host/disk.ts';
+import type { GivenPath } from '../../../runtimes/host/given-path.ts';
+import { onAbort } from '../../api/calls/abort.ts';
+import { explainFileError } from '../../server/maintenance/backup-file.ts';
+import type { Destination } from './destination.ts';
+import { renameUnlessExists } from './rename-unless-exists.ts';
+
+/** Holds the temporary files, so that those of a killed process can be found. */
+const INCOMPLETE = '.incomplete';
+/** Age at which a temporary file is deleted. If its writer is still running, that writer's request fails. */
+const ABANDONED_MS = 10 * 60_000;
+/** What `link` fails with on FAT, exFAT, and some network and FUSE file systems. */
+const NO_LINKS = ['EPERM', 'ENOTSUP', 'ENOSYS', 'EINVAL', 'EISDIR'];
+/** Bounds the attempts to create an object in a folder that `remove` keeps deleting. */
+const ATTEMPTS_MAX = 5;
+const REMEDY = 'Check that the directory is mounted, belongs to this user, and has free space';
+
+export class DirectoryDestination implements Destination {
+  readonly name: string;
+  readonly #root: string;
+  readonly #link: typeof link;
+  /** When this process last deleted abandoned files, by the file system's clock. */
+  #sweptAtMs = Number.NEGATIVE_INFINITY;
+
+  /** @param linkFile  a test passes one that fails */
+  constructor({ path, name }: GivenPath, linkFile: typeof link = link) {
+    this.name = name;
+    this.#root = path;
+    this.#link = linkFile;
+  }
+
+  create(path: string, body: Uint8Array, signal: AbortSignal): Promise<boolean> {
+    return this.#request(`write ${path} in`, signal, async () => {
+      const temporary = this.#pathOf(`${INCOMPLETE}/${randomBytes(8).toString('hex')}`);
+      const file = this.#pathOf(path);
+      try {
+        await inFolder(temporary, () => writeFile(temporary, body, { flag: 'wx', mode: 0o600, flush: true }));
+        copyOwner(dirname(temporary), temporary);
+        await this.#sweep((await lstat(temporary)).mtimeMs);
+        const isCreated = await inFolder(file, () => this.#publish(temporary, path, body));
+        await syncFolder(dirname(file)); // also if the object exists, because its creator may have been killed
+        return isCreated;
+      } finally {
+        await unlink(temporary).catch(() => {}); // or else a later sweep does
+      }
+    });
+  }
+
+  read(path: string, signal: AbortSignal): Promise<Uint8Array | null> {
+    return this.#request(`read ${path} in`, signal, () => unlessMissing(readFile(this.#pathOf(path)), null));
+  }
+
+  list(folder: string, signal: AbortSignal): Promise<string[]> {
+    return this.#request(folder === '' ? 'list' : `list ${folder} in`, signal, async () => {
+      const names = await unlessMissing(readdir(this.#pathOf(folder)), []);
+      return names.filter((name) => name !== INCOMPLETE);
+    });
+  }
+
+  remove(path: string, signal: AbortSignal): Promise<void> {
+    return this.#request(`delete ${path} in`, signal, async () => {
+      await unlessMissing(unlink(this.#pathOf(path)), undefined);
+      for (let folder = dirname(path); folder !== '.'; folder = dirname(folder)) {
+        const isGone = await rmdir(this.#pathOf(folder)).then(() => true, isMissing);
+        if (!isGone) return;
+      }
+    });
+  }
+
+  async #publish(temporary: string, path: string, body: Uint8Array): Promise<boolean> {
+    const file = this.#pathOf(path);
+    try {
+      await this.#link(temporary, file);
+      return true;
+    } catch (error) {
+      // NFS reports this also when it has repeated a request that succeeded.
+      if (isError(error, 'EEXIST')) return (await lstat(temporary)).nlink > 1;
+      if (!NO_LINKS.some((code) => isError(error, code))) throw error;
+      return await renameUnlessExists(temporary, { file, id: path, body });
+    }
+  }
+
+  async #sweep(nowMs: number): Promise<void> {
+    if (Math.abs(nowMs - this.#sweptAtMs) < ABANDONED_MS) return;
+    this.#sweptAtMs = nowMs;
+    const folder = this.#pathOf(INCOMPLETE);
+    for (const name of await readdir(folder)) {
+      const entry = await unlessMissing(lstat(join(folder, name)), null);
+      if (entry !== null && nowMs - entry.mtimeMs > ABANDONED_MS)
+        await rm(join(folder, name), { recursive: true, force: true }).catch(() => {}); // the next sweep tries again
+    }
+  }
+
+  /** Avoids `join`, which would resolve a `link/..` in the root differently from the operating system. */
+  #pathOf(path: string): string {
+    return `${this.#root}/${path}`;
+  }
+
+  /** A call to a file system cannot be cancelled, so after an abort it continues unobserved. */
+  async #request<T>(action: string, signal: AbortSignal, run: () => Promise<T>): Promise<T> {
+    signal.throwIfAborted();
+    const aborted = Promise.withResolvers<never>();
+    const stopListening = onAbort(signal, () => aborted.reject(signal.reason));
+    const explain = (error: unknown): unknown => explainFileError(error, `cannot ${action} "${this.name}"`, REMEDY);
+    try {
+      return await Promise.race([run().catch((error) => Promise.reject(explain(error))), aborted.promise]);
+    } finally {
+      stopListening();
+    }
+  }
+}
+
+/** Runs a step that creates `file`, and again after making its folder if that is missing. */
+async function inFolder<T>(file: string, create: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      if (attempt > 1) await makeFolder(dirname(file));
+      return await create();
+    } catch (error) {
+      if (!isMissing(error) || attempt === ATTEMPTS_MAX) throw error;
+    }
+  }
+}
+
+/** What root creates belongs to the owner of its parent, so that a service can follow after `sudo … --take-over`. */
+async function makeFolder(folder: string): Promise<void> {
+  const parent = dirname(folder);
+  if (parent !== folder && (await unlessMissing(lstat(parent), null)) === null) await makeFolder(parent);
+  try {
+    await mkdir(folder, { mode: 0o700 });
+    copyOwner(parent, folder);
+  } catch (error) {
+    if (!isError(error, 'EEXIST')) throw error;
+  }
+  await syncFolder(parent);
+}
+
+/** Network file systems that refuse this have made the change durable already. */
+async function syncFolder(folder: string): Promise<void> {
+  try {
+    await syncDirectory(folder);
+  } catch (error) {
+    if (!isError(error, 'EINVAL') && !isError(error, 'ENOTSUP')) throw error;
+  }
+}
+
+function unlessMissing<T, Fallback>(result: Promise<T>, fallback: Fallback): Promise<T | Fallback> {
+  return result.catch((error) => (isMissing(error) ? fallback : Promise.reject(error)));
+}

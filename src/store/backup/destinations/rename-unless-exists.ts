@@ -1,0 +1,77 @@
+/**
+ * Gives a file its name without replacing another, on a file system that has no hard links. It relies on this: a folder
+ * cannot be renamed to a folder that has contents.
+ *
+ *   1. A writer puts its file into a new folder, and renames that folder to the claim, whose name is derived from the
+ *      target's. So the claim holds at most one file, and files reach the target only from there.
+ *   2. Anybody who has seen a file in the claim, and afterwards no target, moves that file to the target.
+ *
+ * No target can appear while that file is still in the claim, so step 2 replaces nothing. A writer that is killed between
+ * the steps blocks nobody, because the next one completes its work.
+ */
+import { hash } from 'node:crypto';
+import { lstat, mkdir, readdir, readFile, rename, rm, rmdir, unlink } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import { isMissing } from '../../../runtimes/host/disk.ts';
+
+/** Bounds the attempts to rename a folder to the claim, which may fail for another reason than a rival. */
+const ATTEMPTS_MAX = 10;
+
+interface Target {
+  readonly file: string;
+  /** The same for all writers of the file, although machines may mount it at different paths. */
+  readonly id: string;
+  /** The contents that it is to have. */
+  readonly body: Uint8Array;
+}
+
+/**
+ * @param temporary  a file with a unique name, in the folder that all writers of the target use
+ * @returns false if the target exists
+ */
+export async function renameUnlessExists(temporary: string, target: Target): Promise<boolean> {
+  await lstat(dirname(target.file)); // fails while the caller can still make the folder and try again
+  const name = basename(temporary);
+  const claim = `${dirname(temporary)}/${hash('sha256', target.id).slice(0, 32)}.claim`;
+  const own = `${temporary}.folder`;
+  await mkdir(own, { mode: 0o700 });
+  try {
+    await rename(temporary, `${own}/${name}`);
+    if (!(await takeClaim(own, claim, target.file))) return false;
+    await completeClaim(claim, target.file);
+    if (await succeeds(unlink(`${claim}/${name}`))) return false;
+    // The file has left the claim: for the target, unless it was deleted as abandoned.
+    return (await readFile(target.file)).equals(target.body);
+  } finally {
+    await rm(own, { recursive: true, force: true });
+    await rmdir(claim).catch(() => {}); // it is gone, or another writer's
+  }
+}
+
+/** Returns false if the target exists. */
+async function takeClaim(own: string, claim: string, target: string): Promise<boolean> {
+  for (let attempt = 1; !(await succeeds(lstat(target))); attempt += 1) {
+    try {
+      await rename(own, claim);
+      return true;
+    } catch (error) {
+      if (attempt === ATTEMPTS_MAX) throw error;
+    }
+    await completeClaim(claim, target);
+    await rmdir(claim).catch(() => {}); // Windows does not replace even an empty folder
+  }
+  return false;
+}
+
+async function completeClaim(claim: string, target: string): Promise<void> {
+  const [name] = await readdir(claim).catch((error) => (isMissing(error) ? [] : Promise.reject(error)));
+  if (name !== undefined && !(await succeeds(lstat(target)))) await succeeds(rename(`${claim}/${name}`, target));
+}
+
+/** Returns false if a call fails because its file is missing. */
+function succeeds(call: Promise<unknown>): Promise<boolean> {
+  return call.then(
+    () => true,
+    (error) => (isMissing(error) ? false : Promise.reject(error)),
+  );
+}

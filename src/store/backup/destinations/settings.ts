@@ -1,0 +1,150 @@
+/** Checks the options that name a destination, and completes them from AWS's environment variables. */
+import { absolutePath, type GivenPath } from '../../../runtimes/host/given-path.ts';
+import { type DestinationOptions, describeUrl } from '../../api/backup-target.ts';
+
+/** Plain data, so that it can be passed to a thread. */
+export type DestinationSettings = DirectorySettings | BucketSettings;
+
+export interface DirectorySettings extends GivenPath {
+  readonly kind: 'directory';
+}
+
+export interface BucketSettings {
+  readonly kind: 'bucket';
+  /** `s3://BUCKET/PREFIX`, for messages. */
+  readonly name: string;
+  /** The URL of the bucket, without a final slash. */
+  readonly url: string;
+  /** The start of every key. It is empty, or ends with a slash. */
+  readonly prefix: string;
+  readonly region: string;
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken: string | undefined;
+}
+
+/** Who has given the options. */
+export interface OptionSource {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** The base of a relative path: a result of `workingDirectory`. */
+  readonly workingDirectory: string;
+  /** The flag or option with which the user sets each value, if there is one. */
+  readonly names: { readonly to: string } & Readonly<Partial<Record<BucketOption, string>>>;
+  readonly ErrorClass: new (message: string) => Error;
+}
+
+type BucketOption = Exclude<keyof DestinationOptions, 'to'>;
+
+/** The first variable that is set applies. */
+const VARIABLES: Readonly<Record<BucketOption, readonly string[]>> = {
+  endpoint: ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'],
+  region: ['AWS_REGION', 'AWS_DEFAULT_REGION'],
+  accessKeyId: ['AWS_ACCESS_KEY_ID'],
+  secretAccessKey: ['AWS_SECRET_ACCESS_KEY'],
+  sessionToken: ['AWS_SESSION_TOKEN'],
+};
+const CREDENTIALS = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const;
+const BUCKET_OPTIONS = ['endpoint', 'region', ...CREDENTIALS] as const;
+const DEFAULT_REGION = 'us-east-1';
+const BUCKET_URL = /^s3:\/\/([a-z0-9][\w.-]{1,253}[a-z0-9])(?:\/(.*))?$/is;
+/** A bucket with any other name cannot be part of a host name that AWS's certificates cover. */
+const HOST_LABEL = /^[a-z0-9-]{3,63}$/;
+
+/** No error quotes a URL or a credential, because a mistaken one may hold a secret. */
+export function resolveDestination(options: DestinationOptions, source: OptionSource): DestinationSettings {
+  const { to } = options;
+  const { names, ErrorClass } = source;
+  const url = describeUrl(to);
+  if (url?.toLowerCase() === 's3://…') return resolveBucket(options, source);
+  if (url !== null || to.trim() === '')
+    throw new ErrorClass(`${names.to} must be a directory or s3://BUCKET/PREFIX: got ${url ?? 'an empty string'}`);
+  const option = BUCKET_OPTIONS.find((name) => options[name] !== undefined);
+  if (option !== undefined)
+    throw new ErrorClass(`${names[option]} is for a bucket, but ${names.to} is a directory: write s3://BUCKET/PREFIX`);
+  return { kind: 'directory', path: absolutePath(to, source.workingDirectory), name: to };
+}
+
+function resolveBucket(options: DestinationOptions, source: OptionSource): BucketSettings {
+  const { bucket, folders } = parseBucketUrl(options.to.trim(), source);
+  const region = lookUp('region', options, source);
+  if (region !== null && !/^[\w-]+$/.test(region.value))
+    throw new source.ErrorClass(`${region.from} must be the name of a region, such as eu-west-1`);
+  const regionName = region?.value ?? DEFAULT_REGION;
+  const endpoint = lookUp('endpoint', options, source);
+  return {
+    kind: 'bucket',
+    name: `s3://${[bucket, ...folders].join('/')}`,
+    url: endpoint === null ? urlAtAws(bucket, regionName) : `${parseEndpoint(endpoint, source)}/${bucket}`,
+    prefix: folders.map((folder) => `${folder}/`).join(''),
+    region: regionName,
+    ...resolveCredentials(options, source),
+  };
+}
+
+function parseBucketUrl(url: string, source: OptionSource): { bucket: string; folders: string[] } {
+  const { names, ErrorClass } = source;
+  // A secret key may contain slashes, so it is not enough to look before the first one.
+  if (/^s3:\/+([^/]*@|[^/]*:.*@)/is.test(url) || url.includes('?'))
+    throw new ErrorClass(`${names.to} must not contain credentials or a query: ${howToGiveCredentials(source)}`);
+  const [, bucket, prefix = ''] = BUCKET_URL.exec(url) ?? [];
+  if (bucket === undefined) {
+    const server = `For a server other than AWS, set ${names.endpoint} or AWS_ENDPOINT_URL`;
+    throw new ErrorClass(`${names.to} must be s3://BUCKET/PREFIX, with the name of a bucket. ${server}`);
+  }
+  const folders = prefix.split('/').filter((folder) => folder !== '');
+  if (folders.some((folder) => /^\.\.?$|\p{Cc}|\p{Cs}/u.test(folder)))
+    throw new ErrorClass(`the prefix in ${names.to} must not contain ".", ".." or control characters`);
+  return { bucket, folders };
+}
+
+function urlAtAws(bucket: string, region: string): string {
+  const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  return HOST_LABEL.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`;
+}
+
+function parseEndpoint({ value, from }: Found, source: OptionSource): string {
+  if (value.includes('@') || value.includes('?'))
+    throw new source.ErrorClass(`${from} must not contain credentials or a query: ${howToGiveCredentials(source)}`);
+  const url = URL.parse(value);
+  if (url === null || !/^https?:$/.test(url.protocol))
+    throw new source.ErrorClass(`${from} must be a URL that starts with https:// or http://`);
+  return url.origin + url.pathname.replace(/\/+$/, '');
+}
+
+/** Takes all credentials from one place, because a key of the options and a token of the environment never match. */
+function resolveCredentials(
+  options: DestinationOptions,
+  source: OptionSource,
+): Pick<BucketSettings, (typeof CREDENTIALS)[number]> {
+  const isInOptions = CREDENTIALS.some((name) => options[name] !== undefined);
+  const [accessKeyId, secretAccessKey, sessionToken] = CREDENTIALS.map((name) => {
+    const found = lookUp(name, options, isInOptions ? { ...source, env: {} } : source);
+    if (found !== null && !/^[ -~]+$/.test(found.value))
+      throw new source.ErrorClass(`${found.from} must be one line of printable ASCII characters`);
+    return found?.value;
+  });
+  if (accessKeyId !== undefined && secretAccessKey !== undefined) return { accessKeyId, secretAccessKey, sessionToken };
+  const remedy = `${howToGiveCredentials(source)}. Profiles in ~/.aws and instance roles are not used`;
+  throw new source.ErrorClass(`a bucket needs an access key and its secret: ${remedy}`);
+}
+
+function howToGiveCredentials({ names: { accessKeyId, secretAccessKey } }: OptionSource): string {
+  const options = accessKeyId === undefined ? '' : `, or both ${accessKeyId} and ${secretAccessKey}`;
+  return `set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY${options}`;
+}
+
+interface Found {
+  readonly value: string;
+  /** The option, flag or variable that has the value. */
+  readonly from: string;
+}
+
+/** An empty value counts as none. Values are trimmed, because files of secrets often end with a line break. */
+function lookUp(option: BucketOption, options: DestinationOptions, { env, names }: OptionSource): Found | null {
+  const candidates = [
+    { value: options[option], from: names[option] ?? option },
+    ...VARIABLES[option].map((variable) => ({ value: env[variable], from: variable })),
+  ];
+  for (const { value, from } of candidates) if (value?.trim()) return { value: value.trim(), from };
+  return null;
+}
