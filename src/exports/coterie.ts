@@ -22,6 +22,7 @@ export type {
 } from '../store/api/kv_pb.ts';
 export type {
   CertificateExpiry,
+  DiskStatus,
   MemberDescription,
   MemberStatus,
   RetentionPolicy,

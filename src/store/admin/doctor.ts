@@ -1,6 +1,14 @@
 /** Checks whether a machine, and its network paths to a cluster's members, are fast enough to run a member. */
 import type { ConnectOptions } from '../client/connect.ts';
-import { checkCertificates, checkGroups, checkHistory, type Finding, problem, type Suggestions } from './findings.ts';
+import {
+  checkCertificates,
+  checkDisks,
+  checkGroups,
+  checkHistory,
+  type Finding,
+  problem,
+  type Suggestions,
+} from './findings.ts';
 import { type Measurement, measureDisk, measureMember, measureSystem } from './measurements.ts';
 import { clusterStatus } from './status.ts';
 
@@ -22,6 +30,7 @@ export async function* examineCluster(
   const members = await clusterStatus(endpoints, options);
   const statuses = members.flatMap(({ status }) => status ?? []);
   yield* checkGroups(statuses, suggest);
+  yield* checkDisks(members, suggest);
   yield* checkCertificates(statuses);
   yield* checkHistory(statuses, suggest);
   for (const member of members) yield* measureMember(member, options);

@@ -7,6 +7,7 @@ import {
   describeDamage,
   describeExpiry,
   describeHistory,
+  describeLowDisks,
   describeUnwritable,
   expiresSoon,
   isQuarantinedMember,
@@ -14,7 +15,7 @@ import {
 } from '../api/calls/member-warnings.ts';
 import type { StoreStatus } from '../client/backends/backend.ts';
 import { CORE_VOTERS_MIN } from '../sharding/placement/under-replication.ts';
-import { failuresTolerated, isServing, isSharded, type MemberReport } from './status.ts';
+import { failuresTolerated, isServing, isSharded, lowDisks, type MemberReport, spareVoters } from './status.ts';
 
 export interface Finding {
   /** A problem makes the cluster unhealthy. A note does not. */
@@ -79,6 +80,7 @@ export function checkCluster(members: readonly MemberReport[], suggest: Suggesti
     ...checkGroups(statuses, suggest),
     ...checkReplicaCounts(members, statuses, suggest),
     ...checkQuota(statuses, suggest),
+    ...checkDisks(members, suggest),
     ...checkCertificates(statuses),
     ...checkHistory(statuses, suggest),
     ...checkFragmentation(members, suggest),
@@ -121,11 +123,18 @@ function* checkReachability(members: readonly MemberReport[], suggest: Suggestio
     yield problem('noQuorum', `${what}: without a quorum, reads and writes fail`, remedy);
     return;
   }
-  const margin = tolerated === 0 ? 'one more failure stops the store' : `${tolerated} more may fail`;
+  const margin = describeMargin(members);
   const risk = isSharded(members) ? `'${suggest.client('shards')}' shows which groups lack replicas` : margin;
   const replace = suggest.join(reachableAddress(members), first.name);
   const remedy = `Restart ${names(unreachable)}, or check the log. To replace a lost member, run on the new machine:\n${replace}`;
   yield problem('noAnswer', `${what}; ${risk}`, remedy);
+}
+
+function describeMargin(members: readonly MemberReport[]): string {
+  const spares = spareVoters(members);
+  if (spares > 0) return `${spares} more may fail`;
+  if (spares < 0) return 'too few of the others have disk space, so writes may fail';
+  return failuresTolerated(members) === 0 ? 'one more failure stops the store' : 'one more failure stops writes';
 }
 
 /** Returns the running predecessor or successor of a member, provided that the cluster has the quorum to keep that one. */
@@ -246,6 +255,20 @@ function* checkQuota(statuses: readonly StoreStatus[], suggest: Suggestions): Ge
   } else if (used > QUOTA_SHARE_MAX) {
     const remedy = `Raise the quota, or delete keys and run: ${compact}`;
     yield note('nearQuota', `${Math.floor(100 * used)}% of the quota is used`, remedy);
+  }
+}
+
+/** A note, because the store accepts writes while a majority has space. `checkQuota` reports when it does not. */
+export function* checkDisks(members: readonly MemberReport[], suggest: Suggestions): Generator<Finding> {
+  const disks = lowDisks(members);
+  if (disks.length === 0) return;
+  const remedy = 'Free up disk space there, or enlarge the disk. Until then, do not stop another member.';
+  if (isSharded(members)) {
+    const effect = 'each group with a replica there tolerates fewer failures';
+    const shards = `To see the groups and their nodes: ${suggest.client('shards')}`;
+    yield note('lowDisk', `${describeLowDisks(disks)}: ${effect}`, `${remedy}\n${shards}`);
+  } else {
+    yield note('lowDisk', `${describeLowDisks(disks)}: writes need a majority of voters with space`, remedy);
   }
 }
 

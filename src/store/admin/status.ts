@@ -1,5 +1,6 @@
 /** Collects the status of every member of a cluster. */
-import { isQuarantinedMember } from '../api/calls/member-warnings.ts';
+import { diskOf, isQuarantinedMember } from '../api/calls/member-warnings.ts';
+import type { MemberDisk } from '../api/member-status.ts';
 import type { StoreStatus } from '../client/backends/backend.ts';
 import { isUnconfirmed } from '../client/backends/login.ts';
 import { type ConnectOptions, connect } from '../client/connect.ts';
@@ -86,6 +87,26 @@ export function isServing({ status }: MemberReport): boolean {
 export function failuresTolerated(members: readonly MemberReport[]): number {
   const voters = members.filter(({ learner }) => !learner);
   return voters.filter(isServing).length - (Math.floor(voters.length / 2) + 1);
+}
+
+/** Like `failuresTolerated`, for writes: a voter that is low on disk space is no spare. */
+export function spareVoters(members: readonly MemberReport[]): number {
+  const voters = members.filter(({ learner }) => !learner).map(({ name }) => name);
+  return failuresTolerated(members) - lowDisks(members).filter(({ member }) => voters.includes(member)).length;
+}
+
+/** Returns the disks that are low on space, of the members that serve. */
+export function lowDisks(members: readonly MemberReport[]): MemberDisk[] {
+  const disks = members.filter(isServing).flatMap((member) => findDisk(member, members) ?? []);
+  return disks.filter(({ isLow }) => isLow);
+}
+
+/** Prefers the member's own report. The leader may know that a member of an older release is low on space. */
+export function findDisk(member: MemberReport, members: readonly MemberReport[]): MemberDisk | undefined {
+  if (member.status === null) return undefined;
+  const { clusterId, name } = member.status;
+  const reporters = [member, ...members].flatMap(({ status }) => (status?.clusterId === clusterId ? status : []));
+  return reporters.flatMap((status) => diskOf(status, name) ?? [])[0];
 }
 
 export function isSharded(members: readonly MemberReport[]): boolean {

@@ -5,6 +5,8 @@ export interface BackupPart {
   readonly chunk: Uint8Array;
   /** The revision of the store that the whole backup holds. */
   readonly revision: number;
+  /** A reader that asks for more after the last part confirms that it has delivered the backup. */
+  readonly isLast: boolean;
 }
 
 /** Where a continuous backup is kept. All options but `to` are only for a bucket. */

@@ -99,6 +99,12 @@ export interface StatusResponse extends ResponseHeader {
   readonly damagedReplicas: readonly DamagedReplica[];
   /** Only for the openers of a shared directory. New in 0.7. */
   readonly embedded: EmbeddedStatus | null;
+  /** The disk that holds this member's data, if it has one. This field and the next two are new in 0.8. */
+  readonly disk: DiskStatus | null;
+  /** What this member knows of the disks of the others. */
+  readonly otherDisks: readonly MemberDisk[];
+  /** When this member last served a whole backup, or 0 if it has served none since it started. */
+  readonly lastBackupServedAtMs: number;
 }
 export const StatusResponse: Codec<StatusResponse> = message(() => ({
   ...read.header(1, ResponseHeader), version: read.text(2), storageBytes: read.whole(3), leaderId: read.uint64(4),
@@ -114,23 +120,25 @@ export const StatusResponse: Codec<StatusResponse> = message(() => ({
   corruptReplicas: read.list(118, CorruptReplica), unwritableGroups: read.list(119, UnwritableGroup),
   blockedTransfers: read.list(120, TEXT), reachableMembers: read.list(121, TEXT),
   unreachableMembers: read.list(122, TEXT), crlExpiresAtMs: read.whole(123),
-  damagedReplicas: read.list(124, DamagedReplica), embedded: read.one(125, EmbeddedStatus)
+  damagedReplicas: read.list(124, DamagedReplica), embedded: read.one(125, EmbeddedStatus),
+  disk: read.one(130, DiskStatus), otherDisks: read.list(131, MemberDisk), lastBackupServedAtMs: read.whole(132)
 }), (m) => {
-  write.one(125, EmbeddedStatus, m.embedded); write.list(124, DamagedReplica, m.damagedReplicas);
-  write.whole(123, m.crlExpiresAtMs); write.list(122, TEXT, m.unreachableMembers);
-  write.list(121, TEXT, m.reachableMembers); write.list(120, TEXT, m.blockedTransfers);
-  write.list(119, UnwritableGroup, m.unwritableGroups); write.list(118, CorruptReplica, m.corruptReplicas);
-  write.whole(117, m.caCertificateExpiresAtMs); write.whole(116, m.peerCertificateExpiresAtMs);
-  write.whole(115, m.clientCertificateExpiresAtMs); write.whole(114, m.keepHistoryRevisions);
-  write.whole(113, m.keepHistoryMs); write.bool(112, m.isMostlyHistory); write.whole(111, m.historyBytes);
-  write.text(110, m.coterieVersion); write.bool(109, m.hasNoQuota); write.whole(108, m.replicationFactor);
-  write.whole(107, m.underReplicatedGroups); write.bool(106, m.isRecovering); write.bool(105, m.isRestoring);
-  write.whole(104, m.leaderlessGroups); write.whole(103, m.groups); write.whole(102, m.answerBytes);
-  write.whole(101, m.sessionBytes); write.whole(100, m.sessions); write.one(13, Downgrade, m.downgrade);
-  write.whole(12, m.storageBytesMax); write.text(11, m.storageVersion); write.bool(10, m.learner);
-  write.whole(9, m.storageBytesInUse); write.list(8, TEXT, m.errors); write.whole(7, m.appliedSlot);
-  write.whole(6, m.round); write.whole(5, m.chosenSlot); write.uint64(4, m.leaderId); write.whole(3, m.storageBytes);
-  write.text(2, m.version); write.header(1, ResponseHeader, m);
+  write.whole(132, m.lastBackupServedAtMs); write.list(131, MemberDisk, m.otherDisks);
+  write.one(130, DiskStatus, m.disk); write.one(125, EmbeddedStatus, m.embedded);
+  write.list(124, DamagedReplica, m.damagedReplicas); write.whole(123, m.crlExpiresAtMs);
+  write.list(122, TEXT, m.unreachableMembers); write.list(121, TEXT, m.reachableMembers);
+  write.list(120, TEXT, m.blockedTransfers); write.list(119, UnwritableGroup, m.unwritableGroups);
+  write.list(118, CorruptReplica, m.corruptReplicas); write.whole(117, m.caCertificateExpiresAtMs);
+  write.whole(116, m.peerCertificateExpiresAtMs); write.whole(115, m.clientCertificateExpiresAtMs);
+  write.whole(114, m.keepHistoryRevisions); write.whole(113, m.keepHistoryMs); write.bool(112, m.isMostlyHistory);
+  write.whole(111, m.historyBytes); write.text(110, m.coterieVersion); write.bool(109, m.hasNoQuota);
+  write.whole(108, m.replicationFactor); write.whole(107, m.underReplicatedGroups); write.bool(106, m.isRecovering);
+  write.bool(105, m.isRestoring); write.whole(104, m.leaderlessGroups); write.whole(103, m.groups);
+  write.whole(102, m.answerBytes); write.whole(101, m.sessionBytes); write.whole(100, m.sessions);
+  write.one(13, Downgrade, m.downgrade); write.whole(12, m.storageBytesMax); write.text(11, m.storageVersion);
+  write.bool(10, m.learner); write.whole(9, m.storageBytesInUse); write.list(8, TEXT, m.errors);
+  write.whole(7, m.appliedSlot); write.whole(6, m.round); write.whole(5, m.chosenSlot); write.uint64(4, m.leaderId);
+  write.whole(3, m.storageBytes); write.text(2, m.version); write.header(1, ResponseHeader, m);
 });
 
 /** The fields of a status that only `open()` reports. */
@@ -143,6 +151,23 @@ export interface EmbeddedStatus {
 export const EmbeddedStatus: Codec<EmbeddedStatus> = message(
   () => ({ compactRevision: read.whole(1), removed: read.list(2, TEXT), alarms: read.list(3, TEXT) }),
   (m) => { write.list(3, TEXT, m.alarms); write.list(2, TEXT, m.removed); write.whole(1, m.compactRevision); },
+);
+
+export interface DiskStatus { readonly freeBytes: number; readonly totalBytes: number; readonly isLow: boolean }
+export const DiskStatus: Codec<DiskStatus> = message(
+  () => ({ freeBytes: read.whole(1), totalBytes: read.whole(2), isLow: read.bool(3) }),
+  (m) => { write.bool(3, m.isLow); write.whole(2, m.totalBytes); write.whole(1, m.freeBytes); },
+);
+
+export interface MemberDisk {
+  readonly member: string;
+  /** -1 if only `is_low` is known. */
+  readonly freeBytes: number;
+  readonly isLow: boolean;
+}
+export const MemberDisk: Codec<MemberDisk> = message(
+  () => ({ member: read.text(1), freeBytes: read.whole(2), isLow: read.bool(3) }),
+  (m) => { write.bool(3, m.isLow); write.whole(2, m.freeBytes); write.text(1, m.member); },
 );
 
 export interface DamagedReplica { readonly group: number; readonly isServing: boolean }

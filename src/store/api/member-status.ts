@@ -94,6 +94,15 @@ export interface MemberStatus {
   readonly isMostlyHistory?: boolean;
   /** The member's retention setting, if it has one. The leader's setting applies. */
   readonly keepHistory?: RetentionPolicy;
+  /** The disk that holds the member's data. Absent for `:memory:`, for etcd, and for releases before 0.8. */
+  readonly disk?: DiskStatus | undefined;
+  /** What this member knows of the disks of the others, and of its own if `disk` is absent. @internal */
+  readonly otherDisks?: readonly MemberDisk[];
+  /**
+   * When this member last served a whole backup, in milliseconds since the Unix epoch. Absent if it has served none since
+   * it started.
+   */
+  readonly lastBackupServedAtMs?: number;
   /** Present if this member follows the store for the option `backup` of `open()`. In a cluster, the leader does. */
   readonly backup?: ContinuousBackupStatus;
 }
@@ -110,6 +119,21 @@ export interface ContinuousBackupStatus {
   readonly error: string | null;
   /** When the newest full backup was taken, in milliseconds since the Unix epoch. Null if none is known. */
   readonly lastFullBackupAtMs: number | null;
+}
+
+export interface DiskStatus {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+  /** True if the member is short of space, so that it does not count towards the majority that a write needs. */
+  readonly isLow: boolean;
+}
+
+/** @internal */
+export interface MemberDisk {
+  readonly member: string;
+  /** Null for a release before 0.8, of which only `isLow` is known. */
+  readonly freeBytes: number | null;
+  readonly isLow: boolean;
 }
 
 /** How much history to keep: a number of revisions, or a period of time. */

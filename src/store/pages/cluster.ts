@@ -12,8 +12,10 @@ import {
   describeDamage,
   describeExpiry,
   describeHistory,
+  describeLowDisks,
   describeRetention,
   describeUnwritable,
+  diskOf,
   expiresSoon,
   expiryDate,
   isQuarantinedMember,
@@ -61,6 +63,7 @@ export const CLUSTER_STYLE = `
 .node { display: inline-block; min-width: 42px; margin-right: 6px; padding: 3px 12px; border: 1.5px solid var(--quiet); border-radius: 16px; text-align: center; }
 .leader .node { border-color: var(--blue); background: var(--new); }
 .down .node { border-style: dashed; color: var(--quiet); }
+.disk { white-space: nowrap; }
 .details { grid-column: 1 / -1; max-width: none; margin: 0; font-size: 13px; }
 .warning { max-width: none; padding: 8px 12px; border-left: 3px solid var(--wrong); background: var(--raised); }
 .problems { list-style: none; margin: 0 0 12px; padding: 0; }
@@ -157,6 +160,13 @@ function findProblems(cluster: Cluster): Problem[] {
       html`${isLeaderUp && `${leader} is the leader. The store stays available while ${quorum} are up. `}Restart ${namesOf(down)}, or see <code>coterie member replace --help</code>.`,
       down.length === 1 ? down[0]?.name : undefined,
     );
+  const lowDisks = members.flatMap(({ name }) => diskOf(status, name) ?? []).filter(({ isLow }) => isLow);
+  if (lowDisks.length > 0)
+    add(
+      describeLowDisks(lowDisks),
+      'Writes need a majority with disk space, so the store tolerates fewer failures. Free some space, or enlarge the disk.',
+      lowDisks.length === 1 ? lowDisks[0]?.member : undefined,
+    );
   if (status.isRestoring) add('A restore has not finished', 'The store may hold only a part of the backup.');
   if (status.isRecovering)
     add('A disaster recovery has not finished', 'Wait for it, or run it again if it was interrupted.');
@@ -226,8 +236,14 @@ function memberRow(member: MemberDescription, cluster: Cluster): Html {
       ? `${role}${reachability === 'unknown' ? ', reachability unknown' : ''}`
       : html`<span class="wrong">${trouble}</span>`;
   const where = `${clientAddress}${state === 'connected' ? ' · older version, no statistics' : ''}`;
-  return html`<li class="member ${role}" id="member-${encodeURIComponent(name)}"><div><b class="node">${name}</b> ${word} <span class="quiet">${where && `· ${where}`}</span></div>
+  return html`<li class="member ${role}" id="member-${encodeURIComponent(name)}"><div><b class="node">${name}</b> ${word} <span class="quiet">${where && `· ${where}`}</span>${diskNote(name, status)}</div>
 ${memberFigures(name, cluster)}${detailsRow(name, cluster)}${monitor?.timeline(name) ?? null}</li>\n`;
+}
+
+function diskNote(name: string, status: MemberStatus): Content {
+  const { freeBytes = null, isLow = false } = diskOf(status, name) ?? {};
+  const free = freeBytes !== null && html` <span class="quiet disk">· ${formatBytes(freeBytes, 'MB')} free</span>`;
+  return [free, isLow && html` <b class="wrong disk">· low on disk space</b>`];
 }
 
 function memberFigures(name: string, cluster: Cluster): Content {

@@ -117,6 +117,7 @@ function attachMonitor(
   };
   const monitor = new Monitor(sources, listeners.length > 0 || peerPortListener !== undefined);
   member.reachabilityOf = (peer) => monitor.reachabilityOf(peer);
+  member.reportedDiskOf = (peer) => monitor.reportedDiskOf(peer);
   member.subscribe({
     onCoreEvent: (event) => monitor.onReplica(event),
     onFailedWrite: () => {

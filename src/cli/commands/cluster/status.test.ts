@@ -18,7 +18,7 @@ type State = (Partial<StoreStatus> & Partial<Pick<MemberReport, 'lag' | 'learner
 
 function described(...states: State[]): string {
   const members = states.map((state, at): MemberReport => {
-    const name = 'abcde'.charAt(at);
+    const name = 'abcdef'.charAt(at);
     const status = state && { ...new FakeMember().status(), name, ...state };
     return {
       name,
@@ -48,6 +48,19 @@ test('status says what is wrong, with whom, and what to do', () => {
   );
   assert.match(described({ storageBytesInUse: 90, quotaBytes: 100 }), /^note: 90% of the quota/);
   assert.match(described({ storageBytes: 1e9 }, {}), /^note: the files of a .*note: 2 voters/s);
+});
+
+test('a voter that is low on disk space is no spare', () => {
+  const low = { disk: { freeBytes: 2e6, totalBytes: 1e9, isLow: true } };
+  assert.match(described(low, {}, {}), /^note: a \(2.0 MB free\) is low on disk space: writes need a majority/);
+  assert.match(described(low, {}, {}, {}, null), /from e; one more failure stops writes/);
+  assert.match(described(low, {}, null), /from c; too few of the others have disk space/);
+  assert.match(described({}, {}, {}, {}, { ...low, learner: true }, null), /from f; 1 more may fail/);
+  assert.match(described({ ...low, groups: 3 }, {}, {}), /^note: a .* each group with a replica there.* shards\n$/s);
+  // Only the leader knows it of a member that runs 0.7 with a quota.
+  const leader = { otherDisks: [{ member: 'b', freeBytes: null, isLow: true }] };
+  assert.match(described(leader, {}, {}), /^note: b is low on disk space/);
+  assert.equal(described(leader, { disk: { ...low.disk, isLow: false } }, {}), '');
 });
 
 test('status names the shards that cannot take a write, and the nodes that cause it', () => {

@@ -1,7 +1,8 @@
 import { formatBytes } from '../../../kernel/size.ts';
 import { checkCluster, isHealthy } from '../../../store/admin/findings.ts';
-import { clusterStatus, failuresTolerated, isSharded, type MemberReport } from '../../../store/admin/status.ts';
+import { clusterStatus, findDisk, isSharded, type MemberReport, spareVoters } from '../../../store/admin/status.ts';
 import { expiryDate, isQuarantinedMember } from '../../../store/api/calls/member-warnings.ts';
+import type { MemberDisk } from '../../../store/api/member-status.ts';
 import { type Command, EXIT } from '../../command.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
 import { columns, counted } from '../../output/columns.ts';
@@ -32,7 +33,7 @@ Example:
     const healthy = isHealthy(findings);
     const margin = isSharded(members)
       ? 'every group has a leader and disk space (the roles above refer to the core group)'
-      : `the cluster tolerates ${counted(failuresTolerated(members), 'failure')}`;
+      : `the cluster tolerates ${counted(Math.max(0, spareVoters(members)), 'failure')}`;
     const verdict = healthy ? `healthy: all members are reachable, and ${margin}\n` : '';
     const text = `${table(members)}\n${verdict}${describeFindings(findings)}`;
     await printResult(given, terminal, { healthy, members: members.map(toJson), findings }, text);
@@ -42,6 +43,7 @@ Example:
 
 function table(members: readonly MemberReport[]): string {
   const hasCertificates = members.some(({ status }) => status?.certificates?.length);
+  const hasDisks = members.some((member) => findDisk(member, members) !== undefined);
   return columns([
     [
       'MEMBER',
@@ -51,6 +53,7 @@ function table(members: readonly MemberReport[]): string {
       'ROUND',
       'REVISION',
       'SIZE',
+      ...(hasDisks ? ['FREE DISK'] : []),
       'VERSION',
       ...(hasCertificates ? ['CERTIFICATES EXPIRE'] : []),
     ],
@@ -67,6 +70,7 @@ function table(members: readonly MemberReport[]): string {
           round,
           revision,
           formatBytes(storageBytes, 'MB'),
+          ...(hasDisks ? [describeDisk(findDisk(member, members))] : []),
           version ?? `etcd ${etcdVersion}`,
           ...(expiry === '' ? [] : [expiry]),
         ];
@@ -74,10 +78,15 @@ function table(members: readonly MemberReport[]): string {
   ]);
 }
 
+function describeDisk(disk: MemberDisk | undefined): string {
+  if (disk === undefined || disk.freeBytes === null) return disk?.isLow ? 'low' : '?';
+  return `${formatBytes(disk.freeBytes, 'MB')}${disk.isLow ? ' (low)' : ''}`;
+}
+
 function toJson(member: MemberReport): Record<string, unknown> {
   const { name, address, status, lag } = member;
   if (status === null) return { name, clientAddress: address, answers: false };
-  const { members, leaderId, ...report } = status;
+  const { members, leaderId, otherDisks, ...report } = status;
   return { ...report, name, clientAddress: address, answers: true, role: roleOf(member), lag };
 }
 

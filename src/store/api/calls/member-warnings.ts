@@ -1,6 +1,7 @@
 /** The warnings that `coterie status`, the web page and the log derive from a member's status. */
 import { DAY_MS, formatDuration, SECOND_MS } from '../../../kernel/duration.ts';
-import type { CertificateExpiry, MemberStatus, RetentionPolicy } from '../member-status.ts';
+import { formatBytes } from '../../../kernel/size.ts';
+import type { CertificateExpiry, MemberDisk, MemberStatus, RetentionPolicy } from '../member-status.ts';
 
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
 const LISTED_GROUPS_MAX = 5;
@@ -31,6 +32,20 @@ export function describeUnwritable({ unwritableGroups = [] }: MemberStatus, lack
     );
   const more = groups.length - listed.length;
   return `${listed.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
+}
+
+/** Returns what the member that gave `status` knows of the disk of `member`. */
+export function diskOf({ name, disk, otherDisks }: MemberStatus, member: string): MemberDisk | undefined {
+  if (member === name && disk !== undefined) return { member, freeBytes: disk.freeBytes, isLow: disk.isLow };
+  return otherDisks?.find((other) => other.member === member);
+}
+
+/** Returns a text such as `a (12.0 MB free), b are low on disk space`. */
+export function describeLowDisks(disks: readonly MemberDisk[]): string {
+  const names = disks.map(({ member, freeBytes }) =>
+    freeBytes === null ? member : `${member} (${formatBytes(freeBytes, 'MB')} free)`,
+  );
+  return `${names.sort().join(', ')} ${names.length === 1 ? 'is' : 'are'} low on disk space`;
 }
 
 export function describeRetention(policy: RetentionPolicy): string {

@@ -146,13 +146,16 @@ export class EmbeddedBackend implements Backend {
   async backup(path: GivenPath, options: BackupOptions): Promise<BackupReport> {
     server ??= await import('../../server/index.ts');
     if (this.#failure.error !== null) throw new StoppedError(this.#failure.error);
-    return saveBackupFile(server.streamBackup(this.#member), path, options);
+    const report = await saveBackupFile(server.streamBackup(this.#member), path, options);
+    this.#member.onBackupServed();
+    return report;
   }
 
   async *backupParts(): AsyncGenerator<BackupPart> {
     server ??= await import('../../server/index.ts');
     if (this.#failure.error !== null) throw new StoppedError(this.#failure.error);
     yield* server.verifyStream(server.streamBackup(this.#member));
+    this.#member.onBackupServed();
   }
 
   close(): Promise<void> {

@@ -14,6 +14,7 @@ export type WarningCode =
   | 'walTailDiscarded'
   | 'dataReadable'
   | 'outOfDescriptors'
+  | 'diskShort'
   | 'corrupt'
   | 'backupsProtected'
   | 'lookAlikeDirectory'
@@ -46,6 +47,7 @@ export function isWarningEvent(event: unknown): event is WarningCode {
     event === 'walTailDiscarded' ||
     event === 'dataReadable' ||
     event === 'outOfDescriptors' ||
+    event === 'diskShort' ||
     event === 'leaderDomainAbsent'
   );
 }

@@ -19,8 +19,8 @@ export async function* verifyStream(chunks: AsyncIterable<Uint8Array>): AsyncGen
     const chunk = pending.subarray(0, -CHECKSUM_BYTES);
     pending = pending.subarray(chunk.length);
     checksum.update(chunk);
-    yield { chunk, revision };
+    yield { chunk, revision, isLast: false };
   }
   if (revision === null || !checksum.digest().equals(pending)) throw damaged(RECEIVED_BACKUP, 'its checksum is wrong');
-  yield { chunk: pending, revision };
+  yield { chunk: pending, revision, isLast: true };
 }

@@ -6,6 +6,7 @@ import { FLUSH_SPACE_PER_BYTE, spaceOf } from '../../../runtimes/host/disk.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
+import type { DiskStatus } from '../../api/member-status.ts';
 import { RetentionFile } from './retention-file.ts';
 
 const POLL_MS_MAX = 100;
@@ -91,6 +92,7 @@ export class DiskSpaceMonitor {
   readonly #options: DiskSpaceOptions;
   readonly #stopPolling: () => void;
   #spareBytes = 0;
+  #freeBytes = 0;
   #totalBytes = 0;
   #reportedAtMs = 0;
   #isPolling = false;
@@ -111,8 +113,20 @@ export class DiskSpaceMonitor {
 
   /** Bytes by which the data can grow before writes are refused. */
   get spareBytes(): number {
-    if (!this.#isClosed && performance.now() - this.#reportedAtMs > STALE_AFTER_MS) this.#checkNow();
+    this.#checkIfStale();
     return this.#spareBytes;
+  }
+
+  get status(): DiskStatus {
+    this.#checkIfStale();
+    return this.lastStatus;
+  }
+
+  /** The result of the latest poll. Unlike `status`, it never makes a blocking system call. */
+  get lastStatus(): DiskStatus {
+    // An elastic file system may report 8 EiB, which no message can carry.
+    const freeBytes = Math.min(this.#freeBytes, Number.MAX_SAFE_INTEGER);
+    return { freeBytes, totalBytes: Math.min(this.#totalBytes, Number.MAX_SAFE_INTEGER), isLow: this.#isLow };
   }
 
   close(): void {
@@ -137,6 +151,10 @@ export class DiskSpaceMonitor {
     this.#report({ freeBytes, totalBytes: this.#totalBytes });
   }
 
+  #checkIfStale(): void {
+    if (!this.#isClosed && performance.now() - this.#reportedAtMs > STALE_AFTER_MS) this.#checkNow();
+  }
+
   #checkNow(): void {
     let space: Space;
     try {
@@ -149,6 +167,7 @@ export class DiskSpaceMonitor {
 
   #report({ freeBytes, totalBytes }: Space): void {
     const { unflushedBytes, reusableBytes, onSpace, onLog } = this.#options;
+    this.#freeBytes = freeBytes;
     this.#totalBytes = totalBytes;
     const leftBytes =
       freeBytes > AMPLE_BYTES ? freeBytes : Math.max(0, freeBytes - FLUSH_SPACE_PER_BYTE * unflushedBytes());

@@ -139,6 +139,8 @@ export class FakeMember implements Member {
     throw new Error('a fake member has no storage to pin');
   }
 
+  onBackupServed(): void {}
+
   async reclaim(): Promise<void> {}
 
   async close(): Promise<void> {}

@@ -10,7 +10,7 @@ import { withLeaseId } from '../../api/calls/pending-calls.ts';
 import { until } from '../../api/calls/retry.ts';
 import type { StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../../api/kv_pb.ts';
-import type { MemberStatus, Reachability } from '../../api/member-status.ts';
+import type { DiskStatus, MemberStatus, Reachability } from '../../api/member-status.ts';
 import { MEMORY_BYTES_DEFAULT } from '../../api/memory-setting.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
@@ -69,6 +69,8 @@ export interface MemberRuntime<Node extends MemberNode> {
   readonly holdsPeers?: boolean;
   /** Set for a member whose TTLs run while it is closed. */
   readonly closedTime?: ClosedTime | undefined;
+  /** Milliseconds since the Unix epoch, for the status only. A simulated member has no such clock. */
+  readonly wallClock?: () => number;
 }
 
 /**
@@ -98,12 +100,14 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly lifecycle: Lifecycle;
   /** Null for a member without a data directory. */
   readonly diskSpace: DiskSpaceMonitor | null;
-  /** A server replaces this with what its monitor knows. */
+  /** A server replaces these two with what its monitor knows. */
   reachabilityOf: (peer: string) => Reachability = () => 'unknown';
+  reportedDiskOf: (peer: string) => DiskStatus | undefined = () => undefined;
   readonly #options: MemberOptions;
   readonly #context: MemberContext;
   readonly #disk: DataDisk | null;
   readonly #closedTime: ClosedTime | undefined;
+  readonly #wallClock: (() => number) | undefined;
   readonly #dispatcher: Dispatcher;
   readonly #responseSlicer: TimeSlicer;
   readonly #requests: Requests;
@@ -118,6 +122,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   isOpening: boolean;
   leaderLostAtMs: number = Number.NEGATIVE_INFINITY;
   #isAuthLoaded = false;
+  #lastBackupServedAtMs: number | null = null;
   /** Whether the next `trimmed` event starts a new file of the flight recording. */
   #awaitsRecordingFile = false;
   #closed: Promise<void> | null = null;
@@ -146,6 +151,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.#context = context;
     this.#disk = disk;
     this.#closedTime = closedTime;
+    this.#wallClock = runtime.wallClock;
     closedTime?.update(context);
 
     this.#dispatcher = new Dispatcher(context, () => {
@@ -327,16 +333,23 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   }
 
   status(): MemberStatus {
-    return memberStatus(
-      this.#options,
-      this.core,
-      this.keyspace,
-      this.#disk,
-      this.#responseSlicer.bytes,
-      this.#maintenance.history,
-      this.reachabilityOf,
-      this.#replicas,
-    );
+    return memberStatus({
+      options: this.#options,
+      replica: this.core,
+      keyspace: this.keyspace,
+      disk: this.#disk,
+      diskSpace: this.diskSpace,
+      responseBytes: this.#responseSlicer.bytes,
+      history: this.#maintenance.history,
+      replicas: this.#replicas,
+      lastBackupServedAtMs: this.#lastBackupServedAtMs,
+      reachabilityOf: this.reachabilityOf,
+      reportedDiskOf: this.reportedDiskOf,
+    });
+  }
+
+  onBackupServed(): void {
+    this.#lastBackupServedAtMs = this.#wallClock?.() ?? null;
   }
 
   /** Waits for the revocation of the leases that expired while the store was closed. Call it before any request. */

@@ -3,28 +3,42 @@ import { hash } from '../../../kernel/data/hash.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import type { Membership } from '../../../replication/membership.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
-import type { CertificateExpiry, MemberDescription, MemberStatus, Reachability } from '../../api/member-status.ts';
+import type {
+  CertificateExpiry,
+  DiskStatus,
+  MemberDescription,
+  MemberDisk,
+  MemberStatus,
+  Reachability,
+} from '../../api/member-status.ts';
 import { activeCorruptAlarms } from '../../sharding/core/corrupt-alarms.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
 import { findFullGroups } from '../../sharding/placement/disk-budget.ts';
 import type { Overview } from '../../sharding/placement/messages.ts';
 import { findUnderReplicated } from '../../sharding/placement/under-replication.ts';
 import type { KeyspaceStats } from '../keyspace/keyspace.ts';
-import type { DataDisk } from '../maintenance/disk-space.ts';
+import type { DataDisk, DiskSpaceMonitor } from '../maintenance/disk-space.ts';
 import type { HistoryUsage } from '../maintenance/history-usage.ts';
 import type { MemberOptions } from './options.ts';
 import type { Replicas } from './replicas.ts';
 
-export function memberStatus(
-  options: MemberOptions,
-  replica: CoreReplica,
-  keyspace: KeyspaceStats,
-  disk: DataDisk | null,
-  responseBytes: number,
-  history: HistoryUsage,
-  reachabilityOf: (peer: NodeId) => Reachability,
-  replicas: Pick<Replicas, 'damaged'>,
-): MemberStatus {
+interface StatusSources {
+  readonly options: MemberOptions;
+  readonly replica: CoreReplica;
+  readonly keyspace: KeyspaceStats;
+  readonly disk: DataDisk | null;
+  readonly diskSpace: DiskSpaceMonitor | null;
+  readonly responseBytes: number;
+  readonly history: HistoryUsage;
+  readonly replicas: Pick<Replicas, 'damaged'>;
+  readonly lastBackupServedAtMs: number | null;
+  readonly reachabilityOf: (peer: NodeId) => Reachability;
+  readonly reportedDiskOf: (peer: NodeId) => DiskStatus | undefined;
+}
+
+export function memberStatus(sources: StatusSources): MemberStatus {
+  const { options, replica, keyspace, disk, diskSpace, responseBytes, history, replicas } = sources;
+  const { lastBackupServedAtMs, reachabilityOf } = sources;
   const { name, joins = '', quotaBytes = 0, keepHistory } = options;
   const { acceptor, learner, election, machine } = replica;
   const { membership } = learner;
@@ -71,6 +85,7 @@ export function memberStatus(
     ...(machine.state.recovery !== undefined && { isRecovering: true }),
     version: VERSION,
     ...(keepHistory !== undefined && { keepHistory }),
+    ...(lastBackupServedAtMs !== null && { lastBackupServedAtMs }),
     // These read files, rows or all replicas, and are getters for the same reason as `storageBytes`.
     get certificates() {
       return certificatesOf(options, Boolean(membership.addresses.get(name)?.peer));
@@ -84,7 +99,26 @@ export function memberStatus(
     get isMostlyHistory() {
       return history.isExcessive;
     },
+    get disk() {
+      return diskSpace?.status;
+    },
+    get otherDisks() {
+      const peers = [...membership.voters, ...membership.learners].filter((node) => node !== name);
+      return peers.flatMap((peer) => findDisk(peer, sources) ?? []);
+    },
   };
+}
+
+/** A release before 0.8 reports no figures, but tells its leaders whether it is low on space. */
+function findDisk(member: NodeId, sources: StatusSources): MemberDisk | undefined {
+  const { replica, keyspace, reachabilityOf, reportedDiskOf } = sources;
+  if (reachabilityOf(member) === 'unreachable') return undefined;
+  const reported = reportedDiskOf(member);
+  if (reported !== undefined) return { member, freeBytes: reported.freeBytes, isLow: reported.isLow };
+  const isLow =
+    replica.leader.term?.progress.get(member)?.isLowOnSpace ||
+    keyspace.overview?.nodes.find(({ node }) => node === member)?.isLowOnSpace;
+  return isLow ? { member, freeBytes: null, isLow } : undefined;
 }
 
 function certificatesOf({ tls, clientTls = tls }: MemberOptions, hasPeerPort: boolean): CertificateExpiry[] {

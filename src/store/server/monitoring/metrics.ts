@@ -43,6 +43,9 @@ export function renderMetrics(member: MemberStatus, monitor: Monitor, more: read
     serverMetrics(member, monitor),
     releaseMetrics(member),
     storageMetrics(member, monitor),
+    diskMetrics(member),
+    quotaMetrics(member, monitor),
+    backupMetrics(member),
     groupMetrics(member, monitor),
     peerMetrics(member, monitor),
     callMetrics(monitor.calls),
@@ -154,6 +157,53 @@ function storageMetrics(member: MemberStatus, { sources: { host, machine, diskSp
     ['etcd_debugging_mvcc_current_revision', 'Current store revision on this member.', member.revision],
     ['etcd_debugging_mvcc_keys_total', 'Number of keys in the store.', stats.stats().keys, 'gauge'],
     ['etcd_debugging_mvcc_watcher_total', 'Number of open watches on this member.', machine().watchers, 'gauge'],
+  ];
+}
+
+function diskMetrics({ disk }: MemberStatus): Family[] {
+  if (disk === undefined) return [];
+  return [
+    ['coterie_disk_free_bytes', "Free space on the disk that holds this member's data, in bytes.", disk.freeBytes],
+    ['coterie_disk_size_bytes', "Size of the disk that holds this member's data, in bytes.", disk.totalBytes],
+    [
+      'coterie_disk_low',
+      'Whether this member is too short of disk space to count towards the majority that a write needs (1) or not (0).',
+      Number(disk.isLow),
+    ],
+  ];
+}
+
+function quotaMetrics(member: MemberStatus, { sources }: Monitor): Family[] {
+  const { storageBytesInUse, quotaBytes = 0, alarms = [], unwritableGroups = [] } = member;
+  // Only a write raises the alarm, so an idle store can exceed its quota without one.
+  const isOverQuota = alarms.length > 0 || (quotaBytes > 0 && storageBytesInUse > quotaBytes);
+  const lacksDisk = sources.replica().isFull || unwritableGroups.some(({ isFull }) => isFull);
+  return [
+    [
+      'coterie_quota_used_bytes',
+      'Bytes that count against the quota: the keys, values and history of the whole store.',
+      storageBytesInUse,
+    ],
+    ['coterie_quota_bytes', 'Storage quota in bytes, if one is set.', quotaBytes > 0 ? quotaBytes : []],
+    [
+      'coterie_store_full',
+      'Whether writes that need space are refused (1) or not (0), by cause: the quota, or the disks.',
+      [
+        [{ cause: 'quota' }, Number(isOverQuota)],
+        [{ cause: 'disk' }, Number(lacksDisk)],
+      ],
+    ],
+  ];
+}
+
+function backupMetrics({ lastBackupServedAtMs = 0 }: MemberStatus): Family[] {
+  return [
+    [
+      'coterie_backup_last_served_timestamp_seconds',
+      'When this member last served a whole backup, in seconds since the Unix epoch, or 0 if it has not since it started.',
+      lastBackupServedAtMs / 1000,
+      'gauge',
+    ],
   ];
 }
 

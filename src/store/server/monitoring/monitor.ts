@@ -18,7 +18,7 @@ import type { ReplicaOutput } from '../../../replication/messages.ts';
 import { Histogram } from '../../../runtimes/host/histogram.ts';
 import type { Host } from '../../../runtimes/host/host.ts';
 import { repeat } from '../../../runtimes/host/time.ts';
-import type { CertificateExpiry, MemberStatus, Reachability } from '../../api/member-status.ts';
+import type { CertificateExpiry, DiskStatus, MemberStatus, Reachability } from '../../api/member-status.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import type { DataProblems } from '../../pages/problems.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
@@ -60,10 +60,18 @@ interface MemberDetails {
   readonly version: string;
   readonly certificates: readonly CertificateExpiry[];
   readonly hasRetention: boolean;
+  /** Absent for a member without a disk, and before release 0.8. */
+  readonly disk?: DiskStatus | undefined;
 }
 
 /** A time that `Date` can represent. */
 const time = scalar<number>('a time', (value) => typeof value === 'number' && !Number.isNaN(new Date(value).getTime()));
+
+const diskStatusV1 = record<DiskStatus>({
+  freeBytes: ['freeBytes', count],
+  totalBytes: ['totalBytes', count],
+  isLow: ['isLow', flag],
+});
 
 const memberDetailsV7 = record<MemberDetails>({
   version: ['version', text],
@@ -77,6 +85,7 @@ const memberDetailsV7 = record<MemberDetails>({
     ),
   ],
   hasRetention: ['hasRetention', flag],
+  disk: ['disk', optional(diskStatusV1)],
 });
 
 export type MonitorMessage =
@@ -232,6 +241,11 @@ export class Monitor implements Monitoring {
     return isSilent ? 'unreachable' : 'reachable';
   }
 
+  reportedDiskOf(node: NodeId): DiskStatus | undefined {
+    const state = this.peers.get(node)?.state;
+    return typeof state === 'object' ? state.details?.disk : undefined;
+  }
+
   onReplica(output: ReplicaOutput): void {
     if (output.type === 'leaderless' && output.before !== null) this.#loss ??= output;
     if (output.type !== 'following') return;
@@ -350,7 +364,8 @@ export class Monitor implements Monitoring {
     // Release 0.3 drops a reply with a kind that it does not know, and then shows this member as down.
     const knowsLists = clusterFormat(this.sources.replica().learner.membership) >= FIRST_FORMAT.revocationLists;
     const known = certificates.filter(({ kind }) => kind !== 'crl' || knowsLists);
-    return { version: VERSION, certificates: known, hasRetention: keepHistory !== undefined };
+    const disk = this.sources.diskSpace()?.lastStatus;
+    return { version: VERSION, certificates: known, hasRetention: keepHistory !== undefined, ...(disk && { disk }) };
   }
 
   #send(node: NodeId, message: MonitorMessage): void {

@@ -73,9 +73,10 @@ export function serveMaintenance(
     const status = member.status();
     return alarms instanceof Failure ? alarms : { ...memberHeader(status), revision: status.revision, alarms };
   });
-  registry.serverStream(maintenanceService.snapshot, (_request, caller) =>
-    snapshotParts(member, writeSnapshot(member, caller)),
-  );
+  registry.serverStream(maintenanceService.snapshot, async function* (_request, caller) {
+    yield* snapshotParts(member, writeSnapshot(member, caller));
+    if (!caller.signal.aborted) member.onBackupServed();
+  });
   // Unlike HashKV, this hash covers history, leases and users. Members agree on it only while no write or compaction is
   // running.
   registry.unary(maintenanceService.hash, async (_request, { signal }) => {
@@ -232,6 +233,9 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
     // etcd always has a quota, and tools divide by it.
     storageBytesMax: status.quotaBytes || (diskSpace === null ? 0 : storageBytes + diskSpace.spareBytes),
     hasNoQuota: !status.quotaBytes,
+    disk: status.disk ?? null,
+    otherDisks: (status.otherDisks ?? []).map((disk) => ({ ...disk, freeBytes: disk.freeBytes ?? -1 })),
+    lastBackupServedAtMs: status.lastBackupServedAtMs ?? 0,
     coterieVersion: status.version ?? '',
     historyBytes: status.historyBytes ?? 0,
     isMostlyHistory: status.isMostlyHistory ?? false,

@@ -19,7 +19,7 @@ export async function writeBackup(
   signal: AbortSignal,
 ): Promise<Omit<SavedBackup, 'file'>> {
   const written = { revision: 0, bytes: 0 };
-  for await (const { chunk, revision } of parts) {
+  for await (const { chunk, revision, isLast } of parts) {
     for (let at = 0; at < chunk.length; at += WRITE_BYTES_MAX) {
       // A copy, because a stream may change or transfer what it is given.
       const copy = new Uint8Array(chunk.subarray(at, at + WRITE_BYTES_MAX));
@@ -27,9 +27,9 @@ export async function writeBackup(
     }
     written.revision = revision;
     written.bytes += chunk.length;
+    // A stream that has taken all data may need long to finish, as an upload does.
+    if (isLast) await waitForSink(sink, () => sink.end(), clock, signal, sink.hasBufferedData);
   }
-  // A stream that has taken all data may need long to finish, as an upload does.
-  await waitForSink(sink, () => sink.end(), clock, signal, sink.hasBufferedData);
   return written;
 }
 
