@@ -19,12 +19,20 @@ test("a store's calls are spans below their callers', also when they run at once
   ]);
 });
 
-test('background work adds no spans to a finished trace, and handlers have traces of their own', { skip }, async () => {
+test('background work adds no spans to a finished trace, and handlers have spans of their own', { skip }, async () => {
   const program = join(import.meta.dirname, 'opentelemetry-background.js');
   const { stdout, stderr } = await execute(process.execPath, [program]);
   assert.equal(stderr, '');
   assert.deepEqual(
     new Set(stdout.trim().split('\n')),
-    new Set(['root > later', 'root > coterie get', 'root > run', 'run > coterie delete']),
+    new Set([
+      'root > later',
+      'add jobs > coterie txn',
+      'add jobs > process jobs',
+      'process jobs > coterie get',
+      'root > cron tick',
+      'cron tick > run',
+      'run > coterie delete',
+    ]),
   );
 });

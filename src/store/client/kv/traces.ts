@@ -7,16 +7,33 @@ import { isError } from '../../../kernel/realms.ts';
  */
 const API: unique symbol = Symbol.for('opentelemetry.js.api.1');
 /** These numbers are from OpenTelemetry's `SpanKind` and `SpanStatusCode`. */
-const KINDS = { internal: 0, client: 2 };
+const KINDS = { internal: 0, client: 2, producer: 3, consumer: 4 };
 const ERROR = 2;
+/** Version 00 of the W3C Trace Context header. An id of only zeros is invalid. */
+const TRACEPARENT = /^00-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})$/;
 
-interface Span {
-  setAttribute(name: string, value: string): void;
+interface SpanContext {
+  readonly traceId: string;
+  readonly spanId: string;
+  readonly traceFlags: number;
+  readonly isRemote?: boolean;
+}
+
+export interface Span {
+  spanContext(): SpanContext;
+  setAttribute(name: string, value: string | number): void;
   setStatus(status: { readonly code: number }): void;
   end(): void;
 }
 
-interface Tracer {
+export interface SpanOptions {
+  readonly kind: keyof typeof KINDS;
+  readonly attributes: Readonly<Record<string, string | number>>;
+  /** A span of any process, which becomes the parent and a link. Ignored if it is malformed. */
+  readonly traceparent?: string | undefined;
+}
+
+export interface Tracer {
   startActiveSpan<T>(name: string, options: object, work: (span: Span) => T): T;
 }
 
@@ -84,21 +101,66 @@ function isBackground(): boolean {
  * secret.
  * @param kind  `client` for a single request, `internal` for an operation made of several requests
  */
-export function traced<T>(operation: string, kind: keyof typeof KINDS, work: () => Promise<T>): Promise<T> {
-  const tracer = globals[API]?.trace?.getTracer('coterie');
-  if (tracer === undefined || isBackground()) return work();
+export function traced<T>(operation: string, kind: 'client' | 'internal', work: () => Promise<T>): Promise<T> {
+  const tracer = activeTracer();
+  if (tracer === null) return work();
   const attributes = { 'db.system.name': 'coterie', 'db.operation.name': operation };
-  return tracer.startActiveSpan(`coterie ${operation}`, { kind: KINDS[kind], attributes }, async (span) => {
+  return inSpan(tracer, `coterie ${operation}`, { kind, attributes }, () => work());
+}
+
+/** Returns null without an SDK, and in background work. */
+export function activeTracer(): Tracer | null {
+  const tracer = globals[API]?.trace?.getTracer('coterie');
+  return tracer === undefined || isBackground() ? null : tracer;
+}
+
+/** Runs `work` in a new span, which ends when `work` settles. */
+export function inSpan<T>(
+  tracer: Tracer,
+  name: string,
+  options: SpanOptions,
+  work: (span: Span) => Promise<T>,
+): Promise<T> {
+  return startSpan(tracer, name, options, async (span) => {
     try {
-      return await work();
+      return await work(span);
     } catch (error) {
-      span.setAttribute('error.type', errorType(error));
-      span.setStatus({ code: ERROR });
+      markFailed(span, error);
       throw error;
     } finally {
       span.end();
     }
   });
+}
+
+/** Runs `work` in a new span, which `work` must end. */
+export function startSpan<T>(tracer: Tracer, name: string, options: SpanOptions, work: (span: Span) => T): T {
+  const { kind, attributes, traceparent } = options;
+  const remote = traceparent === undefined ? null : parseTraceparent(traceparent);
+  const links = remote === null ? [] : [{ context: remote }];
+  const start = (): T => tracer.startActiveSpan(name, { kind: KINDS[kind], attributes, links }, work);
+  const contexts = globals[API]?.context;
+  if (remote === null || contexts === undefined) return start();
+  const parent = { spanContext: () => remote, isRecording: () => false };
+  return contexts.with(contexts.active().setValue(SPAN, parent), start);
+}
+
+export function markFailed(span: Span, error: unknown): void {
+  span.setAttribute('error.type', errorType(error));
+  span.setStatus({ code: ERROR });
+}
+
+/** Returns undefined for a span without ids, as when tracing is suppressed. */
+export function traceparentOf(span: Span): string | undefined {
+  const { traceId, spanId, traceFlags } = span.spanContext();
+  const traceparent = `00-${traceId}-${spanId}-${traceFlags.toString(16).padStart(2, '0')}`;
+  return TRACEPARENT.test(traceparent) ? traceparent : undefined;
+}
+
+function parseTraceparent(traceparent: string): SpanContext | null {
+  const [, traceId, spanId, flags] = TRACEPARENT.exec(traceparent) ?? [];
+  if (traceId === undefined || spanId === undefined || flags === undefined) return null;
+  return { traceId, spanId, traceFlags: Number.parseInt(flags, 16), isRemote: true };
 }
 
 function errorType(error: unknown): string {

@@ -5,6 +5,7 @@ import { describeRecipe } from '../../kv/scope.ts';
 import { inBackground } from '../../kv/traces.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
 import { warn } from '../../kv/warnings.ts';
+import { traceCronRun } from '../queue/job-spans.ts';
 import type { Job } from '../queue/worker/job.ts';
 import { QueueWorker, type Worker } from '../queue/worker/worker.ts';
 import { CronSchedule } from './cron-schedule.ts';
@@ -81,8 +82,7 @@ export async function cron(
     async handler(job) {
       if (!(await inBackground(() => schedule.admit(job, lateMs)))) return;
       // The worker's own time limit would include the wait for an earlier run.
-      const stopTimer = timeoutMs === undefined ? undefined : job.limitTime(timeoutMs);
-      await job.run(() => work(toRun(job, schedule))).finally(stopTimer);
+      await traceCronRun(name, job, () => job.run(() => work(toRun(job, schedule)), timeoutMs));
     },
     onError: onError && ((error, job) => onError(error, job && toRun(job, schedule))),
     background: (signal) => schedule.keepScheduled(pending, signal),

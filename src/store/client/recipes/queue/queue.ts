@@ -20,6 +20,7 @@ import { type JobDetails, type JobStatus, toDetails } from './admin/job-status.t
 import { listJobs } from './admin/list-jobs.ts';
 import { cancelJob, discardJob } from './admin/remove-job.ts';
 import { retryJob } from './admin/retry-job.ts';
+import { JobSpans } from './job-spans.ts';
 import { addMany } from './producer/add-many.ts';
 import { JobResults, type ResultOptions } from './producer/job-results.ts';
 import { type Addition, type AddOptions, type DuplicateOption, type NewJob, NewJobs } from './producer/new-jobs.ts';
@@ -126,6 +127,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   readonly #newJobs: NewJobs;
   readonly #outcomes: JobOutcomes;
   readonly #results: JobResults;
+  readonly #spans: JobSpans;
 
   constructor(store: KeyValueStore, name: string, options: QueueOptions) {
     this.#store = store;
@@ -134,27 +136,33 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     this.#newJobs = new NewJobs(store.clock, this.#keys, this.#settings);
     this.#outcomes = new JobOutcomes(this.#keys, this.#settings.keepResultsMs);
     this.#results = new JobResults(store, this.#keys);
+    this.#spans = new JobSpans(name);
   }
 
-  async add(value: T, options: AddOptions & DuplicateOption & CallOptions = {}): Promise<string> {
-    const { id, txn } = this.#newJobs.one(value, options);
-    const onDuplicate = duplicateListener(options);
-    const commit = () => this.#store.commit(txn(), { signal: options.signal });
-    if (!(await asWrite(this.#store, 'queue.add()', commit)).succeeded) onDuplicate(id);
-    return id;
+  add(value: T, options: AddOptions & DuplicateOption & CallOptions = {}): Promise<string> {
+    return this.#spans.send(async (span) => {
+      const { id, txn } = this.#newJobs.one(value, options, span);
+      const onDuplicate = duplicateListener(options);
+      const commit = () => this.#store.commit(txn(), { signal: options.signal });
+      if (!(await asWrite(this.#store, 'queue.add()', commit)).succeeded) onDuplicate(id);
+      return id;
+    });
   }
 
-  async addMany(jobs: readonly NewJob<T>[], options: DuplicateOption & CallOptions = {}): Promise<string[]> {
-    warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
-    const additions = this.#newJobs.many(jobs);
-    await asWrite(this.#store, 'queue.addMany()', () =>
-      addMany(this.#store, this.#keys, additions, duplicateListener(options), { signal: options.signal }),
-    );
-    return additions.map(({ id }) => id);
+  addMany(jobs: readonly NewJob<T>[], options: DuplicateOption & CallOptions = {}): Promise<string[]> {
+    return this.#spans.send(async (span) => {
+      warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
+      const additions = this.#newJobs.many(jobs, span);
+      await asWrite(this.#store, 'queue.addMany()', () =>
+        addMany(this.#store, this.#keys, additions, duplicateListener(options), { signal: options.signal }),
+      );
+      return additions.map(({ id }) => id);
+    });
   }
 
   adds(value: T, options: AddOptions = {}): Operation {
-    return asHandleOf(this.#store, 'the result of queue.adds()', op.txn(this.#newJobs.one(value, options).txn()));
+    const { txn } = this.#spans.create((span) => this.#newJobs.one(value, options, span));
+    return asHandleOf(this.#store, 'the result of queue.adds()', op.txn(txn()));
   }
 
   in(transaction: Transaction): QueueInTransaction<T> {
@@ -167,10 +175,10 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
         options.onDuplicate === undefined ? null : duplicateListener(options),
       );
     return {
-      add: (value, options = {}) => add(this.#newJobs.one(value, options), options),
+      add: (value, options = {}) => this.#spans.create((span) => add(this.#newJobs.one(value, options, span), options)),
       addMany: (jobs, options = {}) => {
         warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
-        return this.#newJobs.many(jobs).map((addition) => add(addition, options));
+        return this.#spans.create((span) => this.#newJobs.many(jobs, span).map((addition) => add(addition, options)));
       },
     };
   }
@@ -184,6 +192,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     const worker: Worker<T> = new QueueWorker<T>(this.#store, this.#keys, {
       label: describeRecipe(this.#store, 'queue', name),
       handler,
+      spans: this.#spans,
       onError,
       completion: new QueuePolicy(this.#store.clock, this.#keys, this.#settings),
       concurrency: positive(concurrency, 'concurrency'),

@@ -15,6 +15,7 @@ import {
 import { warnOnce } from '../../../kv/warnings.ts';
 import { distinctMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { appendToGroup } from '../groups.ts';
+import type { ProducerSpan } from '../job-spans.ts';
 import { toBody } from '../records/job-body.ts';
 import { generateId, toId } from '../records/job-ids.ts';
 import { type JobKeys, PRIORITY_MAX, waitingPosition } from '../records/job-keys.ts';
@@ -72,6 +73,9 @@ const SMALL_BODY_BYTES_MAX = 4 * 1024;
 /** The queue options that a job carries. */
 type CarriedOptions = Pick<JobProgress, 'keepResultsMs' | 'deadLetter'>;
 
+/** Where a job comes from. */
+type Origin = Pick<JobProgress, 'traceparent' | 'deadLetterOf'>;
+
 export class NewJobs {
   readonly #clock: Clock;
   readonly #keys: JobKeys;
@@ -83,28 +87,33 @@ export class NewJobs {
     this.#carried = { keepResultsMs, deadLetter };
   }
 
-  one(value: unknown, options: AddOptions): Addition {
+  one(value: unknown, options: AddOptions, span: ProducerSpan): Addition {
     warnOfAddMistakes(value, options);
-    return this.#build(toJson(value, "a job's value"), options);
+    const addition = this.#build(toJson(value, "a job's value"), options, span);
+    span.describe([addition]);
+    return addition;
   }
 
-  many(jobs: readonly NewJob<unknown>[]): Addition[] {
+  many(jobs: readonly NewJob<unknown>[], span: ProducerSpan): Addition[] {
     if (!Array.isArray(jobs))
       throw new InvalidArgumentError(`addMany() takes an array such as [{ value }]: got ${describe(jobs)}`);
-    return Array.from(jobs, (job, index) => this.#buildAt(job, index));
+    const additions = Array.from(jobs, (job, index) => this.#buildAt(job, index, span));
+    span.describe(additions);
+    return additions;
   }
 
   /** The id is new, so the writes need no compare. Nesting them in one would count towards the limit on operations. */
-  deadLetter(json: string, group: string | undefined, of: FailedJob): readonly Operation[] {
-    return op.txn(this.#build(json, group === undefined ? {} : { group }, of).txn()).success;
+  deadLetter(json: string, { group, traceparent }: JobProgress, deadLetterOf: FailedJob): readonly Operation[] {
+    const addition = this.#build(json, group === undefined ? {} : { group }, { traceparent, deadLetterOf });
+    return op.txn(addition.txn()).success;
   }
 
-  #buildAt(job: NewJob<unknown>, index: number): Addition {
+  #buildAt(job: NewJob<unknown>, index: number, origin: Origin): Addition {
     if (typeof job !== 'object' || job === null || !('value' in job))
       throw new InvalidArgumentError(`jobs[${index}] must be an object such as { value, id }: got ${describe(job)}`);
     warnOfUnknownOptions('addMany', job, NEW_JOB_FIELDS);
     try {
-      return this.#build(toJson(job.value, "a job's value"), job);
+      return this.#build(toJson(job.value, "a job's value"), job, origin);
     } catch (cause) {
       if (!(cause instanceof InvalidArgumentError)) throw cause;
       const error = new InvalidArgumentError(`jobs[${index}]: ${cause.message}`, { cause });
@@ -112,7 +121,7 @@ export class NewJobs {
     }
   }
 
-  #build(json: string, options: AddOptions, deadLetterOf?: FailedJob): Addition {
+  #build(json: string, options: AddOptions, { traceparent, deadLetterOf }: Origin): Addition {
     const { id: chosenId = null, priority = 0, timeoutMs } = options;
     const delayMs = toDelayMs(options.delayMs);
     if (chosenId === '') throw new InvalidArgumentError("a job's id must not be empty: omit id to generate one");
@@ -139,6 +148,7 @@ export class NewJobs {
       addedMicros,
       group,
       deadLetterOf,
+      traceparent,
       bodyBytes: body.value.length > SMALL_BODY_BYTES_MAX ? body.value.length : undefined,
       dueMicros: group !== undefined && delayMs > 0 ? micros : undefined,
     };

@@ -62,6 +62,8 @@ interface NewerProgress extends JobHistory {
   readonly graceMs?: number | undefined;
   /** Set by `retryAfter`: when the job is due, it goes to the end of the queue. */
   readonly isPostponed?: true | undefined;
+  /** The span of the call that added the job, as a W3C Trace Context header. */
+  readonly traceparent?: string | undefined;
 }
 
 interface Stall {
@@ -152,6 +154,7 @@ export const progressFormat: Format<JobProgress> = format(
     outage: ['outage', optional(record<OutageStreak>({ sinceMs: ['since', count], attempts: ['attempts', count] }))],
     graceMs: ['grace', optional(count)],
     isPostponed: ['postponed', optional(oneOf(true))],
+    traceparent: ['traceparent', optional(text)],
   }),
 );
 

@@ -106,6 +106,10 @@ export class HeldJob<T> implements Job<T> {
     return this.#stateKey.progress.timeoutMs;
   }
 
+  get traceparent(): string | undefined {
+    return this.#stateKey.progress.traceparent;
+  }
+
   get worker(): string {
     return this.#stateKey.ownerOrTime;
   }
@@ -208,16 +212,18 @@ export class HeldJob<T> implements Job<T> {
   // The worker's calls
 
   /** Calls the handler. Rejects as soon as the job is interrupted, because the handler may ignore its signal. */
-  run(handler: () => unknown): Promise<unknown> {
-    return new Promise((resolve, reject) => {
+  run(handler: () => unknown, timeoutMs: number | undefined): Promise<unknown> {
+    const stopTimer = timeoutMs === undefined ? undefined : this.#limitTime(timeoutMs);
+    const handled = new Promise((resolve, reject) => {
       this.signal.throwIfAborted();
       this.#stopWaiting = reject;
       Promise.resolve(handler()).then(resolve, reject);
     });
+    return stopTimer === undefined ? handled : handled.finally(stopTimer);
   }
 
   /** Interrupts the attempt after `timeoutMs`. Returns a function to call when the handler has returned. */
-  limitTime(timeoutMs: number): () => void {
+  #limitTime(timeoutMs: number): () => void {
     const { clock } = this.#context.store;
     const deadlineMs = clock.now() + timeoutMs;
     const stopTimer = clock.after(timeoutMs, () => this.#timeOut(timeoutMs));

@@ -15,6 +15,7 @@ import { BackedKeyValueStore } from '../../../../kv/backed-key-value-store.ts';
 import { ClosedError, JobError } from '../../../../kv/errors.ts';
 import type { KeyValueStore } from '../../../../kv/key-value-store.ts';
 import { inNewTrace } from '../../../../kv/traces.ts';
+import type { JobSpans } from '../../job-spans.ts';
 import type { QueueLimiter } from '../claim/queue-limiter.ts';
 import type { Job } from '../job.ts';
 import { callListener, type JobEvents, warnOfFailure } from '../job-events.ts';
@@ -34,6 +35,8 @@ export interface RunnerConfig<T> {
   /** Time limit for the attempts of jobs that have none of their own. */
   readonly timeoutMs?: number | undefined;
   readonly limiter?: QueueLimiter | undefined;
+  /** Makes each call of the handler a span. */
+  readonly spans?: JobSpans;
 }
 
 interface OwningWorker<T> {
@@ -110,10 +113,9 @@ export class JobRunner<T> {
 
   /** Rejects without calling the handler if the job was already abandoned, cancelled or lost. */
   #callHandler(job: HeldJob<T>): Promise<unknown> {
-    const { timeoutMs = this.#config.timeoutMs } = job;
-    const stopTimer = timeoutMs === undefined ? undefined : job.limitTime(timeoutMs);
-    const handled = job.run(() => inNewTrace(() => this.#config.handler(job)));
-    return stopTimer === undefined ? handled : handled.finally(stopTimer);
+    const { spans } = this.#config;
+    const call = () => job.run(() => this.#config.handler(job), job.timeoutMs ?? this.#config.timeoutMs);
+    return inNewTrace(() => (spans === undefined || job.signal.aborted ? call() : spans.process(job, call)));
   }
 
   async #endAfterError(job: HeldJob<T>, error: unknown, session: WorkerSession<T>): Promise<void> {

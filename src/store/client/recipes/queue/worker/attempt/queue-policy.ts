@@ -50,9 +50,6 @@ export class QueuePolicy implements CompletionPolicy {
     if (deadLetter === undefined || isMinimal) return writes;
     const { name: queue, keepResultsMs } = this.#settings;
     const letters = new NewJobs(this.#clock, new JobKeys(keyPrefix('queue', deadLetter)), { keepResultsMs });
-    return [
-      ...writes,
-      ...letters.deadLetter(jsonIn(body), progress.group, { queue, id: job.id, error: failure.error }),
-    ];
+    return [...writes, ...letters.deadLetter(jsonIn(body), progress, { queue, id: job.id, error: failure.error })];
   }
 }
