@@ -41,7 +41,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'store/api': { ...PURE, folders: ['kernel'] },
   'store/machine': { ...PURE, folders: ['kernel', 'replication', 'store/api'] },
   'store/sharding': { ...PURE, folders: ['kernel', 'replication', 'store/api', 'store/machine'] },
-  'store/api/calls': { ...ON_NODE, folders: ['kernel', 'replication', 'store/api'] },
+  'store/api/calls': { ...ON_NODE, packages: ['croner'], folders: ['kernel', 'replication', 'store/api'] },
   'store/api/security': { ...ON_NODE, folders: ['runtimes/host'] },
   'store/pages': { ...ON_NODE, node: false, folders: ['kernel', 'store/api', 'store/api/calls'] },
   'store/migrations': {
@@ -73,7 +73,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   'store/client': {
     ...ON_NODE,
-    packages: [...GRPC, 'croner'],
+    packages: GRPC,
     folders: [
       'kernel',
       'replication',

@@ -5,6 +5,7 @@
 import '../../bin/check-node.cjs';
 
 export { CertificateError, type TlsOptions } from '../runtimes/host/tls/certificates.ts';
+export type { LastRun } from '../store/api/calls/cron-state.ts';
 export type { QueueStatus } from '../store/api/calls/queue-stats.ts';
 export type { StoreErrorCode } from '../store/api/command_pb.ts';
 export type {
@@ -114,7 +115,6 @@ export type { EntryCountOptions, Page, PageOptions } from '../store/client/recip
 export type { Bounds } from '../store/client/recipes/collection/query-range.ts';
 export type { CronOptions, Run } from '../store/client/recipes/cron/cron.ts';
 export type { CronStatus } from '../store/client/recipes/cron/cron-admin.ts';
-export type { LastRun } from '../store/client/recipes/cron/cron-keys.ts';
 export type { SkippedRuns } from '../store/client/recipes/cron/skipped-runs.ts';
 export type { ListOptions } from '../store/client/recipes/listing.ts';
 export type {

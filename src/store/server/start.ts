@@ -9,7 +9,6 @@ import { isCheckMessage } from './consistency/messages.ts';
 import type { MemberOptions } from './member/options.ts';
 import { type HostedMember, startMember } from './member/start-member.ts';
 import { isMonitorMessage, MONITOR, Monitor, type MonitorSources } from './monitoring/monitor.ts';
-import { QueueSampler } from './monitoring/queue-sampler.ts';
 import type { RequestLogOptions } from './services/request-log.ts';
 
 /** The parts of a running server that are passed to each listener when it is opened. */
@@ -31,7 +30,7 @@ export interface PeerPortListener extends Listener {
 export interface ServerOptions
   extends Omit<MemberOptions, 'onClient' | 'sideChannel'>,
     Omit<RequestLogOptions, 'onLog'> {
-  /** Prefixes of the namespaces whose queues `/metrics` and the cluster page cover. Default: none. */
+  /** Prefixes of the namespaces whose queues and crons `/metrics` and the cluster page cover. Default: none. */
   readonly monitoredNamespaces?: readonly string[] | undefined;
   /** Opened in order once the member runs, and closed in reverse order. Default: none. */
   readonly listeners?: readonly ((parts: ServerParts) => Promise<Listener>)[];
@@ -103,7 +102,7 @@ function attachMonitor(
     host: node,
     stats: keyspace,
     namespaces,
-    queues: new QueueSampler(member, namespaces),
+    member,
     showsNames: () => member.isAuthLoaded && !member.auth.state.isEnabled,
     onLog,
     audit,

@@ -163,7 +163,7 @@ function timesMs(keys: QueueKeys, page: RangeResult | undefined): number[] {
 }
 
 /** @param prefix  ends in an ASCII character */
-function keysBelow(prefix: string): { readonly key: Uint8Array; readonly end: Uint8Array } {
+export function keysBelow(prefix: string): { readonly key: Uint8Array; readonly end: Uint8Array } {
   const next = String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
   return { key: encoder.encode(prefix), end: encoder.encode(prefix.slice(0, -1) + next) };
 }

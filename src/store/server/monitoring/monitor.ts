@@ -32,7 +32,8 @@ import type { Monitoring } from '../services/http/site.ts';
 import type { RequestLogOptions } from '../services/request-log.ts';
 import type { HttpResponse } from '../transport/http/site.ts';
 import { AppliedSlots } from './applied-slots.ts';
-import type { QueueSampler } from './queue-sampler.ts';
+import type { DataMetrics } from './data-metrics.ts';
+import type { SampledMember } from './sampler.ts';
 import { WarningLog } from './warning-log.ts';
 
 /** The process name in the address of monitor messages. No real process has this name. */
@@ -152,8 +153,8 @@ export interface MonitorSources extends RequestLogOptions {
   readonly stats: KeyspaceStats;
   /** Distinct prefixes of the namespaces that the operator has listed. */
   readonly namespaces: readonly string[];
-  readonly queues: QueueSampler;
-  /** Whether pages that need no credentials may show the names of queues. */
+  readonly member: SampledMember;
+  /** Whether pages that need no credentials may show the names of queues and crons. */
   readonly showsNames: () => boolean;
   readonly status: () => MemberStatus;
   readonly diskSpace: () => DiskSpaceMonitor | null;
@@ -182,6 +183,7 @@ export class Monitor implements Monitoring {
   readonly #warnings: WarningLog;
   /** This member's details, cached for up to a second. */
   #details: MemberDetails | null = null;
+  #dataMetrics: DataMetrics | null = null;
   #loss: LeaderLoss | null = null;
   #load = { atMs: performance.now(), calls: 0, perSecond: 0 };
   #seconds = 0;
@@ -219,9 +221,10 @@ export class Monitor implements Monitoring {
   /** The renderers load on first use, which keeps them out of programs that only embed a store. */
   async renderMetrics(status: MemberStatus): Promise<string> {
     const { renderMetrics } = await import('./metrics.ts');
-    const { queueMetrics } = await import('./queue-metrics.ts');
-    const { queues, showsNames } = this.sources;
-    return renderMetrics(status, this, queueMetrics(await queues.sample(), showsNames()));
+    const { dataMetrics } = await import('./data-metrics.ts');
+    const { member, namespaces, showsNames } = this.sources;
+    this.#dataMetrics ??= dataMetrics(member, namespaces, showsNames);
+    return renderMetrics(status, this, await this.#dataMetrics());
   }
 
   async renderPage(status: MemberStatus, hasConsole: boolean, data: DataProblems): Promise<HttpResponse> {

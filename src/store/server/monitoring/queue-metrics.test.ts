@@ -1,24 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../../../test/support/until.ts';
 import { connect, op, open } from '../../../exports/coterie.ts';
 import { realEnvironment } from '../real-environment.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../served.fixture.ts';
-import { queueMetrics } from './queue-metrics.ts';
-import { QueueSampler } from './queue-sampler.ts';
+import { QUEUES, queueMetrics } from './queue-metrics.ts';
+import { Sampler } from './sampler.ts';
+import { scrapeUntil } from './scrape.fixture.ts';
 
 /** Returns the queue series of a complete scrape. */
-function scrape({ address }: Pick<Served, 'address'>): Promise<Map<string, number>> {
-  return until(
-    async () => {
-      const text = await (await fetch(`http://${address}/metrics`)).text();
-      const series = [...text.matchAll(/^coterie_queue_(.*) (\S+)$/gm)];
-      const values = new Map(series.map(([, name = '', value]) => [name, Number(value)]));
-      assert.equal(values.size, series.length, 'no series is repeated');
-      return values.get('metrics_complete') === 1 ? values : undefined;
-    },
-    () => 'a complete scrape',
-  );
+async function scrape({ address }: Pick<Served, 'address'>): Promise<Map<string, number>> {
+  const values = await scrapeUntil(address, (each) => each.get('coterie_queue_metrics_complete') === 1);
+  const series = [...values].filter(([name]) => name.startsWith('coterie_queue_'));
+  return new Map(series.map(([name, value]) => [name.slice('coterie_queue_'.length), value]));
 }
 
 for (const partitions of [0, 3]) {
@@ -99,7 +92,8 @@ test('a namespace that cannot be read hides no other, and without names the queu
   await using store = connect(served.address, LONG_TIMEOUT);
   const namespaces = Array.from({ length: 20 }, (_, at) => `t${at}/`);
   await Promise.all(namespaces.map((prefix) => store.namespace(prefix).queue('mail').add(0)));
-  const sampler = new QueueSampler(
+  const sampler = new Sampler(
+    QUEUES,
     {
       hasLeader: false,
       isSharded: false,
@@ -124,7 +118,7 @@ test('a collection costs the same for any number of jobs, and is bounded and reu
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   let reads = 0;
-  const sampler = new QueueSampler({
+  const sampler = new Sampler(QUEUES, {
     hasLeader: false,
     isSharded: false,
     catchUp: assert.fail,
@@ -151,7 +145,7 @@ test('a collection costs the same for any number of jobs, and is bounded and reu
 });
 
 test('a scrape does not wait for a read that hangs', async () => {
-  const sampler = new QueueSampler({
+  const sampler = new Sampler(QUEUES, {
     hasLeader: false,
     isSharded: false,
     catchUp: assert.fail,

@@ -1,25 +1,37 @@
-import { printableLines } from '../../../kernel/text/printable.ts';
-import type { QueueStatus } from '../../api/calls/queue-stats.ts';
+import { findNames, type QueueStatus, type QueueTotals, readQueue } from '../../api/calls/queue-stats.ts';
 import { JobState } from '../../api/queue-keys.ts';
 import type { Family, Labels, Series } from './metrics.ts';
-import type { InNamespace, QueueSample } from './queue-sampler.ts';
+import { byLabel, max, seriesGroups, sum } from './named-series.ts';
+import { type Collector, type InNamespace, NAMES_MAX, type Sample } from './sampler.ts';
 
-const NAME_LENGTH_MAX = 256;
+interface FoundQueues {
+  readonly queues: (QueueStatus & InNamespace)[];
+  readonly totals: (QueueTotals & InNamespace)[];
+}
 
-/**
- * @param showsNames  false while authentication is enabled. `/metrics` needs no credentials and a queue's name is part
- *   of its keys, so each metric then has one value for all queues of all namespaces.
- */
-export function queueMetrics({ queues, totals, isComplete }: QueueSample, showsNames: boolean): Family[] {
-  const groups = showsNames ? byLabel(queues) : [[{}, queues] as const];
+export const QUEUES: Collector<FoundQueues> = {
+  empty: () => ({ queues: [], totals: [] }),
+  async collect(read, namespace, { queues, totals }) {
+    for await (const names of findNames(read, 'queue')) {
+      for (const queue of await Promise.all(names.map((name) => readQueue(read, name, Date.now)))) {
+        if (queue.totals !== null && totals.length < NAMES_MAX) totals.push({ ...queue.totals, namespace });
+        if (queue.status === null) continue;
+        if (queues.length === NAMES_MAX) return false;
+        queues.push({ ...queue.status, namespace });
+      }
+    }
+    return true;
+  },
+};
+
+export function queueMetrics({ queues, totals, isComplete }: Sample<FoundQueues>, showsNames: boolean): Family[] {
+  const groups = seriesGroups('queue', queues, { showsNames, isComplete });
   const each = (of: (queue: QueueStatus) => number, combine = sum, more: Labels = {}): Series[] =>
-    groups
-      .filter(([, members]) => members.length > 0 || isComplete)
-      .map(([labels, members]) => [{ ...labels, ...more }, combine(members.map(of))]);
+    groups.map(([labels, members]) => [{ ...labels, ...more }, combine(members.map(of))]);
   // A sum that lacks some queues would look like a reset of the counter.
   const allTotals = isComplete ? [[{}, totals] as const] : [];
   const total = (kind: 'completed' | 'failed'): Series[] =>
-    (showsNames ? byLabel(totals) : allTotals).map(([labels, members]) => [
+    (showsNames ? byLabel('queue', totals) : allTotals).map(([labels, members]) => [
       labels,
       sum(members.map((each) => each[kind])),
     ]);
@@ -51,33 +63,4 @@ export function queueMetrics({ queues, totals, isComplete }: QueueSample, showsN
       Number(isComplete),
     ],
   ];
-}
-
-/** Queues whose names are equal once they are shortened and escaped share a series, because duplicates are invalid. */
-function byLabel<Queue extends InNamespace & { readonly name: string }>(
-  queues: readonly Queue[],
-): (readonly [Labels, readonly Queue[]])[] {
-  const groups = new Map<string, readonly [Labels, Queue[]]>();
-  for (const queue of queues) {
-    const labels = labelsOf(queue.namespace, queue.name);
-    const id = JSON.stringify(labels);
-    const group = groups.get(id) ?? [labels, []];
-    group[1].push(queue);
-    groups.set(id, group);
-  }
-  return [...groups.values()];
-}
-
-/** The label is not `namespace`, which Prometheus sets to the Kubernetes namespace of the pod that it scrapes. */
-function labelsOf(namespace: string, name: string): Labels {
-  const queue = printableLines(name.slice(0, NAME_LENGTH_MAX).toWellFormed());
-  return namespace === '' ? { queue } : { key_namespace: printableLines(namespace), queue };
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
-}
-
-function max(values: readonly number[]): number {
-  return Math.max(0, ...values);
 }

@@ -1,5 +1,7 @@
 /** Inspects, triggers and removes a cron, from any process. */
 
+import { type LastRun, parseBody, parseCronState } from '../../../api/calls/cron-state.ts';
+import { parseScheduleId, timesOf } from '../../../api/calls/cron-times.ts';
 import { CronError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
@@ -10,8 +12,7 @@ import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
 import { keysRead } from '../../kv/results.ts';
 import { sortableTimestamp, wallMicros } from '../names.ts';
 import { type JobKeys, JobState, type StateKey } from '../queue/records/job-keys.ts';
-import { CronKeys, type LastRun, newTriggerId, parseBody, parseLastRun, parseSkipped } from './cron-keys.ts';
-import { parseScheduleId, timesOf } from './cron-pattern.ts';
+import { CronKeys, newTriggerId, parseSkipped } from './cron-keys.ts';
 import type { SkippedRuns } from './skipped-runs.ts';
 
 /** A cron as returned by `Store.crons`. */
@@ -60,39 +61,21 @@ export async function readCronStatus(
     op.get(skippedKey),
   ];
   const { results } = await store.commit({ success }, options);
-  const [bodies = [], leased = [], active = [], [last] = [], [ranges] = []] = results.map(keysRead);
-  const workers = leased.filter(({ lease }) => lease !== 0n);
-  const dedications = workers.map(({ valueText }) => valueText);
-  const running = active
-    .toSorted((a, b) => a.createRevision - b.createRevision)
-    .map((kv) => jobs.readLeniently(kv))
-    .filter(({ ownerOrTime }) => workers.some(({ keyText }) => keyText === jobs.worker(ownerOrTime)));
-  const runningIds = running.map(({ id }) => id);
+  const [bodies = [], workers = [], active = [], [last] = [], [ranges] = []] = results.map(keysRead);
+  const state = parseCronState(jobs, { bodies, workers, active, lastRun: last });
+  if (state === null) return null;
+  const { schedules, dedications, running, lastRun } = state;
   const nowMs = store.clock.date().getTime();
-  const stored = bodies
-    .toSorted((a, b) => b.createRevision - a.createRevision)
-    .flatMap((kv) => {
-      const [id, due] = [kv.keyText.slice(jobs.body('').length), parseBody(kv)];
-      return due === null || parseScheduleId(id) === null ? [] : [{ id, due }];
-    });
-  const lastRun = last === undefined ? null : parseLastRun(last);
-  if (stored.length === 0 && workers.length === 0 && lastRun === null) return null;
-
-  // Instances of version 0.2 do not say which schedule they follow, so any schedule may be theirs.
-  const isUnknown = workers.length === 0 || dedications.includes('');
-  const followed = stored.filter(({ id }) => isUnknown || dedications.includes(id));
-  const nextRuns = followed.flatMap(({ id, due }) => {
-    const isRetried = lastRun?.isTriggered === false && lastRun.at.getTime() === due.getTime();
-    if (!isRetried && !runningIds.includes(id)) return [due.getTime()];
-    return timesOf(id)(Math.max(due.getTime(), nowMs)) ?? [];
-  });
-  const schedule = parseScheduleId(followed[0]?.id ?? dedications[0] ?? '');
+  const nextRuns = schedules.flatMap(({ id, dueMs, hasStarted }) =>
+    hasStarted ? (timesOf(id)(Math.max(dueMs, nowMs)) ?? []) : dueMs,
+  );
+  const schedule = parseScheduleId(schedules[0]?.id ?? dedications[0] ?? '');
   const skipped = parseSkipped(ranges).map(
     ({ fromMs, toMs, count, reason }): SkippedRuns => ({ from: new Date(fromMs), to: new Date(toMs), count, reason }),
   );
   // The oldest claim executes, and the others wait for it.
-  const startMs = running[0] && startOf(running[0], jobs, bodies, lastRun);
-  const isOverrunning = startMs !== undefined && followed.some(({ id }) => overrunsAt(id, startMs) <= nowMs);
+  const startMs = running[0] && startOf(jobs.readLeniently(running[0]), jobs, bodies, lastRun);
+  const isOverrunning = startMs !== undefined && schedules.some(({ id }) => overrunsAt(id, startMs) <= nowMs);
   return {
     name,
     pattern: schedule?.pattern ?? null,
@@ -100,9 +83,9 @@ export async function readCronStatus(
     nextRun: nextRuns.length === 0 ? null : new Date(Math.min(...nextRuns)),
     lastRun,
     ...(skipped.length > 0 && { skipped }),
-    isRunning: runningIds.length > 0,
+    isRunning: running.length > 0,
     ...(isOverrunning && { overrunningSince: new Date(startMs) }),
-    instances: workers.length,
+    instances: dedications.length,
   };
 }
 

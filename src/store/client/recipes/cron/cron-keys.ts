@@ -1,4 +1,4 @@
-import { count, flag, nullable, oneOf, record, text } from '../../../../kernel/data/schema.ts';
+import { jsonOrNull, LAST_RUN_KEY, type LastRun, lastRunV1 } from '../../../api/calls/cron-state.ts';
 import type { PutRequest } from '../../../api/kv_pb.ts';
 import type { Clock } from '../../kv/clock.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
@@ -6,32 +6,6 @@ import { op } from '../../kv/operations.ts';
 import { distinctMicros, keyPrefix } from '../names.ts';
 import { JobKeys } from '../queue/records/job-keys.ts';
 import { SKIPPED_RANGES_MAX, type SkippedRange, skippedRangesV1 } from './skipped-runs.ts';
-
-/** How the latest attempt at a run ended. */
-export interface LastRun {
-  /** The time for which the run was scheduled, or at which it was triggered. */
-  readonly at: Date;
-  readonly finishedAt: Date;
-  /** A run is `skipped` if it missed `startingDeadlineSeconds`. */
-  readonly outcome: 'completed' | 'failed' | 'skipped';
-  /** The error's message, cut to 1,000 characters, or null unless the attempt failed. */
-  readonly error: string | null;
-  /** Number of the attempt, starting at 1. */
-  readonly attempt: number;
-  /** Whether `triggerCron` started the run. */
-  readonly isTriggered: boolean;
-}
-
-type StoredLastRun = Omit<LastRun, 'at' | 'finishedAt'> & { readonly atMs: number; readonly finishedAtMs: number };
-
-const lastRunV1 = record<StoredLastRun>({
-  atMs: ['atMs', count],
-  finishedAtMs: ['finishedAtMs', count],
-  outcome: ['outcome', oneOf('completed', 'failed', 'skipped')],
-  error: ['error', nullable(text)],
-  attempt: ['attempt', count],
-  isTriggered: ['isTriggered', flag],
-});
 
 const TRIGGER = 'trigger-';
 
@@ -59,7 +33,7 @@ export class CronKeys {
     this.jobs = new JobKeys(prefix);
     this.claims = `${prefix}claims/`;
     this.skipped = `${this.claims}skipped`;
-    this.lastRun = `${prefix}_last-run`;
+    this.lastRun = prefix + LAST_RUN_KEY;
   }
 
   putSkipped(ranges: readonly SkippedRange[]): PutRequest {
@@ -71,20 +45,6 @@ export class CronKeys {
     const stored = { atMs: at.getTime(), finishedAtMs: finishedAt.getTime(), ...rest };
     return op.put(this.lastRun, JSON.stringify(lastRunV1.save(stored)));
   }
-}
-
-/** Returns null if the key holds anything else. */
-export function parseLastRun(kv: KeyValue): LastRun | null {
-  const stored = jsonOrNull(kv);
-  if (lastRunV1.check(stored, 'ignore') !== null) return null;
-  const { atMs, finishedAtMs, ...rest } = lastRunV1.load(stored);
-  return { at: new Date(atMs), finishedAt: new Date(finishedAtMs), ...rest };
-}
-
-/** Returns the time in a job's body, or null if the key holds anything else. */
-export function parseBody(kv: KeyValue): Date | null {
-  const stored = jsonOrNull(kv);
-  return typeof stored === 'string' && !Number.isNaN(Date.parse(stored)) ? new Date(stored) : null;
 }
 
 /** Returns no ranges if the key is absent or holds anything else. */
@@ -99,12 +59,4 @@ export function newTriggerId(clock: Clock): string {
 
 export function isTrigger(id: string): boolean {
   return id.startsWith(TRIGGER);
-}
-
-function jsonOrNull(kv: KeyValue): unknown {
-  try {
-    return kv.json();
-  } catch {
-    return null;
-  }
 }

@@ -20,6 +20,9 @@
  *
  * Workers of version 0.2 write no claims, and delete any schedule other than their own when it is due.
  */
+
+import type { LastRun } from '../../../api/calls/cron-state.ts';
+import { type NextTime, timesOf } from '../../../api/calls/cron-times.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
 import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
@@ -32,8 +35,8 @@ import type { CompletionPolicy } from '../queue/worker/attempt/attempt-outcome.t
 import type { Job } from '../queue/worker/job.ts';
 import type { JobFailure } from '../queue/worker/job-failure.ts';
 import { retryTransient } from '../retry.ts';
-import { CronKeys, isTrigger, type LastRun, parseSkipped } from './cron-keys.ts';
-import { isDue, latestTime, type NextTime, parsePattern, SECOND_MS, timesOf } from './cron-pattern.ts';
+import { CronKeys, isTrigger, parseSkipped } from './cron-keys.ts';
+import { isDue, latestTime, parsePattern, SECOND_MS } from './cron-pattern.ts';
 import { includesTime, type SkippedRange, skippedRanges } from './skipped-runs.ts';
 
 const ATTEMPTS = 5;

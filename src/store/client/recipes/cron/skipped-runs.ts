@@ -1,7 +1,8 @@
 /** The record of the due times at which a cron did not run. */
 
 import { count, list, nullable, oneOf, record, type Schema, text } from '../../../../kernel/data/schema.ts';
-import { latestTime, timesOf } from './cron-pattern.ts';
+import { timesOf } from '../../../api/calls/cron-times.ts';
+import { latestTime } from './cron-pattern.ts';
 
 /** Consecutive due times at which a cron did not run. */
 export interface SkippedRuns {

@@ -49,7 +49,7 @@ const AUTH_NOT_LOADED = { status: 503, body: "this member is still receiving its
 
 /**
  * Serves the probes and `/metrics` without authentication, as etcd does. They contain no addresses or keys, and name
- * queues only while authentication is disabled.
+ * queues and crons only while authentication is disabled.
  */
 export function publicSite(member: Member | null, monitor?: Monitoring): Site {
   return async ({ url }) => {

@@ -1,0 +1,114 @@
+/** Interprets the keys of a cron, for `store.crons()` and for `/metrics`. The client's `CronKeys` describes their layout. */
+
+import { count, flag, nullable, oneOf, record, type Schema, text } from '../../../kernel/data/schema.ts';
+import type { QueueKeys } from '../queue-keys.ts';
+import { parseScheduleId } from './cron-times.ts';
+
+/** How the latest attempt at a run ended. */
+export interface LastRun {
+  /** The time for which the run was scheduled, or at which it was triggered. */
+  readonly at: Date;
+  readonly finishedAt: Date;
+  /** A run is `skipped` if it missed `startingDeadlineSeconds`. */
+  readonly outcome: 'completed' | 'failed' | 'skipped';
+  /** The error's message, cut to 1,000 characters, or null unless the attempt failed. */
+  readonly error: string | null;
+  /** Number of the attempt, starting at 1. */
+  readonly attempt: number;
+  /** Whether `triggerCron` started the run. */
+  readonly isTriggered: boolean;
+}
+
+type StoredLastRun = Omit<LastRun, 'at' | 'finishedAt'> & { readonly atMs: number; readonly finishedAtMs: number };
+
+export const lastRunV1: Schema<StoredLastRun> = record<StoredLastRun>({
+  atMs: ['atMs', count],
+  finishedAtMs: ['finishedAtMs', count],
+  outcome: ['outcome', oneOf('completed', 'failed', 'skipped')],
+  error: ['error', nullable(text)],
+  attempt: ['attempt', count],
+  isTriggered: ['isTriggered', flag],
+});
+
+/** Follows the cron's prefix. */
+export const LAST_RUN_KEY = '_last-run';
+
+export interface CronKey {
+  readonly keyText: string;
+  readonly valueText: string;
+  readonly createRevision: number;
+  readonly lease: bigint;
+}
+
+/** A cron's keys, read at one revision. */
+interface StoredCron<Key> {
+  readonly bodies: readonly Key[];
+  readonly workers: readonly Key[];
+  readonly active: readonly Key[];
+  readonly lastRun: Key | undefined;
+}
+
+interface Schedule {
+  readonly id: string;
+  readonly dueMs: number;
+  /** Whether the run at `dueMs` is executing, or waits for its retry. */
+  readonly hasStarted: boolean;
+}
+
+export interface CronState<Key> {
+  /** The schedules that live workers follow, or all if there is no live worker. Newest first. */
+  readonly schedules: readonly Schedule[];
+  /** For each live worker, the id of its schedule. */
+  readonly dedications: readonly string[];
+  /** The state keys of the jobs that live workers hold, oldest first. */
+  readonly running: readonly Key[];
+  readonly lastRun: LastRun | null;
+}
+
+/** Returns null if the keys are not those of a cron, or if there are none. */
+export function parseCronState<Key extends CronKey>(jobs: QueueKeys, stored: StoredCron<Key>): CronState<Key> | null {
+  const workers = stored.workers.filter(({ lease }) => lease !== 0n);
+  const workerKeys = new Set(workers.map(({ keyText }) => keyText));
+  const running = stored.active
+    .toSorted((a, b) => a.createRevision - b.createRevision)
+    .filter(({ keyText }) => workerKeys.has(jobs.worker(jobs.parse(keyText).ownerOrTime)));
+  const runningIds = running.map(({ keyText }) => jobs.parse(keyText).id);
+  const lastRun = stored.lastRun === undefined ? null : parseLastRun(stored.lastRun);
+  const schedules = stored.bodies
+    .toSorted((a, b) => b.createRevision - a.createRevision)
+    .flatMap((kv): Schedule[] => {
+      const [id, dueMs] = [kv.keyText.slice(jobs.body('').length), parseBody(kv)?.getTime()];
+      if (dueMs === undefined || parseScheduleId(id) === null) return [];
+      const isRetried = lastRun?.isTriggered === false && lastRun.at.getTime() === dueMs;
+      return [{ id, dueMs, hasStarted: isRetried || runningIds.includes(id) }];
+    });
+  if (schedules.length === 0 && workers.length === 0 && lastRun === null) return null;
+
+  const dedications = workers.map(({ valueText }) => valueText);
+  // Instances of version 0.2 do not say which schedule they follow, so any schedule may be theirs.
+  const isUnknown = workers.length === 0 || dedications.includes('');
+  const followed = schedules.filter(({ id }) => isUnknown || dedications.includes(id));
+  return { schedules: followed, dedications, running, lastRun };
+}
+
+/** Returns null if the key holds anything else. */
+function parseLastRun(kv: CronKey): LastRun | null {
+  const stored = jsonOrNull(kv);
+  if (lastRunV1.check(stored, 'ignore') !== null) return null;
+  const { atMs, finishedAtMs, ...rest } = lastRunV1.load(stored);
+  return { at: new Date(atMs), finishedAt: new Date(finishedAtMs), ...rest };
+}
+
+/** Returns the time in a job's body, or null if the key holds anything else. */
+export function parseBody(kv: CronKey): Date | null {
+  const stored = jsonOrNull(kv);
+  return typeof stored === 'string' && !Number.isNaN(Date.parse(stored)) ? new Date(stored) : null;
+}
+
+export function jsonOrNull({ valueText }: CronKey): unknown {
+  try {
+    return JSON.parse(valueText);
+  } catch {
+    return null;
+  }
+}

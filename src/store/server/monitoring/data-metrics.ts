@@ -1,0 +1,21 @@
+import { CRONS, cronMetrics } from './cron-metrics.ts';
+import type { Family } from './metrics.ts';
+import { QUEUES, queueMetrics } from './queue-metrics.ts';
+import { type SampledMember, Sampler } from './sampler.ts';
+
+/** Returns the metrics that come from the store's keys. It never rejects. */
+export type DataMetrics = () => Promise<Family[]>;
+
+/** Queues and crons have separate limits, so that many queues hide no cron. */
+export function dataMetrics(
+  member: SampledMember,
+  namespaces: readonly string[],
+  showsNames: () => boolean,
+): DataMetrics {
+  const queueSampler = new Sampler(QUEUES, member, namespaces);
+  const cronSampler = new Sampler(CRONS, member, namespaces);
+  return async () => {
+    const [queues, crons] = await Promise.all([queueSampler.sample(), cronSampler.sample()]);
+    return [...queueMetrics(queues, showsNames()), ...cronMetrics(crons, showsNames())];
+  };
+}
