@@ -64,7 +64,7 @@ export interface Commit {
 /** Identifies the changes of one revision, which a store must have in its history to continue a chain. */
 export interface Fingerprint {
   readonly revision: number;
-  /** SHA-256 of the changes, of which there may be none. */
+  /** XOR of the SHA-256 of each change, so that their order does not matter. Empty if they could not be read. */
   readonly digest: string;
 }
 
@@ -222,4 +222,9 @@ export function damagedObject(what: string, why: string): BackupError {
 
 export function isDamage(error: unknown): error is BackupError {
   return error instanceof BackupError && error.code === 'backupDamaged';
+}
+
+/** Resolves with `damaged` if an object that the read needs is missing or damaged. */
+export function orDamaged<T>(read: Promise<T>): Promise<T | 'damaged'> {
+  return read.catch((error) => (isDamage(error) ? 'damaged' : Promise.reject(error)));
 }

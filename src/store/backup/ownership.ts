@@ -1,6 +1,6 @@
 /** Which store a destination belongs to: that of its newest chain. */
 import type { Destination } from './destinations/destination.ts';
-import { encodeObject, isDamage, segmentV1 } from './format.ts';
+import { encodeObject, isDamage, orDamaged, segmentV1 } from './format.ts';
 import { type Chain, ChainFolder, listChains } from './layout.ts';
 
 /** Returns the id under which chains know the store with this cluster id. */
@@ -11,8 +11,7 @@ export function storeIdOf(clusterId: bigint): string {
 /** Whether any store has written to the destination. */
 export async function isInUse(destination: Destination, signal: AbortSignal): Promise<boolean> {
   for (const folder of (await listChains(destination, signal)).reverse()) {
-    const chain = await folder.open().catch((error) => (isDamage(error) ? 'damaged' : Promise.reject(error)));
-    if (chain !== null) return true;
+    if ((await orDamaged(folder.open())) !== null) return true;
   }
   return false;
 }

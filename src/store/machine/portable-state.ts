@@ -11,8 +11,8 @@ export type Page = readonly (readonly [key: string, value: Uint8Array])[];
 
 /** Key prefix of the store's metadata: leases, users, tokens, alarms and the compaction's progress. */
 const METADATA = 'm';
-const PAGE_ROWS = 500;
-const PAGE_BYTES = 128 * 1024;
+export const PAGE_ROWS = 500;
+export const PAGE_BYTES: number = 128 * 1024;
 
 /** Reads the store's rows and metadata in pages, without any replication state. No cursor stays open between pages. */
 export function* statePages(view: () => View, prefixes: readonly string[] = [ROWS, METADATA]): Generator<Page> {
@@ -27,13 +27,17 @@ export function* statePages(view: () => View, prefixes: readonly string[] = [ROW
   }
 }
 
+export function metadataPages(view: () => View): Generator<Page> {
+  return statePages(view, [METADATA]);
+}
+
 /**
  * Reads the metadata that stays in the core group of a sharded store: everything except leases and compaction progress.
  */
 export function corePages(view: View): Page[] {
   const stays = ([key]: Page[number]): boolean => key !== COMPACTION && !key.startsWith(LEASE_PREFIX);
   return Array.from(
-    statePages(() => view, [METADATA]),
+    metadataPages(() => view),
     (page) => page.filter(stays),
   );
 }

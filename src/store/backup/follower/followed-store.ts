@@ -1,4 +1,5 @@
-import type { WatchResponse } from '../../api/watch_pb.ts';
+import { KeyValue } from '../../api/kv_pb.ts';
+import type { Event, WatchResponse } from '../../api/watch_pb.ts';
 import type { RestoreRecord } from '../../server/maintenance/restore-source.ts';
 
 /**
@@ -8,7 +9,10 @@ import type { RestoreRecord } from '../../server/maintenance/restore-source.ts';
 export interface FollowedStore {
   /** A linearizable read. */
   readHead(signal: AbortSignal): Promise<StoreHead>;
-  /** Watches all keys from a revision on, with fragments and without previous values. */
+  /**
+   * Watches all keys from a revision on, with fragments and without previous values. etcd may have dropped the changes of
+   * the revision at which it compacted, so a watch from there must end with `compactRevision` too.
+   */
   watch(startRevision: number, signal: AbortSignal): ChangeStream;
   /** Returns the TTL with which a lease was granted, in seconds, or null if the lease has ended. */
   readLeaseTtl(id: bigint, signal: AbortSignal): Promise<number | null>;
@@ -29,8 +33,9 @@ export interface StoreHead {
  */
 export interface ChangeStream extends AsyncIterable<WatchResponse> {
   /**
-   * Asks for a response that reaches `revision`, which the store has reported, even if it has no changes. Only a sharded
-   * store skips revisions, so a source may ignore this for any other store.
+   * Asks for a response that reaches `revision`, which the store has reported, even if it has no changes. Shards skip
+   * revisions, and a restored store starts at one without changes. A source may ignore this for etcd, where only the
+   * first revision and that of a compaction can lack changes.
    */
   requestProgress(revision: number): void;
 }
@@ -40,4 +45,16 @@ export interface Snapshot {
   /** The leases, the users, and the latest version of each key that exists. No history. They can be read once. */
   readonly records: AsyncIterable<RestoreRecord>;
   release(): Promise<void>;
+}
+
+/** Returns the change as a backup stores it. A deletion has only its key and revision. */
+export function changeOf({ type, kv }: Event): KeyValue {
+  if (kv === null) throw new Error('the store sent a watch event without a key');
+  return type === 'put' ? kv : KeyValue.of({ key: kv.key, modRevision: kv.modRevision });
+}
+
+/** Returns a revision up to which a stream has delivered every change, once it has delivered this response, or 0. */
+export function reachedBy({ events, created, canceled, fragment, revision }: WatchResponse): number {
+  if (fragment || canceled) return 0;
+  return events.at(-1)?.kv?.modRevision ?? (created ? 0 : revision);
 }

@@ -1,13 +1,14 @@
 /** Reads a pinned copy of a single group's storage, which no compaction changes. */
 import type { Storage, View } from '../../../kernel/storage/storage.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
-import type { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import { KeyValue, type RangeRequest, type TxnRequest } from '../../api/kv_pb.ts';
 import type { StoreLimits } from '../../machine/limits.ts';
 import { Compaction } from '../../machine/mvcc/compaction.ts';
 import { HistoryReader, type Slices } from '../../machine/mvcc/history-reader.ts';
+import { rowKey } from '../../machine/mvcc/row.ts';
 import { Versions } from '../../machine/mvcc/versions.ts';
 import type { StoreResult } from '../../machine/outcome.ts';
-import { revisionIn } from '../../machine/portable-state.ts';
+import { metadataPages, PAGE_BYTES, PAGE_ROWS, type Page, revisionIn } from '../../machine/portable-state.ts';
 import { evaluateReadOnly } from '../../machine/txn/read-only.ts';
 import { ResponseBuilder, rangeReader } from '../../machine/txn/response.ts';
 import { checkRange } from '../../machine/txn/transaction.ts';
@@ -19,7 +20,7 @@ export class PinnedReads {
   readonly #revision: number;
   readonly #versions: Versions;
   readonly #compaction = new Compaction();
-  readonly #checkPin: () => unknown;
+  readonly #checkPin: () => View;
 
   /**
    * @param view  returns the pinned storage, or throws if the pin has expired
@@ -42,6 +43,26 @@ export class PinnedReads {
       if (done) return value;
       yield value;
     }
+  }
+
+  /** Reads the latest version of each key, and then the metadata. A page is empty if its step found only history. */
+  *latestPages(): Generator<Page> {
+    let page: Page[number][] = [];
+    let [scanned, bytes] = [0, 0];
+    for (const version of this.#versions.index.versionsFrom('')) {
+      scanned += 1;
+      if (version.replacedAt === 0 && version.version > 0) {
+        const row = KeyValue.encode(this.#versions.read(version));
+        page.push([rowKey(version.modRevision, version.sub), row]);
+        bytes += row.length;
+      }
+      if (scanned < PAGE_ROWS && bytes < PAGE_BYTES) continue;
+      yield page;
+      this.#checkPin();
+      [page, scanned, bytes] = [[], 0, 0];
+    }
+    yield page;
+    yield* metadataPages(this.#checkPin);
   }
 
   *#read(request: RangeRequest | TxnRequest): Slices<StoreResult> {

@@ -112,7 +112,8 @@ export async function snapshotGroups(
       await renewIfDue();
     }
   }
-  return { revision, timeMs, pages: pages(liveRows()), history: () => pages(allRows()), [Symbol.dispose]: release };
+  const latest = (): AsyncIterable<Page> => pages(liveRows());
+  return { revision, timeMs, pages: latest(), latest, history: () => pages(allRows()), [Symbol.dispose]: release };
 }
 
 function fetchPosition(jobs: JobRunner): Promise<SequencerReply> {

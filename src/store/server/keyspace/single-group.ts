@@ -195,6 +195,7 @@ export class SingleGroupKeyspace implements Keyspace {
       timeMs,
       pages: this.#yieldBetween(statePages(view)),
       history: () => this.#yieldBetween(statePages(view)),
+      latest: () => this.#yieldBetween(new PinnedReads(view, this.#machine.limits).latestPages()),
       [Symbol.dispose]: release,
     };
   }

@@ -3,6 +3,18 @@ import type { WatchCreate } from '../../api/watch_pb.ts';
 import type { WatchPart } from '../../machine/watch/watches.ts';
 import type { KeyspaceWatches } from './keyspace.ts';
 
+/** A revision that the reader of a watch wants it to reach, even if it has no events up to there. */
+export class WatchGoal {
+  revision = 0;
+  onRaised: () => void = () => {};
+
+  /** @param revision  one that the store has assigned */
+  raise(revision: number): void {
+    this.revision = Math.max(this.revision, revision);
+    this.onRaised();
+  }
+}
+
 /**
  * Opens a watch and yields its events as they happen, until the signal aborts or the revisions it needs are compacted. A
  * large revision comes in several parts.
@@ -11,16 +23,19 @@ export async function* watchParts(
   keyspace: KeyspaceWatches,
   request: WatchCreate,
   signal: AbortSignalLike,
+  goal?: WatchGoal,
 ): AsyncGenerator<WatchPart, void> {
   let ready = Promise.withResolvers<void>();
   const wake = (): void => ready.resolve();
   const position = keyspace.fetchWatchPosition();
   const watch = keyspace.openWatch(request, wake, position === null ? null : await position);
   signal.addEventListener('abort', wake, { once: true });
+  if (goal !== undefined) goal.onRaised = wake;
   try {
     while (!signal.aborted) {
       ready = Promise.withResolvers();
-      const part = await keyspace.readWatch(watch);
+      const isBehind = goal !== undefined && goal.revision >= watch.nextRevision;
+      const part = await keyspace.readWatch(watch, isBehind ? { revision: goal.revision, isLimit: false } : null);
       yield part;
       if (part.type === 'compacted') return;
       if (watch.isCaughtUp && !signal.aborted) await ready.promise;

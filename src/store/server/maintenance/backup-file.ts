@@ -53,7 +53,7 @@ export type OnProgress = (phase: 'saving' | 'verifying' | 'loading', bytes: numb
 
 export class BackupError extends Error {
   override readonly name = 'BackupError';
-  readonly code: 'backupDamaged' | 'backupFormat' | 'backupUnusable' | 'directoryUsed';
+  readonly code: 'backupDamaged' | 'backupFormat' | 'backupUnusable' | 'directoryUsed' | 'destinationTaken';
 
   constructor(code: BackupError['code'], message: string) {
     super(message);

@@ -1,0 +1,166 @@
+/**
+ * Finds the chain that a store may continue, or starts one. The destination belongs to the store of its newest chain.
+ * Among the chains since the last takeover, newest first, the end of each is compared with the store's history:
+ *
+ *   - identical: continue that chain.
+ *   - unknown, because the history is compacted or the last segment is damaged: start a new chain, after a gap.
+ *   - different: this is a copy or an older state of the chain's store. Try the previous chain, and refuse in the end.
+ *
+ * One case of different changes is no refusal. If a running follower's own upload is still in its store's history, a copy
+ * has continued the chain from there. Nothing shows which of the two is the original, so the follower starts a fork.
+ */
+import { BackupError } from '../../server/maintenance/backup-file.ts';
+import type { Destination } from '../destinations/destination.ts';
+import { type ChainStart, orDamaged, type Position } from '../format.ts';
+import { type Chain, ChainFolder, listChains } from '../layout.ts';
+import { storeIdOf } from '../ownership.ts';
+import { readFingerprint } from './fingerprint.ts';
+import type { FollowedStore } from './followed-store.ts';
+import type { FollowerClock } from './timing.ts';
+
+/** The end of a chain. */
+export interface Tail {
+  readonly chain: Chain;
+  /** The number of the last segment, or 0 if there is none. */
+  readonly segment: number;
+  readonly position: Position;
+}
+
+export interface Attachment extends Tail {
+  /** The number of the destination's newest chain. Once that changes, the owner may have changed too. */
+  readonly newestChain: number;
+  /** Whether this follower has just started the chain. */
+  readonly isNew: boolean;
+}
+
+type Plan =
+  | { readonly type: 'continue'; readonly tail: Tail }
+  /** The chain has no segment yet. */
+  | { readonly type: 'fill'; readonly chain: Chain }
+  | { readonly type: 'start'; readonly cause: ChainStart['cause']; readonly number: number };
+
+export interface Search {
+  readonly store: FollowedStore;
+  readonly destination: Destination;
+  readonly storeId: string;
+  /** The end of the chain as this follower last knew it, or null if it has just started. */
+  readonly own: Tail | null;
+  readonly signal: AbortSignal;
+}
+
+/** @throws BackupError  `destinationTaken` if the destination belongs to another store */
+export async function attach(search: Search, clock: FollowerClock): Promise<Attachment> {
+  const { destination, storeId, signal } = search;
+  for (;;) {
+    const folders = await listChains(destination, signal);
+    const newestChain = folders.at(-1)?.number ?? 0;
+    const plan = await choosePlan(search, folders);
+    if (plan.type === 'continue') return { ...plan.tail, newestChain, isNew: false };
+    const position = await readStartPosition(search, clock);
+    if (plan.type === 'fill') return { chain: plan.chain, segment: 0, position, newestChain, isNew: false };
+    const folder = new ChainFolder(destination, plan.number, signal);
+    const chain = await folder.create({ storeId, cause: plan.cause, startedAtMs: clock.wallMs() });
+    if (chain !== null)
+      return { chain, segment: 0, position, newestChain: Math.max(newestChain, plan.number), isNew: true };
+  }
+}
+
+/** Whether a follower of this store would be accepted at the destination. Writes nothing. */
+export async function canFollow(store: FollowedStore, destination: Destination, signal: AbortSignal): Promise<boolean> {
+  const storeId = storeIdOf((await store.readHead(signal)).clusterId);
+  try {
+    await choosePlan({ store, destination, storeId, own: null, signal }, await listChains(destination, signal));
+    return true;
+  } catch (error) {
+    if (isRefusal(error)) return false;
+    throw error;
+  }
+}
+
+export function isRefusal(error: unknown): boolean {
+  return error instanceof BackupError && error.code === 'destinationTaken';
+}
+
+async function choosePlan(search: Search, folders: readonly ChainFolder[]): Promise<Plan> {
+  const chains = openNewestFirst(folders);
+  const { value: newest } = await chains.next();
+  if (newest === undefined) return { type: 'start', cause: 'first', number: 1 };
+  const number = newest.folder.number + 1;
+  if (newest.chain === null) {
+    // Only the chain's own follower still knows whose it was.
+    if (newest.folder.number === search.own?.chain.folder.number) return { type: 'start', cause: 'gap', number };
+    throw refusal(search, `nothing shows whose backup it is, because ${newest.folder.startPath} is missing or damaged`);
+  }
+  const owner = newest.chain.start.storeId;
+  if (owner !== search.storeId)
+    throw refusal(search, `it belongs to the store with the id ${owner}, and this store has the id ${search.storeId}`);
+
+  const verdict = await compare(search, newest.chain);
+  if (verdict === 'unknown') return { type: 'start', cause: 'gap', number };
+  if (verdict !== 'different') return verdict;
+
+  let later = newest.chain;
+  let isOwnCurrent = isOwn(search, later);
+  for await (const { chain } of chains) {
+    if (later.start.cause === 'takeover' || chain?.start.storeId !== search.storeId) break;
+    const earlier = await compare(search, chain);
+    if (typeof earlier === 'object' && earlier.type === 'continue') return earlier;
+    isOwnCurrent ||= isOwn(search, chain);
+    later = chain;
+  }
+  if (search.own !== null && isOwnCurrent && (await compareHistory(search, search.own.position)) !== 'different')
+    return { type: 'start', cause: 'fork', number };
+  throw refusal(
+    search,
+    "it has changes that this store lacks, so this store is a copy or an older state of the backup's",
+  );
+}
+
+function isOwn({ own }: Search, chain: Chain): boolean {
+  return own?.chain.start.chainId === chain.start.chainId;
+}
+
+/** Skips empty folders. `chain` is null if its start is missing or damaged. */
+async function* openNewestFirst(
+  folders: readonly ChainFolder[],
+): AsyncGenerator<{ readonly folder: ChainFolder; readonly chain: Chain | null }, undefined> {
+  for (const folder of folders.toReversed()) {
+    const chain = await orDamaged(folder.open());
+    if (chain !== null) yield { folder, chain: chain === 'damaged' ? null : chain };
+  }
+}
+
+async function compare(search: Search, chain: Chain): Promise<Plan | 'unknown' | 'different'> {
+  const last = await orDamaged(chain.readLastSegment());
+  if (last === 'damaged') return 'unknown';
+  if (last === null) return (await chain.folder.listManifests()).length === 0 ? { type: 'fill', chain } : 'unknown';
+  const verdict = await compareHistory(search, last.position);
+  if (verdict !== 'identical') return verdict;
+  return { type: 'continue', tail: { chain, segment: last.number, position: last.position } };
+}
+
+async function compareHistory(
+  { store, signal }: Search,
+  { revision, fingerprint }: Position,
+): Promise<'identical' | 'different' | 'unknown'> {
+  // Read only now, because another follower of this store may have uploaded until a moment ago.
+  if ((await store.readHead(signal)).revision < revision) return 'different';
+  if (fingerprint.digest === '') return 'unknown';
+  const found = await readFingerprint(store, fingerprint.revision, revision, signal);
+  if (found === null) return 'unknown';
+  return found.revision === fingerprint.revision && found.digest === fingerprint.digest ? 'identical' : 'different';
+}
+
+async function readStartPosition({ store, signal }: Search, clock: FollowerClock): Promise<Position> {
+  const completeAtMs = clock.wallMs();
+  const { revision } = await store.readHead(signal);
+  const fingerprint = (await readFingerprint(store, revision, revision, signal)) ?? { revision, digest: '' };
+  return { revision, completeAtMs, fingerprint };
+}
+
+function refusal({ destination }: Search, why: string): BackupError {
+  const remedy =
+    "Give this store another destination. If it is meant to replace the other store, run 'coterie backup " +
+    "DESTINATION --take-over' with its --data or --endpoints";
+  return new BackupError('destinationTaken', `this store cannot back up to ${destination.name}: ${why}. ${remedy}`);
+}

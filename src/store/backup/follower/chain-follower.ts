@@ -1,0 +1,110 @@
+/** Keeps a `SegmentWriter` running: after each failure it finds the end of the chain again, and starts another. */
+import type { Chain } from '../layout.ts';
+import { storeIdOf } from '../ownership.ts';
+import { attach, isRefusal, type Tail } from './attach.ts';
+import type { Probe } from './change-buffer.ts';
+import { type Failures, type FollowerContext, RETRY_MS_MAX } from './context.ts';
+import type { StoreHead } from './followed-store.ts';
+import { SegmentWriter } from './segment-writer.ts';
+import { backoffMs } from './timing.ts';
+
+/** Only a takeover ends a refusal, so it is retried less often. */
+const REFUSAL_RETRY_MS = 10_000;
+
+export interface ChainFollowerOptions {
+  readonly intervalMs: number;
+  readonly failures: Failures;
+  readonly onNewChain: (chain: Chain, previous: Tail | null) => void;
+}
+
+export class ChainFollower {
+  /** Settles with the first attempt to find or start the chain. */
+  readonly started: Promise<void>;
+  /** The end of the chain, as far as it is known to hold this store's changes. Null until that is found. */
+  tail: Tail | null = null;
+  /** Null between two writers. */
+  writer: SegmentWriter | null = null;
+  /** The latest `authVersion` of the store. */
+  authVersion: string | null = null;
+  isRefused = false;
+  readonly #context: FollowerContext;
+  readonly #options: ChainFollowerOptions;
+  readonly #started = Promise.withResolvers<void>();
+  /** Writers in a row that have ended without an upload. */
+  #attempts = 0;
+
+  constructor(context: FollowerContext, options: ChainFollowerOptions) {
+    this.#context = context;
+    this.#options = options;
+    this.started = this.#started.promise;
+    this.started.catch(() => {}); // the failure is also reported as a warning
+  }
+
+  /** Ends only by rejecting with the signal's reason. */
+  async run(signal: AbortSignal): Promise<never> {
+    for (;;) {
+      try {
+        await this.#follow(signal);
+      } catch (error) {
+        this.#started.reject(error);
+        signal.throwIfAborted();
+        this.isRefused = isRefusal(error);
+        this.#options.failures.add(error);
+      }
+      const delayMs = this.isRefused ? REFUSAL_RETRY_MS : backoffMs(this.#attempts, RETRY_MS_MAX);
+      this.#attempts += 1;
+      await this.#context.changed.pause(delayMs, signal);
+    }
+  }
+
+  /** Reads the store's current revision. */
+  async probe(signal: AbortSignal): Promise<Probe & StoreHead> {
+    const atMs = this.#context.clock.wallMs();
+    const head = await this.#context.store.readHead(signal);
+    this.authVersion = head.authVersion;
+    return { ...head, atMs };
+  }
+
+  /** Asks each writer in turn for a segment that reaches the probe, until the chain's end satisfies `isDone`. */
+  async flush(probe: Probe, isDone: (tail: Tail | null) => boolean, signal: AbortSignal): Promise<void> {
+    while (!isDone(this.tail)) {
+      const { writer } = this;
+      writer?.flush(probe);
+      await this.#context.changed.until(() => isDone(this.tail) || this.writer !== writer, signal);
+    }
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    const { store, destination, clock, changed } = this.#context;
+    const { intervalMs, failures, onNewChain } = this.#options;
+    // First of all, because it may show that nothing has changed since the last follower stopped.
+    const probe = await this.probe(signal);
+    const search = { store, destination, storeId: storeIdOf(probe.clusterId), own: this.tail, signal };
+    const attachment = await attach(search, clock);
+    if (attachment.isNew) onNewChain(attachment.chain, this.tail);
+    this.#started.resolve();
+    this.isRefused = false;
+    this.tail = attachment;
+    this.writer = new SegmentWriter(this.#context, attachment, probe, {
+      intervalMs,
+      failures,
+      onHead: ({ authVersion }) => {
+        this.authVersion = authVersion;
+      },
+      onUploaded: (tail) => {
+        this.tail = tail;
+        this.#attempts = 0;
+        failures.clear();
+      },
+    });
+    // An upload shows that an earlier failure is over, which reading the destination does not.
+    if (failures.count > 0) this.writer.flush(probe);
+    changed.notify();
+    try {
+      await this.writer.run(signal);
+    } finally {
+      this.writer = null;
+      changed.notify();
+    }
+  }
+}

@@ -1,0 +1,111 @@
+/** Holds the changes that wait for the next segment, and knows up to which revision and time they are complete. */
+import { KeyValue } from '../../api/kv_pb.ts';
+import type { Commit, Position } from '../format.ts';
+import { RevisionDigest } from './fingerprint.ts';
+
+/** The watch is not read while this much is buffered. The store's history holds the rest. */
+const BUFFER_BYTES_MAX = 4 * 2 ** 20;
+/** An estimate of the memory that a buffered change takes besides its bytes. */
+const CHANGE_OVERHEAD_BYTES = 200;
+
+/** The store had reached at most `revision` at the time `atMs`. */
+export interface Probe {
+  readonly revision: number;
+  readonly atMs: number;
+}
+
+export interface Batch {
+  readonly commits: readonly Commit[];
+  readonly leases: ReadonlySet<bigint>;
+  readonly position: Position;
+}
+
+interface OpenCommit extends Commit {
+  isComplete: boolean;
+  readonly changes: Uint8Array[];
+}
+
+export class ChangeBuffer {
+  /** Every change up to this revision has been added. */
+  revision: number;
+  /** Every change that was committed before this time has been added. */
+  completeAtMs: number;
+  /** The probe whose revision has not been reached yet. Invariant: its revision is above `revision`. */
+  probe: Probe | null = null;
+  #commits: OpenCommit[] = [];
+  #leases = new Set<bigint>();
+  #bytes = 0;
+  /** The revision of which some changes have been added, and more may follow. */
+  #incomplete: RevisionDigest | null = null;
+  /** The last complete revision with changes. */
+  #last: Pick<RevisionDigest, 'fingerprint'>;
+
+  constructor({ revision, completeAtMs, fingerprint }: Position) {
+    this.revision = revision;
+    this.completeAtMs = completeAtMs;
+    this.#last = { fingerprint: () => fingerprint };
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= BUFFER_BYTES_MAX;
+  }
+
+  /** The oldest buffered commit, or undefined if the buffer is empty. */
+  get oldest(): Commit | undefined {
+    return this.#commits[0];
+  }
+
+  /** An earlier probe stays, or a watch that is always a little behind would never reach one. */
+  addProbe(probe: Probe): void {
+    this.probe ??= probe;
+    this.#advanceTo(this.revision);
+  }
+
+  add(kv: KeyValue, seenAtMs: number): void {
+    const revision = kv.modRevision;
+    if (revision <= this.revision || revision < (this.#incomplete?.revision ?? 0))
+      throw new Error(`the store sent a change of revision ${revision} out of order`);
+    this.reach(revision - 1, seenAtMs);
+    this.#incomplete ??= new RevisionDigest(revision);
+    const change = KeyValue.encode(kv);
+    this.#commitOf(this.#incomplete, seenAtMs).changes.push(change);
+    this.#incomplete.add(change);
+    if (kv.lease !== 0n) this.#leases.add(kv.lease);
+    this.#bytes += change.length + CHANGE_OVERHEAD_BYTES;
+  }
+
+  /** Notes that every change up to `revision` has been added. */
+  reach(revision: number, seenAtMs: number): void {
+    if (this.#incomplete !== null && this.#incomplete.revision <= revision) {
+      this.#commitOf(this.#incomplete, seenAtMs).isComplete = true;
+      this.#last = this.#incomplete;
+      this.#incomplete = null;
+    }
+    this.#advanceTo(Math.max(this.revision, revision));
+  }
+
+  /** Empties the buffer. */
+  take(): Batch {
+    const { revision, completeAtMs } = this;
+    const position = { revision, completeAtMs, fingerprint: this.#last.fingerprint() };
+    const batch = { commits: this.#commits, leases: this.#leases, position };
+    this.#incomplete?.fingerprint(); // releases its changes
+    [this.#commits, this.#leases, this.#bytes] = [[], new Set(), 0];
+    return batch;
+  }
+
+  #commitOf({ revision, count }: RevisionDigest, seenAtMs: number): OpenCommit {
+    const last = this.#commits.at(-1);
+    if (last?.revision === revision) return last;
+    const commit = { revision, afterMs: this.completeAtMs, seenAtMs, offset: count, isComplete: false, changes: [] };
+    this.#commits.push(commit);
+    return commit;
+  }
+
+  #advanceTo(revision: number): void {
+    this.revision = revision;
+    if (this.probe === null || this.probe.revision > revision) return;
+    this.completeAtMs = this.probe.atMs;
+    this.probe = null;
+  }
+}

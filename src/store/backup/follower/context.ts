@@ -1,0 +1,77 @@
+/** What the parts of a follower share. */
+import { errorMessage } from '../../../kernel/realms.ts';
+import type { Destination } from '../destinations/destination.ts';
+import type { FollowedStore } from './followed-store.ts';
+import { backoffMs, type Condition, type FollowerClock } from './timing.ts';
+
+/** Short, because changes wait for the next attempt. */
+export const RETRY_MS_MAX = 2_000;
+
+export interface FollowerContext {
+  readonly store: FollowedStore;
+  readonly destination: Destination;
+  readonly clock: FollowerClock;
+  /** Notified of every change to the follower's state. */
+  readonly changed: Condition;
+}
+
+/** The failures of one activity since its last success. */
+export class Failures {
+  count = 0;
+  message: string | null = null;
+  readonly #onChange: () => void;
+
+  constructor(onChange: () => void) {
+    this.#onChange = onChange;
+  }
+
+  add(error: unknown): void {
+    this.count += 1;
+    this.message = errorMessage(error);
+    this.#onChange();
+  }
+
+  clear(): void {
+    this.count = 0;
+    this.message = null;
+    this.#onChange();
+  }
+}
+
+/**
+ * Creates an object, and retries until the destination has responded.
+ * @returns false if another follower has created it
+ */
+export async function upload(
+  { destination, changed }: FollowerContext,
+  path: string,
+  object: Uint8Array,
+  failures: Failures,
+  signal: AbortSignal,
+): Promise<boolean> {
+  for (let attempt = 0; ; attempt += 1) {
+    try {
+      if (await destination.create(path, object, signal)) return true;
+      // An earlier attempt may have succeeded, and lost its response.
+      const existing = await destination.read(path, signal);
+      return existing !== null && Buffer.compare(existing, object) === 0;
+    } catch (error) {
+      signal.throwIfAborted();
+      failures.add(error);
+      await changed.pause(backoffMs(attempt, RETRY_MS_MAX), signal);
+    }
+  }
+}
+
+const CONCURRENT_REQUESTS_MAX = 16;
+
+/** Sends one request for each item, a few at a time. */
+export async function inBatches<Item, Result>(
+  items: readonly Item[],
+  send: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let at = 0; at < items.length; at += CONCURRENT_REQUESTS_MAX)
+    results.push(...(await Promise.all(items.slice(at, at + CONCURRENT_REQUESTS_MAX).map(send))));
+  return results;
+}

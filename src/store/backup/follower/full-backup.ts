@@ -1,0 +1,97 @@
+/** Uploads the parts of a full backup. It counts only once its manifest has been written. */
+import { KeyValue } from '../../api/kv_pb.ts';
+import type { Users } from '../../machine/auth/users.ts';
+import type { RestoreRecord } from '../../server/maintenance/restore-source.ts';
+import { encodeObject, type LeaseTtl, type Manifest, type Part, partV1 } from '../format.ts';
+import { newBackupName } from '../layout.ts';
+import type { Tail } from './attach.ts';
+import { type Failures, type FollowerContext, upload } from './context.ts';
+import { removeParts } from './prune.ts';
+
+/** Before compression. */
+const PART_BYTES = 4 * 2 ** 20;
+/** An estimate of the memory that a record takes besides its bytes. */
+const RECORD_OVERHEAD_BYTES = 100;
+
+type Contents = Pick<Part, 'keys' | 'leases' | 'users'>;
+
+/**
+ * Returns the manifest, which the caller writes.
+ * @param tail  the end of the chain before the snapshot is taken, so that every later change is in a later segment
+ */
+export async function uploadParts(
+  context: FollowerContext,
+  { chain, segment }: Tail,
+  failures: Failures,
+  signal: AbortSignal,
+): Promise<Manifest> {
+  const { store, clock } = context;
+  const { chainId } = chain.start;
+  const firstSegment = segment + 1;
+  const backup = newBackupName(firstSegment);
+  // Read first, so that a change of the users during the snapshot causes another full backup.
+  const { authVersion } = await store.readHead(signal);
+  const snapshot = await store.takeSnapshot(signal);
+  const takenAtMs = clock.wallMs();
+  let [parts, keys, bytes] = [0, 0, 0];
+  try {
+    for await (const contents of divide(snapshot.records)) {
+      parts += 1;
+      const object = await encodeObject(partV1, { chainId, backup, number: parts, ...contents });
+      await uploadNew(context, chain.folder.partPath(backup, parts), object, failures, signal);
+      keys += contents.keys.length;
+      bytes += object.length;
+    }
+  } catch (error) {
+    await removeParts(chain.folder, backup).catch(() => {}); // pruning removes what is left
+    throw error;
+  } finally {
+    await snapshot.release();
+  }
+  return { chainId, backup, firstSegment, revision: snapshot.revision, takenAtMs, parts, keys, bytes, authVersion };
+}
+
+/** Uploads an object whose name is random. */
+export async function uploadNew(
+  context: FollowerContext,
+  path: string,
+  object: Uint8Array,
+  failures: Failures,
+  signal: AbortSignal,
+): Promise<void> {
+  if (!(await upload(context, path, object, failures, signal)))
+    throw new Error(`${path} already exists in ${context.destination.name}`);
+  failures.clear();
+}
+
+/** Yields at least once. */
+async function* divide(records: AsyncIterable<RestoreRecord>): AsyncGenerator<Contents> {
+  let keys: Uint8Array[] = [];
+  let leases: LeaseTtl[] = [];
+  let users: Users | null = null;
+  let bytes = 0;
+  for await (const record of records) {
+    if (bytes >= PART_BYTES) {
+      yield { keys, leases, users };
+      [keys, leases, users, bytes] = [[], [], null, 0];
+    }
+    bytes += RECORD_OVERHEAD_BYTES;
+    switch (record.type) {
+      case 'key': {
+        const key = KeyValue.encode(record.kv);
+        keys.push(key);
+        bytes += key.length;
+        break;
+      }
+      case 'lease':
+        leases.push([record.id, record.ttlSeconds]);
+        break;
+      case 'users':
+        users = record.users;
+        break;
+      default:
+        record satisfies never;
+    }
+  }
+  yield { keys, leases, users };
+}

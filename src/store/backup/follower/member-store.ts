@@ -1,0 +1,61 @@
+/** Follows a store through a member in this thread. */
+import { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import { EVERYTHING } from '../../machine/requests.ts';
+import { toWatchResponse } from '../../machine/watch/watches.ts';
+import type { Member } from '../../server/api.ts';
+import { WatchGoal, watchParts } from '../../server/keyspace/watch-parts.ts';
+import { decodeRecord, type RestoreRecord } from '../../server/maintenance/restore-source.ts';
+import type { ChangeStream, FollowedStore, Snapshot } from './followed-store.ts';
+
+/** Returns the revision without reading a key, so it needs no shard. */
+const READ_REVISION = TxnRequest.of({ failure: [RangeRequest.of({ key: EVERYTHING.key, keysOnly: true })] });
+
+export function followMember(member: Member): FollowedStore {
+  return {
+    async readHead(signal) {
+      const response = await member.call(READ_REVISION, { signal });
+      if (response.type === 'refused') throw new Error(response.message);
+      const authVersion = String(member.auth.state.revision);
+      return { clusterId: member.status().clusterId, revision: response.revision, authVersion };
+    },
+    watch: (startRevision, signal) => watch(member, startRevision, signal),
+    async readLeaseTtl(id, signal) {
+      const response = await member.call({ type: 'leaseTimeToLive', id, keys: false, keysLimit: 0 }, { signal });
+      if (response.type === 'refused') throw new Error(response.message);
+      return response.grantedTtlSeconds > 0 ? response.grantedTtlSeconds : null;
+    },
+    takeSnapshot: (signal) => takeSnapshot(member, signal),
+  };
+}
+
+function watch(member: Member, startRevision: number, signal: AbortSignal): ChangeStream {
+  const goal = new WatchGoal();
+  const request = WatchCreate.of({ ...EVERYTHING, startRevision, fragment: true });
+  return {
+    requestProgress: (revision) => goal.raise(revision),
+    async *[Symbol.asyncIterator]() {
+      for await (const part of watchParts(member.watches, request, signal, goal)) {
+        yield toWatchResponse(part);
+        if (part.type === 'compacted' || part.isPartial) continue;
+        // A response with events proves nothing beyond its last event.
+        const last = part.events.at(-1)?.kv?.modRevision ?? part.through;
+        if (last < part.through) yield WatchResponse.of({ revision: part.through });
+      }
+    },
+  };
+}
+
+async function takeSnapshot(member: Member, signal: AbortSignal): Promise<Snapshot> {
+  const state = await member.pin();
+  async function* records(): AsyncGenerator<RestoreRecord> {
+    for await (const page of state.latest()) {
+      signal.throwIfAborted();
+      for (const [key, row] of page) {
+        const record = decodeRecord(key, row);
+        if (record !== null) yield record;
+      }
+    }
+  }
+  return { revision: state.revision, records: records(), release: async () => state[Symbol.dispose]() };
+}

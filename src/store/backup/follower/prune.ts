@@ -1,0 +1,76 @@
+/**
+ * Deletes what no restore within the retention needs. The oldest moment to keep is restored from the newest full backup
+ * before it, so only what precedes that backup is deleted. A backup without keys never serves as that bound, so an empty
+ * store displaces no data.
+ *
+ * Manifests are deleted first, and a chain's start last. So what an interruption leaves is never taken for damage.
+ */
+import { type Manifest, orDamaged } from '../format.ts';
+import { type Chain, type ChainFolder, firstSegmentOf, listChains } from '../layout.ts';
+import { inBatches } from './context.ts';
+
+/** @param own  the chain that the caller follows */
+export async function prune(own: Chain, oldestMs: number): Promise<void> {
+  const { destination, signal, number } = own.folder;
+  const folders = await listChains(destination, signal);
+  if (!(await isOwner(own, folders))) return;
+  let isBoundFound = false;
+  for (const folder of folders.filter((other) => other.number <= number).reverse()) {
+    const chain = await orDamaged(folder.open());
+    if (chain === null || chain === 'damaged') continue;
+    if (!isBoundFound) {
+      const bound = await findBound(chain, oldestMs);
+      isBoundFound = bound !== null;
+      if (bound !== null) await removeBefore(folder, bound.firstSegment);
+    } else if (!(await wasActiveSince(chain, oldestMs))) {
+      await removeBefore(folder, Number.POSITIVE_INFINITY);
+      await destination.remove(folder.startPath, signal);
+    }
+    // The earlier chains may be all that the other side of the fork has.
+    if (chain.start.cause === 'fork') return;
+  }
+}
+
+/** A follower may not have noticed a takeover yet, or that its chain is gone. */
+async function isOwner(own: Chain, folders: readonly ChainFolder[]): Promise<boolean> {
+  for (const folder of folders.filter(({ number }) => number > own.folder.number)) {
+    const later = await orDamaged(folder.open());
+    if (later === 'damaged' || later?.start.cause === 'takeover') return false;
+  }
+  const found = await orDamaged(own.folder.open());
+  return found !== 'damaged' && found?.start.chainId === own.start.chainId;
+}
+
+/** Returns the newest full backup up to `oldestMs` that has keys and all of its parts. */
+async function findBound(chain: Chain, oldestMs: number): Promise<Manifest | null> {
+  for (const backup of (await chain.folder.listManifests()).reverse()) {
+    const manifest = await orDamaged(chain.readManifest(backup));
+    if (manifest === 'damaged' || manifest.takenAtMs > oldestMs || manifest.keys === 0) continue;
+    if ((await chain.folder.listParts(backup)).length === manifest.parts) return manifest;
+  }
+  return null;
+}
+
+async function wasActiveSince(chain: Chain, timeMs: number): Promise<boolean> {
+  const last = await orDamaged(chain.readLastSegment());
+  return (last === null || last === 'damaged' ? chain.start.startedAtMs : last.writtenAtMs) >= timeMs;
+}
+
+/** Deletes the segments below a number, and the full backups that need them. */
+async function removeBefore(folder: ChainFolder, segment: number): Promise<void> {
+  const { destination, signal } = folder;
+  const isBefore = (backup: string): boolean => firstSegmentOf(backup) < segment;
+  for (const backup of (await folder.listManifests()).filter(isBefore))
+    await destination.remove(folder.manifestPath(backup), signal);
+  for (const backup of (await folder.listBackupsWithParts()).filter(isBefore)) await removeParts(folder, backup);
+  for await (const numbers of folder.listSegments()) {
+    const old = numbers.filter((number) => number < segment);
+    await inBatches(old, (number) => destination.remove(folder.segmentPath(number), signal));
+    if (old.length < numbers.length) return;
+  }
+}
+
+export async function removeParts(folder: ChainFolder, backup: string): Promise<void> {
+  const { destination, signal } = folder;
+  await inBatches(await folder.listParts(backup), (part) => destination.remove(folder.partPath(backup, part), signal));
+}

@@ -1,0 +1,208 @@
+/**
+ * Appends a store's changes to a chain, from one watch. Three loops run until one of them fails:
+ *
+ *   - `receive` moves the watch's events into the buffer, and stops reading while that is full.
+ *   - `probe` reads the store's revision every second. Once the watch has reached it, the buffer is complete as of then.
+ *   - `write` turns the buffer into the next segment. It retries a failed upload with the same bytes.
+ *
+ * After any other failure the writer ends, and the follower looks for the end of the chain again.
+ */
+import { encodeObject, type LeaseTtl, orDamaged, type Segment, segmentV1 } from '../format.ts';
+import { listChains } from '../layout.ts';
+import { storeIdOf } from '../ownership.ts';
+import type { Attachment, Tail } from './attach.ts';
+import { ChangeBuffer, type Probe } from './change-buffer.ts';
+import { type Failures, type FollowerContext, inBatches, upload } from './context.ts';
+import { type ChangeStream, changeOf, reachedBy, type StoreHead } from './followed-store.ts';
+
+export const PROBE_INTERVAL_MS = 1_000;
+/** An idle follower records its position this often. Otherwise lost segments would look like idleness. */
+const IDLE_INTERVAL_MS = 60_000;
+const OWNER_CHECK_INTERVAL_MS = 60_000;
+/** A watch that is behind the store and has been silent for this long is opened again. */
+const WATCH_SILENCE_MS_MAX = 30_000;
+const KNOWN_LEASES_MAX = 100_000;
+
+export interface WriterOptions {
+  readonly intervalMs: number;
+  readonly failures: Failures;
+  readonly onHead: (head: StoreHead) => void;
+  readonly onUploaded: (tail: Tail) => void;
+}
+
+export class SegmentWriter {
+  readonly #context: FollowerContext;
+  readonly #options: WriterOptions;
+  readonly #attachment: Attachment;
+  readonly #buffer: ChangeBuffer;
+  readonly #stream: ChangeStream;
+  /** Ends the watch and the probes. What they have delivered is still uploaded. */
+  readonly #stopReading = new AbortController();
+  /** Leases whose TTL an earlier segment has. A later full backup has them too, as long as they live. */
+  readonly #knownLeases = new Set<bigint>();
+  #tail: Tail;
+  /** The `afterMs` of the oldest commit that is being uploaded, or null. */
+  #uploadingAfterMs: number | null = null;
+  /** A segment is written as soon as the buffer has reached this revision. */
+  #flushRevision: number | null = null;
+  #heardAtMs: number;
+  #checkedAtMs: number;
+
+  constructor(context: FollowerContext, attachment: Attachment, probe: Probe, options: WriterOptions) {
+    this.#context = context;
+    this.#options = options;
+    this.#attachment = attachment;
+    this.#tail = attachment;
+    this.#buffer = new ChangeBuffer(attachment.position);
+    this.#stream = context.store.watch(attachment.position.revision + 1, this.#stopReading.signal);
+    this.#heardAtMs = context.clock.elapsedMs();
+    this.#checkedAtMs = this.#heardAtMs;
+    this.#addProbe(probe);
+  }
+
+  /** A time before which every committed change is uploaded, and whether a later change is known. */
+  get backlog(): { readonly afterMs: number; readonly isEmpty: boolean } {
+    const afterMs = this.#uploadingAfterMs ?? this.#buffer.oldest?.afterMs;
+    return { afterMs: afterMs ?? this.#buffer.completeAtMs, isEmpty: afterMs === undefined };
+  }
+
+  /** Writes a segment, even an empty one, as soon as the watch has reached a revision that the store has reported. */
+  flush(probe: Probe): void {
+    this.#flushRevision = Math.max(this.#flushRevision ?? 0, probe.revision);
+    this.#addProbe(probe);
+  }
+
+  /** Resolves if another writer has changed the destination. Rejects if the store or the destination has failed. */
+  async run(signal: AbortSignal): Promise<void> {
+    const stopReading = this.#stopReading;
+    const reading = [this.#receive(), this.#probe()].map((loop) =>
+      loop.catch((error) => {
+        stopReading.abort(error);
+        this.#context.changed.notify();
+      }),
+    );
+    try {
+      await this.#write(signal);
+    } finally {
+      stopReading.abort();
+      await Promise.all(reading);
+    }
+  }
+
+  async #receive(): Promise<void> {
+    const { clock, changed } = this.#context;
+    const { signal } = this.#stopReading;
+    const buffer = this.#buffer;
+    for await (const response of this.#stream) {
+      if (response.compactRevision > 0)
+        throw new Error(`revision ${buffer.revision + 1} was compacted before it was backed up: keep more history`);
+      if (response.canceled) throw new Error(`the store cancelled the watch: ${response.cancelReason}`);
+      const seenAtMs = clock.wallMs();
+      for (const event of response.events) {
+        buffer.add(changeOf(event), seenAtMs);
+        if (!buffer.isFull) continue;
+        changed.notify();
+        await changed.until(() => !buffer.isFull, signal);
+      }
+      buffer.reach(reachedBy(response), seenAtMs);
+      this.#heardAtMs = clock.elapsedMs();
+      changed.notify();
+    }
+    throw new Error('the store ended the watch');
+  }
+
+  async #probe(): Promise<void> {
+    const { store, clock, changed } = this.#context;
+    const { signal } = this.#stopReading;
+    for (;;) {
+      await changed.pause(PROBE_INTERVAL_MS, signal);
+      const atMs = clock.wallMs();
+      const head = await store.readHead(signal);
+      if (storeIdOf(head.clusterId) !== this.#tail.chain.start.storeId) throw new Error('another store has responded');
+      if (this.#buffer.probe === null || this.#buffer.isFull) this.#heardAtMs = clock.elapsedMs();
+      if (clock.elapsedMs() - this.#heardAtMs > WATCH_SILENCE_MS_MAX)
+        throw new Error(`the store is at revision ${head.revision}, but its watch stays at ${this.#buffer.revision}`);
+      this.#options.onHead(head);
+      this.#addProbe({ revision: head.revision, atMs });
+    }
+  }
+
+  #addProbe(probe: Probe): void {
+    this.#buffer.addProbe(probe);
+    if (probe.revision > this.#buffer.revision) this.#stream.requestProgress(probe.revision);
+    this.#context.changed.notify();
+  }
+
+  async #write(signal: AbortSignal): Promise<void> {
+    const { clock, changed } = this.#context;
+    const { intervalMs } = this.#options;
+    const buffer = this.#buffer;
+    const reading = this.#stopReading.signal;
+    const isUrgent = (): boolean => buffer.isFull || this.#isFlushDue() || reading.aborted;
+    for (;;) {
+      await changed.until(() => isUrgent() || buffer.oldest !== undefined, signal, IDLE_INTERVAL_MS);
+      if (buffer.oldest === undefined) reading.throwIfAborted();
+      const startedAtMs = clock.elapsedMs();
+      if (!((await this.#isUnchanged(signal)) && (await this.#append(signal)))) return;
+      await changed.until(isUrgent, signal, Math.max(0, startedAtMs + intervalMs - clock.elapsedMs()));
+    }
+  }
+
+  #isFlushDue(): boolean {
+    return this.#flushRevision !== null && this.#flushRevision <= this.#buffer.revision;
+  }
+
+  /** Looks for a takeover, and for a chain that somebody has deleted. Creating a segment would show neither. */
+  async #isUnchanged(signal: AbortSignal): Promise<boolean> {
+    const { destination, clock } = this.#context;
+    if (clock.elapsedMs() - this.#checkedAtMs < OWNER_CHECK_INTERVAL_MS) return true;
+    const { chain, newestChain } = this.#attachment;
+    try {
+      if ((await listChains(destination, signal)).at(-1)?.number !== newestChain) return false;
+      const found = await orDamaged(chain.folder.open());
+      this.#checkedAtMs = clock.elapsedMs();
+      return found !== 'damaged' && found?.start.chainId === chain.start.chainId;
+    } catch {
+      return true; // the upload fails too, and keeps the buffered changes. The check is repeated after it
+    }
+  }
+
+  /** Returns false if another writer has taken the segment's number. */
+  async #append(signal: AbortSignal): Promise<boolean> {
+    const { clock, changed } = this.#context;
+    const { chain, segment: previous, position: before } = this.#tail;
+    if (this.#isFlushDue()) this.#flushRevision = null;
+    const { commits, leases, position } = this.#buffer.take();
+    this.#uploadingAfterMs = commits[0]?.afterMs ?? null;
+    changed.notify();
+    const segment: Segment = {
+      chainId: chain.start.chainId,
+      number: previous + 1,
+      writtenAtMs: clock.wallMs(),
+      previousRevision: before.revision,
+      position,
+      commits,
+      leases: await this.#readNewLeases(leases, signal),
+    };
+    const path = chain.folder.segmentPath(segment.number);
+    const object = await encodeObject(segmentV1, segment);
+    if (!(await upload(this.#context, path, object, this.#options.failures, signal))) return false;
+    this.#uploadingAfterMs = null;
+    this.#tail = { chain, segment: segment.number, position };
+    this.#options.onUploaded(this.#tail);
+    return true;
+  }
+
+  async #readNewLeases(ids: ReadonlySet<bigint>, signal: AbortSignal): Promise<LeaseTtl[]> {
+    const known = this.#knownLeases;
+    if (known.size > KNOWN_LEASES_MAX) known.clear();
+    const unknown = [...ids].filter((id) => !known.has(id));
+    const found = await inBatches(unknown, async (id): Promise<LeaseTtl[]> => {
+      const ttlSeconds = await this.#context.store.readLeaseTtl(id, signal);
+      if (ttlSeconds === null) return [];
+      known.add(id);
+      return [[id, ttlSeconds]];
+    });
+    return found.flat();
+  }
+}
