@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NODES } from './e2e/nodes.ts';
-import { IS_WIDE } from './seeds.ts';
+import { IS_WIDE, sample } from './seeds.ts';
 
 const SUITES = {
   "the simulator's replacements of Node": ['src/runtimes/programs/**/*.test.ts'],
@@ -14,7 +14,9 @@ const SUITES = {
 
 for (const { name, node, skip } of NODES.filter(({ node }) => node !== process.execPath)) {
   const NODE_OPTIONS = name.startsWith('Node 22') ? `--import=${import.meta.resolve('./lower-using.ts')}` : '';
-  for (const [suite, files] of Object.entries(SUITES)) {
+  // install.long.test.ts also opens a store on each version.
+  const suites = sample(Object.entries(SUITES), ([each]) => each !== 'the store' || name.startsWith('Node 22'));
+  for (const [suite, files] of suites) {
     test(`the tests of ${suite} pass on ${name}`, { skip }, () => {
       const { status, stdout } = spawnSync(
         node,

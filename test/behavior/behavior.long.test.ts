@@ -1,6 +1,7 @@
 /**
  * Programs keep working: the API report shows that they still compile, and this shows that they still do the same. Each
- * of `programs.ts` runs on the last two releases and on the working tree, with the server of the same version.
+ * of `programs.ts` runs on the working tree and on the last release, with the server of the same version. The hunt adds
+ * the release before that.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { TestCluster } from '../e2e/cluster.ts';
 import { execute } from '../e2e/command.ts';
 import { type Commit, type Release, releaseIn, unpackRelease } from '../releases/archives.ts';
+import { sample } from '../seeds.ts';
 import { ROOT } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -19,6 +21,7 @@ const RELEASES: readonly { version: string; commit: Commit; modes: readonly Mode
   { version: '0.6', commit: '5aeba2db', modes: ['embedded', 'connected'] },
   { version: '0.7', commit: 'efeaf377', modes: MODES },
 ];
+const COMPARED = sample(RELEASES, (release) => release === RELEASES.at(-1));
 /** An outcome that differs is a failure only if the release gives the same one in this many further runs. */
 const REPEATS = 3;
 
@@ -56,9 +59,9 @@ async function findChanged(given: Outcomes, now: Outcomes, runAgain: () => Promi
 const names = Object.keys(PROGRAMS);
 
 for (const mode of MODES) {
-  test(`programs behave as on the last two releases: ${mode}`, async (t) => {
+  test(`programs behave as on earlier releases: ${mode}`, async (t) => {
     const current = await run(t, await releaseIn(ROOT), mode, names);
-    for (const { version, commit } of RELEASES.filter(({ modes }) => modes.includes(mode))) {
+    for (const { version, commit } of COMPARED.filter(({ modes }) => modes.includes(mode))) {
       const release = await unpackRelease(commit);
       const released = await run(t, release, mode, names);
       for (const name of names) {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { everyNth } from '../seeds.ts';
 import { lacksPackages } from './project.ts';
 
 const PROGRAM = join(import.meta.dirname, 'fake-timers.js');
@@ -10,7 +11,7 @@ describe('a store answers under fake timers, and its jobs, crons and leases foll
   skip: lacksPackages,
 }, () => {
   for (const library of ['sinon', 'node:test']) {
-    for (const moment of ['before import', 'before open', 'after open']) {
+    for (const moment of everyNth(2, ['before import', 'before open', 'after open'])) {
       it(`${library}, installed ${moment}`, () => {
         const options = { encoding: 'utf8', timeout: 120_000 } as const;
         const { stdout, stderr } = spawnSync(process.execPath, [PROGRAM, library, moment], options);

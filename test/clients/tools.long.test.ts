@@ -8,7 +8,7 @@ import { TestCluster } from '../e2e/cluster.ts';
 import { Etcd, isEtcdMissing } from '../e2e/etcd.ts';
 import { NODES } from '../e2e/nodes.ts';
 import { freePorts } from '../e2e/ports.ts';
-import { sample } from '../seeds.ts';
+import { everyNth, sample, wideTest } from '../seeds.ts';
 import { lacksPackages, Project } from './project.ts';
 
 const tool = createRequire(import.meta.url);
@@ -73,7 +73,7 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     }
   }
 
-  for (const [format, outfile] of Object.entries({ esm: 'out/service.mjs', cjs: 'out/service.cjs' })) {
+  for (const [format, outfile] of everyNth(2, Object.entries({ cjs: 'out/service.cjs', esm: 'out/service.mjs' }))) {
     const build = (options = {}) =>
       tool('esbuild').buildSync({
         ...{ absWorkingDir: project.path, entryPoints: ['service.mjs'], bundle: true, platform: 'node' },
@@ -105,7 +105,7 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     assert.match(runAlone('dist/main.js'), OPEN_REFUSED);
   });
 
-  it('webpack opens directories with the package left out', async () => {
+  wideTest('webpack opens directories with the package left out', {}, async () => {
     await webpack({ externals: { coterie: 'commonjs coterie' } });
     assert.equal(run('dist/main.js'), ALL_WORK);
   });
@@ -252,7 +252,8 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     assert.match(output, /7 passed/);
   });
 
-  for (const { name, node, skip } of NODES) {
+  // node-versions.long.test.ts also tests the simulator on each version.
+  for (const { name, node, skip } of everyNth(2, NODES)) {
     describe(`simulations on ${name}`, { skip }, () => {
       before(() => {
         const directory = join(project.path, 'simulated');

@@ -21,7 +21,7 @@ const SOLUTIONS = fileURLToPath(new URL('solutions/', import.meta.url));
 const STEP_TIMEOUT_MS = 120_000;
 /** Outside the hunt, this lab stands for all in what they share: the languages' libraries, and the grading of mistakes. */
 const FIRST_LAB = 'rpc';
-const SAMPLED_TESTS_STEP = 5;
+const SAMPLED_TESTS_STEP = 10;
 /** Enough for one run of each fault. */
 const SAMPLED_FAULT_POINTS = 20;
 
@@ -114,12 +114,12 @@ export function testReference(lab, name, ...flags) {
 
 /**
  * `npm run hunt` grades the solution whole. The long suite runs one seed of some simulations and a few fault points,
- * and in languages other than TypeScript only for the first lab.
+ * in TypeScript and, for the first lab, in Python.
  */
 export function testSampledReference(labName, name) {
   if (IS_WIDE) return testReference(labName, name);
   const language = languageOf(name);
-  if (language !== 'typescript' && labName !== FIRST_LAB) return;
+  if (language !== 'typescript' && !(language === 'python' && labName === FIRST_LAB)) return;
   test(`the ${name} solution of ${labName} passes a sample of the simulations`, {
     skip: skipFor(language),
   }, async (t) => {

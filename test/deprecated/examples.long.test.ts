@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TestCluster } from '../e2e/cluster.ts';
+import { everyNth } from '../seeds.ts';
 import { coterie, node } from './project.ts';
 
-for (const [line, expected] of [
+const COMMANDS = [
   ['check examples/request-reply/at-most-once.ts', 0],
   ['check examples/lock/lock.ts', 0],
   ['check examples/lock/naive.ts', 0],
@@ -14,7 +15,9 @@ for (const [line, expected] of [
   ['sim examples/forgetful-lock.ts', 1],
   ['verify examples/histories/stack.jsonl --model examples/histories/stack.ts', 0],
   ['sim scenarios/year-of-a-cluster.jsonc --groups 4 --days 30', 0],
-] as const) {
+] as const;
+
+for (const [line, expected] of everyNth(2, COMMANDS)) {
   test(`coterie ${line} ends as in version 0.1`, async () => {
     const { code, output } = await coterie(...line.split(' '));
     assert.equal(code, expected, output);

@@ -88,13 +88,15 @@ for (const { name, skip, start } of SERVERS) {
     after(() => served.stop());
 
     const connectTo = (): Store => served.connect?.() ?? connect(served.addresses);
-    for (const suite of SUITES) suite(name, async () => ({ connect: connectTo, tearDown: async () => {} }));
+    // Instances differ from members only in how a client reaches them.
+    const suites = sample(SUITES, (suite) => suite === lockSuite || name !== 'three instances of a service');
+    for (const suite of suites) suite(name, async () => ({ connect: connectTo, tearDown: async () => {} }));
     storeSuite(name, async () => {
       const store = connectTo();
       await store.delete({ prefix: '' });
       return { store, tearDown: () => store.close() };
     });
-    if (name === 'a real etcd') storeSuite('a namespace', () => storeInNamespace(connectTo(), connectTo()));
+    if (IS_WIDE && name === 'a real etcd') storeSuite('a namespace', () => storeInNamespace(connectTo(), connectTo()));
 
     it('serves locks to clients that have no recipe of their own', async () => {
       using client = new TestClient(address);

@@ -6,7 +6,7 @@ import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { parseEndpoint } from '../../src/runtimes/host/net/endpoint.ts';
 import { join as joinCluster } from '../../src/store/client/embedded/join.ts';
 import { startMember } from '../../src/store/server/index.ts';
-import { IS_WIDE } from '../seeds.ts';
+import { IS_WIDE, sample } from '../seeds.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { until } from '../support/until.ts';
 import { hosts, newAddresses } from './hosts.ts';
@@ -105,7 +105,7 @@ test('each old host is killed as soon as the new one has opened', async (t) => {
   }
 });
 
-for (const isSharded of [false, true]) {
+for (const isSharded of sample([false, true], (each) => each)) {
   test(`all new hosts start, and then all old ones close together${isSharded ? ', with shards' : ''}`, async (t) => {
     const service = await hosts(t);
     const [cluster, next] = [await newAddresses(), await newAddresses()];

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
+import { everyNth } from '../seeds.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { until } from '../support/until.ts';
@@ -31,7 +32,7 @@ const COMMANDS = {
   ],
 };
 
-for (const [command, flags] of Object.entries(COMMANDS)) {
+for (const [command, flags] of everyNth(2, Object.entries(COMMANDS))) {
   test(`${command} serves and stops while its output is a full pipe`, {
     skip: skipWithoutPosix(),
   }, async (t) => {

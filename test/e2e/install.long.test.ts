@@ -1,6 +1,7 @@
 /**
  * Installs the package as the README says, from a tarball and from git, and runs it on each supported Node. Also runs
- * the scripts of a fresh clone. The suite does this with npm 12 on Node 22, and the hunt with every toolchain.
+ * the scripts of a fresh clone. The suite uses only the tarball and `npm start`, with npm 12 on Node 22. The hunt does
+ * all of it with every toolchain.
  */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -141,30 +142,31 @@ for (const toolchain of sample(TOOLCHAINS, (each) => each === STRICTEST)) {
       await assertExampleRuns(copy, process.execPath);
     });
 
-    test("an installation from git, with the manual's setting, survives 'npm ci'", async () => {
+    wideTest("an installation from git, with the manual's setting, survives 'npm ci'", {}, async () => {
       const cwd = await emptyProject();
       await writeFile(join(cwd, '.npmrc'), await blockWith('allow-git', 'docs/guide/install.md'));
       const command = await blockWith('git+file', 'docs/guide/install.md');
-      // Each installation from git installs the build's tools, so the suite does that only once.
       const install = command.trim().replace('file:///path/to/checkout', `${pathToFileURL(checkout)}`);
-      await shell(`${install} ${IS_WIDE ? '' : '--package-lock-only'}`, cwd, path, buildVariables(toolchain));
+      await shell(install, cwd, path, buildVariables(toolchain));
       await shell('npm ci --omit=dev', cwd, path, { ...buildVariables(toolchain), ...REUSE_BUILD });
       assert.deepEqual(missingFiles(cwd), []);
       await assertExampleRuns(cwd, process.execPath);
     });
 
-    test("'npm test' works in the clone that was packed", async () => {
+    wideTest("'npm test' works in the clone that was packed", {}, async () => {
       const { clone } = await followReadme(toolchain);
       // The second file reads the output of `npm pack --json`, which has another form in npm 12.
       const files = 'src/kernel/version.test.ts test/shipped-pages.test.ts';
       assert.match(await shell(`npm test -- ${files}`, clone, path), /\bpass [1-9]/);
     });
 
-    test("a fresh clone runs 'npm start' and the studio, and builds nothing", async () => {
+    test("a fresh clone runs 'npm start', in the hunt also the studio, and builds nothing", async () => {
       const clone = await freshClone();
       assert.match(await shell('npm start -- --help', clone, path), /--client/);
-      await shell('npm run -s coterie -- studio --out site', clone, path);
-      assert.ok(existsSync(join(clone, 'site/src/kernel/library.bundle.js')));
+      if (IS_WIDE) {
+        await shell('npm run -s coterie -- studio --out site', clone, path);
+        assert.ok(existsSync(join(clone, 'site/src/kernel/library.bundle.js')));
+      }
       assert.equal(existsSync(join(clone, 'dist')), false);
       assert.equal(existsSync(join(clone, 'node_modules/typescript')), false);
     });

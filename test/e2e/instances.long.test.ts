@@ -7,6 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
 import { Members } from '../../src/store/client/members.ts';
+import { wideTest } from '../seeds.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
@@ -95,7 +96,7 @@ describe('the instances of a service', () => {
     await until(look, () => `the members are ${found}, and not ${expected}`);
   }
 
-  it('a long computation does not cost an instance the lead', async () => {
+  wideTest('a long computation does not cost an instance the lead', {}, async () => {
     const all = await service('busy');
     await Promise.all(all.map((instance) => instance.start()));
     const keepsLead = async () => {

@@ -8,12 +8,13 @@ import { connectBackend } from '../../src/store/client/connect.ts';
 import { unpackRelease } from '../releases/archives.ts';
 import { ANN, ROOT, writeUsers } from '../releases/contents.ts';
 import { operatorOf } from '../releases/operator.ts';
+import { sample } from '../seeds.ts';
 import { TestCluster } from './cluster.ts';
 
 const TTL = { ttlMs: 1_000 * 3_600_000 };
 const AS_ANN = { ...ANN, timeoutMs: 60_000 };
 
-for (const version of ['this version', '0.2']) {
+for (const version of sample(['this version', '0.2'], (each) => each === 'this version')) {
   test(`keys on a member of ${version}, with authentication`, async (t) => {
     const program = version === '0.2' ? (await unpackRelease('bb9b3f3')).main : undefined;
     const cluster = await TestCluster.start(1, [], program);

@@ -33,10 +33,7 @@ const CASES = Object.keys(RELEASES).flatMap((version) => {
   );
 });
 
-const USUAL = [
-  'instances beside 0.5, old host stops first, led by this version',
-  'instances beside 0.6, new host starts first, led by the release',
-];
+const USUAL = ['instances beside 0.6, new host starts first, led by the release'];
 
 function titleOf({ kind, isSharded = false, version, order, leader }): string {
   return `${isSharded ? 'sharded ' : ''}${kind} beside ${version}, ${order}, led by ${leader}`;

@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { packedFiles } from '../../scripts/release/packed-files.ts';
 import { copyBuild } from '../built.ts';
-import { sample } from '../seeds.ts';
+import { everyNth, sample } from '../seeds.ts';
 import { ROOT } from '../support/paths.ts';
 import { TestCluster } from './cluster.ts';
 import { testMemberModules } from './member-modules.ts';
@@ -66,13 +66,15 @@ describe('an installed package', () => {
     const readme = await readFile(join(ROOT, 'README.md'), 'utf8');
     const topics = [...readme.matchAll(/^\| [\w -]+ \| (.*) \| `(coterie .*)` \|$/gm)];
     assert.equal(topics.length, 8);
-    for (const [, folders, line] of topics) {
+    for (const [, folders] of topics)
       for (const [, folder] of folders.matchAll(/`(.*?)`/g)) await access(join(ROOT, 'src', folder));
+    for (const [, , line] of everyNth(3, topics)) {
       const { code, stderr } = await typed(line);
       assert.deepEqual({ code, stderr }, { code: /--mistake|naive/.test(line) ? 1 : 0, stderr: '' }, line);
     }
     const recommended = new Set<string>();
-    for (const command of ['sim', 'replay', 'check', 'verify', 'ask', 'protocols']) {
+    const commands = ['sim', 'replay', 'check', 'verify', 'ask', 'protocols'];
+    for (const command of sample(commands, (each) => each === 'check')) {
       const { stdout } = await typed(`coterie ${command} --help`);
       const examples = stdout.match(/(?<=^ {2})coterie .*$/gm) ?? [];
       assert.notEqual(examples.length, 0, command);

@@ -9,7 +9,7 @@ import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { CORE, replicaName, successorsOfAll } from '../../src/store/sharding/map.ts';
 import { readLeaseReferences } from '../../src/store/sharding/shard/lease-references.ts';
 import { unpack } from '../releases/archives.ts';
-import { everyNth } from '../seeds.ts';
+import { sample } from '../seeds.ts';
 import { until } from '../support/until.ts';
 import { freePorts } from './ports.ts';
 import {
@@ -18,6 +18,7 @@ import {
   RELEASE_0_4,
   RELEASE_0_5,
   RELEASE_0_6,
+  RELEASE_0_7,
   readJson,
   testBackup,
   testFixture,
@@ -26,13 +27,13 @@ import {
   WRITERS,
 } from './released-data.ts';
 
-// `npm run check` opens a single member of every release.
-for (const writer of everyNth(3, WRITERS)) testFixture(writer, 'three-members', 3);
+// `npm run check` opens a single member of every release, and the other stores of the last release.
+for (const writer of sample(WRITERS, (each) => each === RELEASE_0_7)) testFixture(writer, 'three-members', 3);
 for (const release of [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6]) {
   testShardedStore(release);
   testBackup(release);
 }
-for (const release of everyNth(3, [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6]))
+for (const release of sample([RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6], (each) => each === RELEASE_0_3))
   testMergedAndRecoveredStores(release);
 
 test('after the upgrade, each lease of a sharded store of 0.3 needs only the shards that hold its keys', async (t) => {

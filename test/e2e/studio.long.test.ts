@@ -70,43 +70,47 @@ wideTest('the size picker opens a new run, which keeps the mistake and the seed'
   await page.getByRole('alert').getByText('3f + 1').waitFor();
 });
 
-test('a counterexample can be branched, model checked from the branch, and reopened by its link', {
-  skip,
-}, async (t) => {
-  const address = await startStudio(t, ['transport', '--mistake']);
-  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-  t.after(() => browser.close());
-  const context = await browser.newContext({ permissions: ['clipboard-read', 'clipboard-write'] });
-  const page = await context.newPage();
-  page.setDefaultTimeout(PATIENCE_MS);
-  await page.goto(address);
-  const said = page.locator('.notice');
-  const here = page.locator('.steps [aria-current]');
-  const properties = page.locator('.properties');
-  await properties.getByText('heard: pay Ann 100, pay Ann 100').waitFor();
+wideTest(
+  'a counterexample can be branched, model checked from the branch, and reopened by its link',
+  {
+    skip,
+  },
+  async (t) => {
+    const address = await startStudio(t, ['transport', '--mistake']);
+    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+    t.after(() => browser.close());
+    const context = await browser.newContext({ permissions: ['clipboard-read', 'clipboard-write'] });
+    const page = await context.newPage();
+    page.setDefaultTimeout(PATIENCE_MS);
+    await page.goto(address);
+    const said = page.locator('.notice');
+    const here = page.locator('.steps [aria-current]');
+    const properties = page.locator('.properties');
+    await properties.getByText('heard: pay Ann 100, pay Ann 100').waitFor();
 
-  await page.keyboard.press('ArrowLeft');
-  await properties.getByText('asSent holds').waitFor();
-  assert.equal(await page.locator('.steps li [tabindex="0"]').count(), 1, 'Tab does not stop at every step');
-  await page.keyboard.press('d');
-  await page.locator('.choices button:focus').waitFor();
-  await page.getByRole('button', { name: /"data".* is lost$/ }).click();
-  assert.match((await here.textContent()) ?? '', /data lost/);
-  assert.equal(await page.locator('.branches li').count(), 2, 'what the checker found is still there');
+    await page.keyboard.press('ArrowLeft');
+    await properties.getByText('asSent holds').waitFor();
+    assert.equal(await page.locator('.steps li [tabindex="0"]').count(), 1, 'Tab does not stop at every step');
+    await page.keyboard.press('d');
+    await page.locator('.choices button:focus').waitFor();
+    await page.getByRole('button', { name: /"data".* is lost$/ }).click();
+    assert.match((await here.textContent()) ?? '', /data lost/);
+    assert.equal(await page.locator('.branches li').count(), 2, 'what the checker found is still there');
 
-  await page.getByRole('button', { name: 'Check from here' }).click();
-  await said.getByText(/is violated|No violation/).waitFor();
-  await page.getByRole('button', { name: 'Find likely cause' }).click();
-  await said.getByText(/is the likely cause|No step so far/).waitFor();
+    await page.getByRole('button', { name: 'Check from here' }).click();
+    await said.getByText(/is violated|No violation/).waitFor();
+    await page.getByRole('button', { name: 'Find likely cause' }).click();
+    await said.getByText(/is the likely cause|No step so far/).waitFor();
 
-  await page.getByRole('button', { name: 'Share' }).click();
-  await said.getByText('Link copied').waitFor();
-  const link = await page.evaluate('navigator.clipboard.readText()');
-  const other = await browser.newPage();
-  await other.goto(String(link));
-  assert.equal(await other.locator('.steps [aria-current]').textContent(), await here.textContent());
-  assert.equal(await other.locator('.now .count').textContent(), await page.locator('.now .count').textContent());
-});
+    await page.getByRole('button', { name: 'Share' }).click();
+    await said.getByText('Link copied').waitFor();
+    const link = await page.evaluate('navigator.clipboard.readText()');
+    const other = await browser.newPage();
+    await other.goto(String(link));
+    assert.equal(await other.locator('.steps [aria-current]').textContent(), await here.textContent());
+    assert.equal(await other.locator('.now .count').textContent(), await page.locator('.now .count').textContent());
+  },
+);
 
 wideTest(
   'a lesson is predicted, reproduced and checked, and a question shows the outcomes of other call semantics',

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { everyNth } from '../seeds.ts';
 import { MAIN } from '../support/paths.ts';
 import { until } from '../support/until.ts';
 import { freePorts } from './ports.ts';
@@ -41,7 +42,7 @@ async function call({ client }: Addresses, path: string, body: object = {}) {
   return (await fetch(`http://${client}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })).json();
 }
 
-for (const [command, flagsOf] of Object.entries(COMMANDS)) {
+for (const [command, flagsOf] of everyNth(2, Object.entries(COMMANDS))) {
   test(`coterie ${command} keeps a stalled leader, and answers no read without a majority`, async (t) => {
     const root = mkdtempSync(join(tmpdir(), 'coterie-timing-'));
     t.after(async () => {

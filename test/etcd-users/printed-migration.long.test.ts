@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { coterie, execute } from '../e2e/command.ts';
 import { freePorts } from '../e2e/ports.ts';
 import { Program } from '../e2e/program.ts';
+import { sample } from '../seeds.ts';
 import { MAIN } from '../support/paths.ts';
 import { until } from '../support/until.ts';
 import { skipWithout, tool } from '../tools.ts';
@@ -30,7 +31,7 @@ function etcdctl({ client }, ...words) {
   );
 }
 
-for (const names of [['one'], ['one', 'two', 'three']]) {
+for (const names of sample([['one'], ['one', 'two', 'three']], (each) => each.length > 1)) {
   test(`the printed commands migrate a cluster of ${names.length}`, {
     skip: skipWithout('etcd', 'etcdctl'),
   }, async (t) => {

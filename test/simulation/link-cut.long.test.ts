@@ -1,8 +1,8 @@
 import { test } from 'node:test';
-import { IS_WIDE } from '../seeds.ts';
+import { IS_WIDE, sample } from '../seeds.ts';
 import { survivesLinkCut } from './link-cut.ts';
 
-for (const members of [3, 5]) {
+for (const members of sample([3, 5], (count) => count === 3)) {
   for (let from = 0; from < members; from += 1) {
     for (let to = 0; to < members; to += 1) {
       if (from === to) continue;

@@ -4,6 +4,7 @@ import { runPlan } from '../../src/lab/scenarios/trial.ts';
 import { Auth } from '../../src/store/machine/auth/auth.ts';
 import { Watcher } from '../../src/store/sharding/watch/watcher.ts';
 import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
+import { everyNth } from '../seeds.ts';
 import { scenarioOf } from './shipped.ts';
 
 const SEEDS_MAX = 40;
@@ -23,11 +24,13 @@ function findViolation(scenario: typeof SHORT, property: string, relays = true):
 
 const MAJORITY = { withinMs: 10_000, oneLink: false };
 
-for (const [name, scenario] of Object.entries({
+const SCENARIOS = {
   'a sharded store with one cut link': SHORT,
   'a sharded store with a healthy majority': { ...SHORT, liveness: MAJORITY },
   'a single group with a healthy majority': { ...SHORT, liveness: MAJORITY, shards: null },
-})) {
+};
+
+for (const [name, scenario] of everyNth(3, Object.entries(SCENARIOS))) {
   test(`${name} makes progress, and the liveness phase fails without relays`, () => {
     const seed = findViolation(scenario, 'progressUnderFaults', false);
     const trial = storeTrial(scenario);

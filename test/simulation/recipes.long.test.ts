@@ -17,7 +17,7 @@ import { seedCount } from '../seeds.ts';
 
 /** Clients of a store suffer every fault at once: what the recipes promise holds in each seed, and not if they are broken. */
 
-const SEEDS = seedCount(3, 10);
+const SEEDS = seedCount(1, 10);
 /** The search for a planted bug ends at the first seed that catches it. */
 const SEARCH_SEEDS = 10;
 /** Nobody waits for ever: everybody is done so long after the faults, or the simulation says so. */

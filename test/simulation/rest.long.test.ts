@@ -11,7 +11,7 @@ import { seedCount } from '../seeds.ts';
 import { Group, type GroupOptions, Journal } from './group.ts';
 import { replicaWith } from './replica-with.ts';
 
-const SEEDS = seedCount(6, 24);
+const SEEDS = seedCount(2, 24);
 
 function running(group: Group): NodeId[] {
   return group.sim.nodes.filter((node) => group.sim.isUp(node));

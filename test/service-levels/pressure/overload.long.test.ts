@@ -47,10 +47,8 @@ const CASES = TOPOLOGIES.flatMap((topology) =>
 
 const USUAL = [
   'puts in one shard, 200 kB at 10 Mbit/s: single group, grpc',
-  'puts in one shard, 200 kB at 10 Mbit/s: sharded, native',
   'reads, 200 kB at 10 Mbit/s: sharded, native',
   'transactions across shards, 200 kB at 10 Mbit/s: sharded, grpc',
-  'transactions across shards, slow CPUs: sharded, native',
   'reads, slow CPUs: single group, grpc',
 ];
 

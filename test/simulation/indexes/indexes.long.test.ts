@@ -36,7 +36,7 @@ const BUGS = [
   ['sharded', 'build', 'its entries', /^users\//, /wrong rows/],
 ];
 
-for (const [topology, role, what, keys, failure] of BUGS) {
+for (const [topology, role, what, keys, failure] of sample(BUGS, (_, at) => at < 2)) {
   test(`${topology}: simulation catches a ${role} that does not compare ${what}`, async (t) => {
     changeCommits(t, role, (txn) => withoutCompares(txn, keys));
     await assert.rejects(search(simulateBuilds, topology), failure);
@@ -63,7 +63,7 @@ const ROLLOUT_BUGS = [
   ],
 ];
 
-for (const [what, plant, failure] of sample(ROLLOUT_BUGS, (_, at) => at < 2)) {
+for (const [what, plant, failure] of sample(ROLLOUT_BUGS, (_, at) => at === 0)) {
   test(`the simulation of a rollout catches ${what}`, async (t) => {
     collectWarnings(t);
     plant(t);

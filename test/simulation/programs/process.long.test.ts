@@ -5,7 +5,7 @@ import { runScript } from './run-script.ts';
 
 /** A retained run holds 400 kB in the service's array alone. V8's compiled code still grows a little. */
 const BYTES_PER_SEED_MAX = 60_000;
-const RUNS = seedCount(10, 100);
+const RUNS = seedCount(3, 100);
 
 describe('simulations', () => {
   it('pass, fail, and leave the process as they found it', async () => {

@@ -85,7 +85,7 @@ describe('the example shop', () => {
     ['if it returns no stock', [/tx.add\(.*job.value.quantity\);/, ''], /lamps are sold/],
     ['if it cancels an order twice', ['if (!from.includes(current?.value.state)) return false;', ''], /lamps are sold/],
   ] as const;
-  for (const [mistake, edit, failure] of sample(mistakes, (_, index) => index < 2)) {
+  for (const [mistake, edit, failure] of sample(mistakes, (_, index) => index === 0)) {
     it(`fails with the default seeds ${mistake}`, () => {
       const { status, stderr } = simulateCopy({
         'orders.js': edit,

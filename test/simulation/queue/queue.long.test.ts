@@ -19,7 +19,7 @@ async function simulateSeeds(count: number, isWanted: (plan: Plan) => boolean = 
 
 /** The search for a planted bug ends at the first seed that catches it. */
 const SEARCH_SEEDS = 30;
-const MORE_SEEDS = seedCount(2, 8);
+const MORE_SEEDS = seedCount(1, 8);
 
 // `npm run hunt` runs hundreds of seeds of `queue.test.ts`.
 test(`a queue keeps every property under faults, in ${MORE_SEEDS} more seeds`, () => simulateSeeds(MORE_SEEDS));

@@ -53,7 +53,7 @@ const MUTANTS = [
   },
 ];
 
-for (const { bug, likelySeed, ...mutant } of sample(MUTANTS, (_, index) => index < 3)) {
+for (const { bug, likelySeed, ...mutant } of sample(MUTANTS, (_, index) => index === 0)) {
   test(`the supervisor notices that ${bug}`, { timeout: 3_600_000 }, async (t) => {
     const workerData = { ...mutant, seeds: [likelySeed, ...SEEDS] };
     const worker = new Worker(new URL('./mutant.thread.ts', import.meta.url), { workerData });

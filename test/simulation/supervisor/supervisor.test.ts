@@ -11,7 +11,7 @@ import { EXCEPTIONS } from './exceptions.ts';
 import { isSharded, runSeed } from './run.ts';
 
 const REPLAYED = process.env['SEED'];
-const SEEDS = REPLAYED ? [Number(REPLAYED)] : Array.from({ length: seedCount(18, 1_000) }, (_, index) => index + 1);
+const SEEDS = REPLAYED ? [Number(REPLAYED)] : Array.from({ length: seedCount(8, 1_000) }, (_, index) => index + 1);
 /** An exception that covered more of the seeds would hide faults. */
 const EXCUSED_SHARE_MAX = 0.04;
 

@@ -10,7 +10,7 @@ import { lose, NOW_MS, plan, survivorsOf } from './recover.fixture.ts';
 import { recover } from './recover.ts';
 
 const KEYS = [...'bdhjnqvy'];
-const SEEDS = seedCount(24, 60);
+const SEEDS = seedCount(8, 60);
 
 function randomFrom(seed) {
   let state = seed * 7_919;

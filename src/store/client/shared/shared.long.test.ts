@@ -1,17 +1,44 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { after, before, describe } from 'node:test';
+import { wideSuite } from '../../../../test/seeds.ts';
 import { open } from '../open.ts';
 import { storeSuite } from '../store.suite.ts';
+import type { Store } from '../store.ts';
 
-storeSuite('a shared store', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-shared-'));
-  const store = await open(directory, { shared: true });
-  return {
-    store,
-    tearDown: async () => {
-      await store.close();
-      await rm(directory, { recursive: true });
-    },
-  };
+const newDirectory = (): Promise<string> => mkdtemp(join(tmpdir(), 'coterie-shared-'));
+
+// Starting an owner takes longer than most tests, so only the hunt starts one for each.
+wideSuite('as its owner', {}, () => {
+  storeSuite('a shared store', async () => {
+    const directory = await newDirectory();
+    const store = await open(directory, { shared: true });
+    return {
+      store,
+      tearDown: async () => {
+        await store.close();
+        await rm(directory, { recursive: true });
+      },
+    };
+  });
+});
+
+describe('beside its owner', () => {
+  let directory: string;
+  let owner: Store;
+  before(async () => {
+    directory = await newDirectory();
+    owner = await open(directory, { shared: true });
+  });
+  after(async () => {
+    await owner.close();
+    await rm(directory, { recursive: true });
+  });
+
+  storeSuite('a shared store', async () => {
+    await owner.delete({ prefix: '' });
+    const store = await open(directory, { shared: true });
+    return { store, tearDown: () => store.close() };
+  });
 });
