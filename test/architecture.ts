@@ -240,6 +240,7 @@ const inServer = (...paths: string[]): string[] => paths.map((path) => SERVER + 
 const ASSEMBLY = inServer('start.ts', 'etcd.ts', 'client-server.ts', 'shared-server.ts', 'request-reply.ts');
 /** The files that connect the console to a member. Its pages know only `Store`. */
 const CONSOLE_AT_MEMBER = ['src/store/client/console/member.ts', 'src/store/client/console/listener.ts'];
+const METRICS_LISTENER = 'src/store/client/embedded/metrics-listener.ts';
 const CLUSTER_INSTANCE = ['instance', 'join', 'advice'].map((name) => `src/store/client/embedded/${name}.ts`);
 const SERVER_ORDER = 'imports in the server run start → services → member → keyspace';
 
@@ -311,6 +312,7 @@ const IMPORT_RULES: readonly ImportRule[] = [
       'src/store/client/shared/owner.thread.ts',
       ...CLUSTER_INSTANCE,
       ...CONSOLE_AT_MEMBER,
+      METRICS_LISTENER,
     ],
     to: [SERVER],
     reason: 'only the backends that run a member may import the server; shared code belongs in store/api',
@@ -330,7 +332,7 @@ const IMPORT_RULES: readonly ImportRule[] = [
     reason: "the embedded backend may import only the server's entry point",
   },
   {
-    from: [...CLUSTER_INSTANCE, ...CONSOLE_AT_MEMBER],
+    from: [...CLUSTER_INSTANCE, ...CONSOLE_AT_MEMBER, METRICS_LISTENER],
     to: [SERVER],
     exceptTo: inServer('index.ts', 'etcd.ts', 'security.ts', 'membership/'),
     reason:

@@ -1,6 +1,7 @@
 /** The options of `open()`, and their validation. */
 
 import { workingDirectory } from '../../runtimes/host/given-path.ts';
+import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { GivenTlsOptions } from '../../runtimes/host/tls/certificates.ts';
 import { monitoredNamespacesProblem } from '../api/namespace-prefix.ts';
 import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
@@ -10,6 +11,7 @@ import { type ConsoleSettings, type OpenConsoleOptions, toConsoleSettings } from
 import { toDomainSettings } from './embedded/domain-options.ts';
 import { toRetentionPolicy } from './embedded/keep-history.ts';
 import { toMemoryBytes } from './embedded/memory-option.ts';
+import { toMetricsEndpoint } from './embedded/metrics-option.ts';
 import { toTimingSettings } from './embedded/timing-options.ts';
 import { describe } from './kv/bytes.ts';
 import { InvalidArgumentError } from './kv/errors.ts';
@@ -89,8 +91,13 @@ export interface OpenOptions
    */
   readonly console?: number | OpenConsoleOptions | false | undefined;
   /**
-   * The prefixes of up to 1,000 namespaces whose queues this member's `/metrics` and cluster page also cover. Default:
-   * only the queues outside namespaces.
+   * Serves Prometheus metrics at `/metrics`, and the health probes, on this port of 127.0.0.1. Pass an object for another
+   * address. The port has no TLS or login, and shows no keys or values. With `shared`, the owner serves it. Default: no port.
+   */
+  readonly metrics?: number | { readonly port: number; readonly host?: string | undefined } | false | undefined;
+  /**
+   * The prefixes of up to 1,000 namespaces whose queues and crons this member's `/metrics` and cluster page also cover. Default:
+   * only those outside namespaces.
    */
   readonly monitoredNamespaces?: readonly string[] | undefined;
 }
@@ -110,6 +117,7 @@ const OPEN_OPTIONS: OptionNames<OpenOptions> = {
   heartbeatIntervalMs: true,
   hashCheckIntervalMs: true,
   console: true,
+  metrics: true,
   monitoredNamespaces: true,
   ca: true,
   cert: true,
@@ -140,6 +148,7 @@ export interface OpenRequest {
   readonly hasDefaultMemory: boolean;
   readonly consensus: ReturnType<typeof toTimingSettings> & ReturnType<typeof toDomainSettings>;
   readonly console: ConsoleSettings;
+  readonly metrics: Endpoint | null;
   readonly monitoredNamespaces: readonly string[];
   readonly onConsole: (url: string) => void;
   readonly signal: AbortSignal | undefined;
@@ -163,6 +172,7 @@ export function parseOpenOptions(directory: string, options: OpenOptions): OpenR
     heartbeatIntervalMs,
     hashCheckIntervalMs,
     console: consoleOption,
+    metrics,
     monitoredNamespaces = [],
     ...access
   } = options;
@@ -181,6 +191,7 @@ export function parseOpenOptions(directory: string, options: OpenOptions): OpenR
     access: { ...access, workingDirectory: workingDirectory() },
     keepHistory: toRetentionPolicy(keepHistory),
     console: toConsoleSettings(consoleOption, cluster !== undefined),
+    metrics: toMetricsEndpoint(metrics),
     memoryBytes: toMemoryBytes(memory),
     hasDefaultMemory: memory === undefined,
     consensus: {

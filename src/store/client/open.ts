@@ -57,6 +57,8 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   request.signal?.throwIfAborted();
   if (simulatedConnect() && request.console.at !== null)
     warnOnce('unknownOption', 'simulated console', 'open() ignores "console" in a simulation');
+  if (simulatedConnect() && request.metrics !== null)
+    warnOnce('unknownOption', 'simulated metrics', 'open() ignores "metrics" in a simulation');
   if (options.cluster === undefined) return await openAlone(request);
   const cluster = parseCluster(options.cluster);
   const address = options.name === undefined ? undefined : cluster.members.get(options.name);
@@ -86,6 +88,10 @@ async function startEmbedded(request: OpenRequest, directory: DataPath | null): 
     const listener = consoleListener(request.console.at, request.console.mode, request.access, request.onConsole);
     listeners.push(await listener.catch((error) => Promise.reject(openFailure(error))));
   }
+  if (request.metrics !== null) {
+    const { metricsListener } = await import('./embedded/metrics-listener.ts');
+    listeners.push(metricsListener(request.metrics));
+  }
   const settings = { keepHistory, memoryBytes, monitoredNamespaces, timeoutMs, signal, ...consensus };
   return await EmbeddedBackend.start(directory, name, settings, listeners);
 }
@@ -93,11 +99,11 @@ async function startEmbedded(request: OpenRequest, directory: DataPath | null): 
 async function startShared(request: OpenRequest, directory: DataPath): Promise<Backend> {
   const { keepHistory, memoryBytes, hasDefaultMemory, monitoredNamespaces, consensus } = request;
   const settings = { keepHistory, memoryBytes, hasDefaultMemory, monitoredNamespaces, ...consensus };
-  const { name, console, onConsole, signal, timeoutMs } = request;
+  const { name, console, metrics, onConsole, signal, timeoutMs } = request;
   const { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory } = request.access;
   const access = { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory }; // an unknown option may not be cloneable
   const { openShared } = await import('./shared/open-shared.ts');
-  return await openShared({ directory, name, settings, console, access, onConsole }, signal, timeoutMs);
+  return await openShared({ directory, name, settings, console, metrics, access, onConsole }, signal, timeoutMs);
 }
 
 /** For an instance whose name is not in `cluster`. */
@@ -110,6 +116,8 @@ async function openClient(request: OpenRequest, { members, tls }: Cluster, name:
   }
   warnOfBecomingClient(name, [...members.keys()]);
   if (request.console.at !== null) warnOnce('unknownOption', 'console', CLIENT_IGNORES_CONSOLE);
+  if (request.metrics !== null)
+    warnOnce('unknownOption', 'metrics', 'open() ignores "metrics" in a client: scrape the members instead');
   return connectStore([...members.values()].map(formatEndpoint), {
     ...access,
     tls,

@@ -109,6 +109,11 @@ export function servePlaceholder(at: Endpoint, tls?: ServerTls): Promise<EtcdSer
  * Serves only probes and metrics, over plain HTTP/1, for monitoring systems that have no client certificate.
  * @throws ListenError
  */
-export function serveMetrics(member: Member, at: Endpoint, monitor?: Monitoring): Promise<EtcdServer> {
-  return listen(createSiteServer(publicSite(member, monitor)), at);
+export function serveMetrics(
+  member: Member,
+  at: Endpoint,
+  monitor?: Monitoring,
+  options: { readonly keepProcess?: boolean } = {},
+): Promise<EtcdServer> {
+  return listen(createSiteServer(publicSite(member, monitor)), at, undefined, options);
 }

@@ -108,6 +108,7 @@ function attachMonitor(
     audit,
     slowRequestMs,
     status: () => member.status(),
+    hasFailed: () => member.lifecycle.failure !== null,
     diskSpace: () => diskSpace,
     pendingWrites: () => member.pendingWrites,
     completedChecks: () => check.completed,

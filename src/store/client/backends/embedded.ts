@@ -10,6 +10,7 @@ import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import { TRUSTED } from '../../machine/auth/principal.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
 import type { Listener, Member, Occasion, ServerOptions, ServerParts } from '../../server/index.ts';
@@ -48,6 +49,13 @@ interface Failure {
   error: Error | null;
 }
 
+interface RunningServer extends Pick<Member, 'close'> {
+  /** Present if a port shows the counts of calls. */
+  readonly calls?: ServerParts['monitor']['calls'] | undefined;
+}
+
+const OWN_ORIGIN = { address: '', principal: TRUSTED };
+
 /** Executes requests on a member that runs in this thread. */
 export class EmbeddedBackend implements Backend {
   readonly isEmbedded = true;
@@ -55,15 +63,10 @@ export class EmbeddedBackend implements Backend {
   readonly #member: Member;
   readonly #failure: Failure;
   readonly #pacer = new ReadPacer();
-  readonly #server: Pick<Member, 'close'>;
+  readonly #server: RunningServer;
   readonly #timeoutMs: number | undefined;
 
-  constructor(
-    member: Member,
-    failure: Failure = { error: null },
-    server: Pick<Member, 'close'> = member,
-    timeoutMs?: number,
-  ) {
+  constructor(member: Member, failure: Failure = { error: null }, server: RunningServer = member, timeoutMs?: number) {
     this.#timeoutMs = timeoutMs;
     this.#server = server;
     this.#member = member;
@@ -106,7 +109,8 @@ export class EmbeddedBackend implements Backend {
       });
       await member.applyRetention(); // the process may exit before the first periodic check
       monitor.checkWarnings();
-      return new EmbeddedBackend(member, failure, { close }, timeoutMs);
+      const calls = listeners.length > 0 ? monitor.calls : undefined;
+      return new EmbeddedBackend(member, failure, { close, calls }, timeoutMs);
     } catch (error) {
       const failure = openFailure(error);
       throw failure instanceof InUseError
@@ -122,6 +126,7 @@ export class EmbeddedBackend implements Backend {
     fireMissedTimeouts();
     if (this.#failure.error !== null) return Promise.reject(new StoppedError(this.#failure.error));
     const response = this.#member.call(request, { client: OWN_PROCESS, signal, timeoutMs: this.#timeoutMs });
+    this.#server.calls?.track(request, response, OWN_ORIGIN);
     if (isIdempotent(request)) return this.#pacer.pace(response);
     this.#pacer.onWrite();
     return response;

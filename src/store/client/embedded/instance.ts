@@ -19,6 +19,7 @@ import type { ConsoleSettings } from '../console/open-option.ts';
 import { isWarningEvent } from '../kv/warnings.ts';
 import { describeUnfinishedHandover, withInstanceAdvice } from './advice.ts';
 import { localJoinRuntime } from './join.ts';
+import { metricsListener } from './metrics-listener.ts';
 
 export interface InstanceOptions extends Pick<Instance, 'name' | 'cluster' | 'onWaiting' | 'onFailed'> {
   readonly directory: string | DataPath;
@@ -31,10 +32,11 @@ export interface InstanceOptions extends Pick<Instance, 'name' | 'cluster' | 'on
   readonly hasDefaultMemory?: boolean;
   readonly consensus?: Pick<MemberOptions, 'reads' | 'timing' | 'hashCheckIntervalMs' | 'domain' | 'leaderDomain'>;
   readonly console?: ConsoleSettings;
+  readonly metrics?: Endpoint | null;
   readonly monitoredNamespaces?: readonly string[];
   /** Receives the URL of the console's own port, if it has one. */
   readonly onConsole: (url: string) => void;
-  /** Receives warnings of possible data loss, of replicas or members that differ, and of history that fills the store. */
+  /** Receives warnings of possible data loss, of replicas or members that differ, of a full disk, and of history that fills the store. */
   readonly onWarning: (message: string, code: string) => void;
 }
 
@@ -102,7 +104,10 @@ async function prepareListeners(
   // Settings that come with a port apply only to that port, which is usually less exposed than the member's.
   const console = memberConsole(at === null ? mode : undefined);
   return {
-    listeners: at === null ? [] : [await consoleListener(at, mode, options.access, options.onConsole)],
+    listeners: [
+      ...(at === null ? [] : [await consoleListener(at, mode, options.access, options.onConsole)]),
+      ...(options.metrics ? [metricsListener(options.metrics)] : []),
+    ],
     peerPortListener: ({ member, monitor }) =>
       createMemberServer(member, security.tls, checkHost, monitor, { console }),
   };

@@ -23,6 +23,7 @@ export type WarningCode =
   | 'ownerUnavailable'
   | 'ownerFailed'
   | 'consoleNotServed'
+  | 'metricsNotServed'
   | 'jobFailed'
   | 'workerFailed'
   | 'possibleGap'

@@ -50,8 +50,8 @@ export async function openForCommand(
   { needsOwner, signal }: { readonly needsOwner: boolean; readonly signal?: AbortSignal | undefined },
 ): Promise<SharedBackend> {
   const settings = { memoryBytes: toMemoryBytes(undefined), hasDefaultMemory: true };
-  const withoutConsole = { console: { mode: undefined, at: null }, access: {}, onConsole: () => {} };
-  const options = { directory: dataPath(directory), name: '', settings, ...withoutConsole };
+  const withoutPorts = { console: { mode: undefined, at: null }, metrics: null, access: {}, onConsole: () => {} };
+  const options = { directory: dataPath(directory), name: '', settings, ...withoutPorts };
   return await attach(options, needsOwner ? null : 'command', signal);
 }
 

@@ -31,7 +31,7 @@ async function run(): Promise<void> {
     signal: closing.signal,
     raisesFormat: occasion === 'open',
     isCommand: occasion === 'command',
-    listeners: [serveConsole],
+    listeners: [serveConsole, serveMetrics],
     onFailed: failed.resolve,
     onLog: (message, fields) => {
       if (isWarningEvent(fields?.event)) post({ type: 'warning', code: fields.event, message });
@@ -54,15 +54,24 @@ async function serveConsole(parts: ServerParts): Promise<Listener> {
   const { at, mode } = options.console;
   if (at === null) return NO_LISTENER;
   const { consoleListener } = await import('../console/listener.ts');
-  try {
-    const listen = await consoleListener(at, mode, options.access, (url) => {
-      consoleUrl = url;
-    });
-    return await listen(parts);
-  } catch (error) {
-    if (options.occasion === 'open') throw error;
-    const message = `this process has taken over "${options.directory.name}", but serves no console: ${errorMessage(error)}`;
-    post({ type: 'warning', code: 'consoleNotServed', message });
-    return NO_LISTENER;
-  }
+  const onListening = (url: string): void => {
+    consoleUrl = url;
+  };
+  return consoleListener(at, mode, options.access, onListening)
+    .then((listen) => listen(parts))
+    .catch((error) => goOnWithout('console', error));
+}
+
+async function serveMetrics(parts: ServerParts): Promise<Listener> {
+  if (options.metrics === null) return NO_LISTENER;
+  const { metricsListener } = await import('../embedded/metrics-listener.ts');
+  return metricsListener(options.metrics)(parts).catch((error) => goOnWithout('metrics', error));
+}
+
+/** A port that cannot be opened fails an `open()`, but not a takeover, for which other processes are waiting. */
+function goOnWithout(port: 'console' | 'metrics', error: unknown): Listener {
+  if (options.occasion === 'open') throw error;
+  const message = `this process has taken over "${options.directory.name}", but serves no ${port}: ${errorMessage(error)}`;
+  post({ type: 'warning', code: `${port}NotServed`, message });
+  return NO_LISTENER;
 }

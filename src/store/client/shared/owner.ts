@@ -2,6 +2,7 @@ import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import type { HeldFile } from '../../../runtimes/host/directory/guard.ts';
 import type { DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
 import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
+import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Thread } from '../../../runtimes/host/thread.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
 import type { MemberSettings, Occasion } from '../backends/embedded.ts';
@@ -14,10 +15,11 @@ export type { Occasion };
 export interface OwnerOptions {
   readonly directory: DataPath;
   readonly name: string;
-  /** Only an `open` that has found no owner raises the format, or fails over its console. */
+  /** Only an `open` that has found no owner raises the format, or fails over a busy port. */
   readonly occasion: Occasion;
   readonly settings: MemberSettings;
   readonly console: ConsoleSettings;
+  readonly metrics: Endpoint | null;
   readonly access: SecurityOptions;
 }
 

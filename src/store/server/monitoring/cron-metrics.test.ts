@@ -84,7 +84,7 @@ test('a cron is overdue if nothing runs it, or a run outlasts the next due time,
   assert.doesNotMatch(JSON.stringify([...anonymous]), /stopped|hung/);
 });
 
-wideTest('a collection reads a limited number of crons', async () => {
+wideTest('a collection reads a limited number of crons', {}, async () => {
   await using served = await serveMember();
   await using store = connect(served.address, LONG_TIMEOUT);
   for (let first = 0; first < 1_100; first += 100) {

@@ -157,6 +157,7 @@ export interface MonitorSources extends RequestLogOptions {
   /** Whether pages that need no credentials may show the names of queues and crons. */
   readonly showsNames: () => boolean;
   readonly status: () => MemberStatus;
+  readonly hasFailed: () => boolean;
   readonly diskSpace: () => DiskSpaceMonitor | null;
   /** Number of writes that were submitted through `Member.call` and have no result yet. */
   readonly pendingWrites: () => number;
@@ -206,6 +207,10 @@ export class Monitor implements Monitoring {
 
   get namespaces(): readonly string[] {
     return this.sources.namespaces;
+  }
+
+  get hasFailed(): boolean {
+    return this.sources.hasFailed();
   }
 
   /** Logs the warnings that are due. It runs with each sample, which a short-lived process may not reach. */

@@ -16,6 +16,8 @@ export interface Monitoring {
   readonly calls: CallCounts;
   /** Prefixes of the namespaces whose queues and crons the cluster page also checks. */
   readonly namespaces: readonly string[];
+  /** Whether a fatal error has stopped the member. A program that embeds it keeps running. */
+  readonly hasFailed: boolean;
   /** Returns the metrics in Prometheus's text format. */
   renderMetrics(status: MemberStatus): Promise<string>;
   /** Returns the cluster's status page, with links to the console's other pages if it is served. */
@@ -45,6 +47,8 @@ const UNAUTHORIZED = {
   body: 'authentication required: log in with a user name and password, or present a client certificate\n',
   headers: { 'www-authenticate': 'Basic realm="Coterie", charset="UTF-8"' },
 };
+/** The last values would look healthy, so the scrape must fail. */
+const STOPPED = { status: 503, body: 'the store has stopped after a fatal error\n' };
 const AUTH_NOT_LOADED = { status: 503, body: "this member is still receiving its data: open another member's page\n" };
 
 /**
@@ -54,6 +58,7 @@ const AUTH_NOT_LOADED = { status: 503, body: "this member is still receiving its
 export function publicSite(member: Member | null, monitor?: Monitoring): Site {
   return async ({ url }) => {
     if (url.pathname !== '/metrics' || member === null || monitor === undefined) return probe(member, url);
+    if (monitor.hasFailed) return STOPPED;
     await member.refresh();
     return { status: 200, body: await monitor.renderMetrics(member.status()), headers: PROMETHEUS_TEXT };
   };
