@@ -27,6 +27,7 @@ const DEBIAN_PACKAGES: Readonly<Record<string, string>> = {
   nghttp: 'nghttp2-client',
   patronictl: 'patroni',
   postgres: 'postgresql-15',
+  promtool: 'prometheus',
   psql: 'postgresql-15',
   setsid: 'util-linux',
   'systemd-analyze': 'systemd',

@@ -14,6 +14,8 @@ priorityClassName: high
 podAnnotations: { team: platform }
 backup: { schedule: "@daily", existingClaim: mine }
 serviceMonitor: { enabled: true, labels: { release: prometheus } }
+prometheusRule: { enabled: true, labels: { release: prometheus }, runbookUrl: "https://manual.example/alerts.html" }
+grafanaDashboard: { enabled: true, labels: { dashboards: storage } }
 userId: 1000680000
 groupId: 3000
 zones: required

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { parseAllDocuments } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { execute } from '../e2e/command.ts';
+import { DASHBOARD_FILE, RULES_FILE, RUNBOOKS } from '../monitoring/files.ts';
 import { ROOT } from '../support/paths.ts';
 import { skipWithout, tool } from '../tools.ts';
 
@@ -75,6 +76,19 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
     assert.equal(PersistentVolumeClaim, undefined);
   });
 
+  it('installs the alerts and the dashboard as they are in their files', async () => {
+    const rules = readFileSync(RULES_FILE, 'utf8');
+    const plain = await render('--set=prometheusRule.enabled=true,grafanaDashboard.enabled=true');
+    assert.deepEqual(plain.PrometheusRule.spec, parse(rules));
+    assert.equal(plain.ConfigMap.data['coterie.json'], readFileSync(DASHBOARD_FILE, 'utf8'));
+    assert.equal(plain.ConfigMap.metadata.labels.grafana_dashboard, '1');
+
+    const { PrometheusRule, ConfigMap } = await render('--values', join(import.meta.dirname, 'all-values.yaml'));
+    assert.deepEqual(PrometheusRule.spec, parse(rules.replaceAll(RUNBOOKS, 'https://manual.example/alerts.html')));
+    assert.equal(PrometheusRule.metadata.labels.release, 'prometheus');
+    assert.deepEqual(ConfigMap.metadata.labels, { app: 'store', team: 'platform', dashboards: 'storage' });
+  });
+
   it('passes off, which YAML reads as false, to the settings that have that choice', async () => {
     const { StatefulSet } = await render('--set=settings.audit=false,settings.console=false,settings.record=false');
     const env = envOf(StatefulSet.spec.template.spec.containers[0]);
@@ -107,7 +121,10 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
 
   it('listens on IPv6 and IPv4 by default, also with the values of an older release', async () => {
     for (const [values, host] of [
-      ['listenHost=null,jobs=null,serviceAccountName=null,backup.schedule=@daily,restore=file', '[::]'],
+      [
+        'listenHost=null,prometheusRule=null,grafanaDashboard=null,jobs=null,serviceAccountName=null,backup.schedule=@daily,restore=file',
+        '[::]',
+      ],
       ['listenHost=0.0.0.0', '0.0.0.0'],
     ]) {
       const env = envOf((await render(`--set=${values}`)).StatefulSet.spec.template.spec.containers[0]);
@@ -181,6 +198,7 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
       ['storage.size=10GB', /storage.size must be a size with a Kubernetes unit/],
       ['backup.schedule=1h', /backup.schedule must be a cron schedule/],
       ['serviceMonitor.interval=often', /serviceMonitor.interval must be a duration/],
+      ['prometheusRule.runbookUrl=wiki', /prometheusRule.runbookUrl must be the http or https address/],
       ['image.repository=coterie:1', /Set image.tag instead/],
       ['tls.enabled=false,tls.secretName=mine', /tls.enabled is false/],
       ['settings.memory=1GiB', /use the value memory instead/],

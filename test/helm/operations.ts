@@ -96,14 +96,15 @@ async function expectVoters(...expected: string[]): Promise<void> {
   assert.equal((await store.get('first'))?.valueText, 'kept');
 }
 
-/** Applies manifests without running their pods, in a namespace that the stand-in for the kubelet ignores. */
-async function applyManifests(): Promise<void> {
+/** Defines a resource of the Prometheus Operator, without its schema. */
+async function defineOperatorResource(kind: string): Promise<void> {
+  const plural = `${kind.toLowerCase()}s`;
   await api.ok('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
-    metadata: { name: 'servicemonitors.monitoring.coreos.com' },
+    metadata: { name: `${plural}.monitoring.coreos.com` },
     spec: {
       group: 'monitoring.coreos.com',
       scope: 'Namespaced',
-      names: { kind: 'ServiceMonitor', plural: 'servicemonitors' },
+      names: { kind, plural },
       versions: [
         {
           ...{ name: 'v1', served: true, storage: true },
@@ -112,14 +113,20 @@ async function applyManifests(): Promise<void> {
       ],
     },
   });
+}
+
+/** Applies manifests without running their pods, in a namespace that the stand-in for the kubelet ignores. */
+async function applyManifests(): Promise<void> {
+  for (const kind of ['ServiceMonitor', 'PrometheusRule']) await defineOperatorResource(kind);
   const applied = await succeed(`
     kubectl create namespace other
     kubectl apply --namespace other -f "$ROOT/test/helm/kubernetes-0.3.yaml"
     kubectl apply --namespace other -f "$ROOT/deploy/kubernetes.yaml"
-    kubectl wait --for=condition=established crd/servicemonitors.monitoring.coreos.com --timeout=10m
+    kubectl wait --for=condition=established crd --all --timeout=10m
     helm template store "$CHART" --values "$ROOT/test/helm/all-values.yaml" | kubectl apply --namespace other --dry-run=server -f -`);
   assert.match(applied, /statefulset.apps\/coterie configured/);
   assert.match(applied, /servicemonitor.monitoring.coreos.com\/store created/);
+  assert.match(applied, /prometheusrule.monitoring.coreos.com\/store created/);
 }
 
 async function scale(): Promise<void> {

@@ -106,3 +106,18 @@ serviceMonitor:
   interval: 30s
   # The labels by which your Prometheus selects ServiceMonitors.
   labels: {}
+
+# Coterie's alerts. They cover every store that your Prometheus scrapes, so enable them in only one release.
+prometheusRule:
+  # Needs the Prometheus Operator.
+  enabled: false
+  # The labels by which your Prometheus selects PrometheusRules.
+  labels: {}
+  # The address of your copy of docs/operations/alerts.md, to which the alerts link. Default: that path.
+  runbookUrl: ""
+
+# A ConfigMap with the dashboard, which also covers every store.
+grafanaDashboard:
+  enabled: false
+  # The labels by which Grafana's sidecar selects ConfigMaps. Default: grafana_dashboard: "1".
+  labels: {}

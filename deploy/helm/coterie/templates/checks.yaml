@@ -46,6 +46,12 @@
   {{- fail (printf "serviceMonitor.interval must be a duration, such as 30s: got %q" .Values.serviceMonitor.interval) }}
 {{- end }}
 
+{{- with (.Values.prometheusRule).runbookUrl }}
+  {{- if not (regexMatch `^https?://[^\s#{}]+$` .) }}
+    {{- fail (printf "prometheusRule.runbookUrl must be the http or https address of a page, without a fragment: got %q" .) }}
+  {{- end }}
+{{- end }}
+
 {{- if and .Values.tls.secretName (not .Values.tls.enabled) }}
   {{- fail "tls.secretName is set, but tls.enabled is false: remove one of them" }}
 {{- end }}

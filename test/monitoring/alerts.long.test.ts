@@ -1,0 +1,416 @@
+/** Provokes the failure of each alert on real members, and watches a real Prometheus. Only the hunt runs this. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, it, type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { connect, open, type Store } from '../../src/exports/coterie.ts';
+import { TestCluster, TestNode } from '../e2e/cluster.ts';
+import { freePorts } from '../e2e/ports.ts';
+import { wideSuite } from '../seeds.ts';
+import { MAIN } from '../support/paths.ts';
+import { Subprocess } from '../support/subprocess.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { eventually, PATIENCE_MS } from '../support/until.ts';
+import { skipUnless, skipWithout, tool } from '../tools.ts';
+import { dashboardQueries } from './files.ts';
+import { Prometheus } from './prometheus.ts';
+
+const skip = skipWithout('prometheus', 'strace') || skipUnless(process.getuid?.() === 0, 'needs root, to mount a disk');
+const EVERY_SECOND = '* * * * * *';
+const MEGABYTE = 1_000_000;
+
+async function succeed(...words: string[]): Promise<void> {
+  const { code, stderr } = await runRecorded(words);
+  assert.equal(code, 0, stderr);
+}
+
+async function startCluster(t: TestContext, count: number, flags: readonly string[] = []): Promise<TestCluster> {
+  const cluster = await TestCluster.start(count, flags);
+  t.after(() => cluster.close());
+  return cluster;
+}
+
+async function freeAddress(): Promise<string> {
+  return `127.0.0.1:${(await freePorts(1))[0]}`;
+}
+
+/** Repeats an action, and ignores its failures, until the result is disposed of. */
+function keepDoing(action: () => Promise<unknown>, pauseMs = 200): AsyncDisposable {
+  let isStopped = false;
+  const loop = (async () => {
+    while (!isStopped) await Promise.allSettled([action(), sleep(pauseMs)]);
+  })();
+  return {
+    [Symbol.asyncDispose]: () => {
+      isStopped = true;
+      return loop;
+    },
+  };
+}
+
+/** Returns a failure that lasts while an action is repeated. */
+function whileDoing(t: TestContext, action: () => Promise<unknown>, pauseMs?: number) {
+  const stack = new AsyncDisposableStack();
+  t.after(() => stack.disposeAsync());
+  return { fail: () => stack.use(keepDoing(action, pauseMs)), repair: () => stack.disposeAsync() };
+}
+
+/** Starts a member whose data is on a disk in memory of its own. */
+async function startOnSmallDisk(t: TestContext, megabytes: number): Promise<{ node: TestNode; disk: string }> {
+  const disk = mkdtempSync(join(tmpdir(), 'coterie-small-disk-'));
+  execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${megabytes}m`, 'tmpfs', disk]);
+  const node = new TestNode({ name: 'a', client: await freeAddress(), calls: 0 }, join(disk, 'a'), []);
+  t.after(async () => {
+    await node.kill();
+    execFileSync('umount', ['--lazy', disk]);
+    rmSync(disk, { recursive: true });
+  });
+  await node.start();
+  return { node, disk };
+}
+
+/** Starts a member with a certificate, and returns the address of its metrics and a way to renew the certificate. */
+async function startWithTls(t: TestContext) {
+  const directory = temporaryDirectory(t);
+  const issue = (days: number) => succeed('certs', 'a=127.0.0.1', '--out', directory, '--days', `${days}`);
+  await issue(365);
+  const metrics = await freeAddress();
+  const files = Object.entries({ ca: 'ca.pem', cert: 'a.pem', key: 'a.key' });
+  const flags = ['--metrics', metrics, ...files.map(([flag, file]) => `--${flag}=${join(directory, file)}`)];
+  const node = new TestNode({ name: 'a', client: await freeAddress(), calls: 0 }, join(directory, 'data'), flags);
+  await node.start();
+  return { metrics, issue, [Symbol.asyncDispose]: () => node.kill() };
+}
+
+async function openEmbedded(directory: string, options = {}): Promise<{ store: Store; metrics: string }> {
+  const [port] = await freePorts(1);
+  return { store: await open(directory, { metrics: port, ...options }), metrics: `127.0.0.1:${port}` };
+}
+
+function follow(follower: Subprocess, { endpoints }: TestCluster, destination: string, metrics: string): Subprocess {
+  return follower.fork(MAIN, ['backup', destination, '--follow', `--endpoints=${endpoints}`, `--metrics=${metrics}`]);
+}
+
+/** Returns a failure of a backup's destination: a file takes the place of its directory. */
+function brokenDestination(directory: string) {
+  return {
+    fail() {
+      renameSync(directory, `${directory}-aside`);
+      writeFileSync(directory, '');
+    },
+    repair() {
+      rmSync(directory);
+      renameSync(`${directory}-aside`, directory);
+    },
+  };
+}
+
+wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
+  after((t) => {
+    for (const [name, summary] of Prometheus.summaries) t.diagnostic(`${name}: ${summary}`);
+  });
+
+  it('a member is killed, and then a majority, and then all', async (t) => {
+    const cluster = await startCluster(t, 3);
+    const [a, b, c] = cluster.nodes;
+    await using prometheus = await Prometheus.start({ shop: cluster.endpoints });
+    const repair = () => cluster.startAll();
+    await prometheus.expectAlerts({ CoterieMemberDown: { instance: c.client } }, { fail: () => c.kill(), repair });
+    await prometheus.expectAlerts(
+      { CoterieNoLeader: { instance: a.client } },
+      { fail: () => Promise.all([b.kill(), c.kill()]), repair },
+    );
+    await prometheus.expectAlerts({ CoterieDown: { job: 'shop' } }, { fail: () => cluster.killAll(), repair });
+  });
+
+  it('a member that is no target is killed', async (t) => {
+    const cluster = await startCluster(t, 3);
+    const [a, b, c] = cluster.nodes;
+    const { memberId } = await eventually(() => c.status());
+    await using prometheus = await Prometheus.start({ shop: [a.client, b.client] });
+    await prometheus.expectAlerts(
+      { CoterieMemberUnreachable: { To: BigInt(memberId).toString(16) } },
+      { fail: () => c.kill(), repair: () => c.start() },
+    );
+  });
+
+  it('a member keeps crashing', async (t) => {
+    const [node] = (await startCluster(t, 1)).nodes;
+    await using prometheus = await Prometheus.start({ shop: [node.client] }, 4);
+    const crash = async () => {
+      await node.kill();
+      await node.start();
+      await sleep(2_000);
+    };
+    await prometheus.expectAlerts({ CoterieMemberRestarting: { instance: node.client } }, whileDoing(t, crash));
+  });
+
+  it('each leader stalls', async (t) => {
+    const cluster = await startCluster(t, 3, ['--election-timeout=500ms']);
+    await using prometheus = await Prometheus.start({ shop: cluster.endpoints }, 3);
+    const stallLeader = async () => {
+      const leader = await cluster.leader();
+      leader.pause();
+      await cluster.leader([leader]).finally(() => leader.resume());
+    };
+    await prometheus.expectAlerts({ CoterieFrequentElections: { job: 'shop' } }, whileDoing(t, stallLeader, 3_000));
+  });
+
+  it('a link holds messages back', async (t) => {
+    const cluster = await startCluster(t, 2, ['--election-timeout=5s']);
+    const [a, b] = cluster.nodes;
+    await using prometheus = await Prometheus.start({ shop: cluster.endpoints });
+    const delay = async () => {
+      cluster.cutLink(a, b);
+      await sleep(1_300);
+      cluster.rejoin(a);
+      await sleep(20);
+    };
+    await prometheus.expectAlerts({ CoterieSlowNetwork: { instance: a.client } }, whileDoing(t, delay));
+  });
+
+  it('a shard dies without traffic', async (t) => {
+    const cluster = await startCluster(t, 3);
+    const endpoints = `--endpoints=${cluster.endpoints}`;
+    await succeed('shards', 'grow', '--at', 'm', endpoints);
+    await succeed('shards', 'set', '--replicas', '1', '--moves', '0', endpoints);
+    await succeed('shards', 'move', '2', 'c', endpoints);
+    await using prometheus = await Prometheus.start({ shop: cluster.endpoints });
+    const holder = cluster.node('c');
+    await prometheus.expectAlerts(
+      { CoterieShardDown: { job: 'shop' } },
+      { fail: () => holder.kill(), repair: () => holder.start() },
+    );
+  });
+
+  it('a replica diverges', async (t) => {
+    const cluster = await startCluster(t, 3);
+    const [a, b, c] = cluster.nodes;
+    await c.stop();
+    c.program = join(import.meta.dirname, 'diverging-member.fixture.ts');
+    await cluster.startAll();
+    await using store = connect(a.client, { discover: false, timeoutMs: PATIENCE_MS });
+    await using prometheus = await Prometheus.start({ shop: cluster.endpoints });
+    const repair = async () => {
+      await c.kill();
+      await succeed('member', 'remove', 'c', `--endpoints=${a.client},${b.client}`);
+    };
+    await prometheus.expectAlerts(
+      { CoterieReplicasDiffer: { job: 'shop' } },
+      { fail: () => store.put('key', 'right'), repair },
+    );
+  });
+
+  it('a certificate is about to expire', async (t) => {
+    await using member = await startWithTls(t);
+    await using prometheus = await Prometheus.start({ shop: [member.metrics] }, 1);
+    await prometheus.expectAlerts(
+      { CoterieCertificateExpiring: { kind: 'client' } },
+      { fail: () => member.issue(20), repair: () => member.issue(365) },
+    );
+  });
+
+  it('the reader of an audit log has gone', async (t) => {
+    const [node] = (await startCluster(t, 1, ['--audit=writes'])).nodes;
+    await using store = connect(node.client, { timeoutMs: PATIENCE_MS });
+    await using prometheus = await Prometheus.start({ shop: [node.client] });
+    await using _writes = keepDoing(() => store.put('key', 'value'));
+    await prometheus.expectAlerts(
+      { CoterieLogLinesDropped: { instance: node.client } },
+      { fail: () => node.child.stderr?.destroy(), repair: () => node.kill().then(() => node.start()) },
+    );
+  });
+
+  it('a disk is slow', async (t) => {
+    const [node] = (await startCluster(t, 1)).nodes;
+    await using store = connect(node.client, { timeoutMs: PATIENCE_MS });
+    await using prometheus = await Prometheus.start({ shop: [node.client] });
+    await using _writes = keepDoing(() => store.put('key', 'value'));
+    await using strace = new Subprocess('strace');
+    const delayWrites = ['-f', '-o', '/dev/null', '-e', 'trace=pwrite64', '-e', 'inject=pwrite64:delay_exit=700ms'];
+    await prometheus.expectAlerts(
+      { CoterieSlowDisk: { instance: node.client }, CoterieSlowRequests: { instance: node.client } },
+      { fail: () => strace.spawn(tool('strace'), [...delayWrites, '-p', `${node.pid}`]), repair: () => strace.stop() },
+    );
+  });
+
+  it('another program fills the disk of an idle member', async (t) => {
+    const { node, disk } = await startOnSmallDisk(t, 100);
+    await using prometheus = await Prometheus.start({ shop: [node.client] });
+    const ballast = join(disk, 'ballast');
+    const fail = () => {
+      const { bavail, bsize } = statfsSync(disk);
+      writeFileSync(ballast, new Uint8Array(bavail * bsize - 5 * MEGABYTE));
+    };
+    await prometheus.expectAlerts(
+      {
+        CoterieDiskAlmostFull: { instance: node.client },
+        CoterieDiskFull: { instance: node.client },
+        CoterieWritesRefused: { cause: 'disk' },
+      },
+      { fail, repair: () => rmSync(ballast) },
+    );
+  });
+
+  it('the quota is nearly used, and then exceeded', async (t) => {
+    const [node] = (await startCluster(t, 1, ['--quota=10MB'])).nodes;
+    await using store = connect(node.client, { timeoutMs: PATIENCE_MS });
+    await using prometheus = await Prometheus.start({ shop: [node.client] });
+    const write = () => store.put('key', new Uint8Array(MEGABYTE / 10));
+    const fill = async (megabytes: number) => {
+      for (let count = 0; count < 10 * megabytes; count += 1) await write();
+    };
+    const compact = async () => store.compact((await store.delete('key')).revision);
+    await prometheus.expectAlerts({ CoterieQuotaAlmostFull: {} }, { fail: () => fill(8.5), repair: compact });
+    assert(!(await prometheus.everFired()).includes('CoterieWritesRefused'));
+
+    const writes = whileDoing(t, write, 50);
+    const repair = async () => {
+      await writes.repair();
+      await compact();
+      await succeed('alarm', 'disarm', `--endpoints=${node.client}`);
+    };
+    await prometheus.expectAlerts(
+      { CoterieWritesRefused: { cause: 'quota' }, CoterieRequestsFailing: { job: 'shop' } },
+      { fail: writes.fail, repair },
+    );
+  });
+
+  it('backups stop, but not when the member that served the last one restarts', async (t) => {
+    const cluster = await startCluster(t, 2);
+    const [a, b] = cluster.nodes;
+    const directory = temporaryDirectory(t);
+    const backUp = ({ client }: TestNode) => succeed('backup', `${directory}/`, `--endpoints=${client}`);
+    await using prometheus = await Prometheus.start({ shop: cluster.endpoints });
+    const fail = async () => {
+      await backUp(a);
+      await prometheus.untilData('coterie_backup_last_served_timestamp_seconds > 0');
+      const [{ value }] = await prometheus.query('max(coterie_backup_last_served_timestamp_seconds)');
+      await a.stop();
+      await a.start();
+      await prometheus.untilData('ALERTS{alertname="CoterieNoRecentBackup"}');
+      assert(Date.now() / 1_000 - Number(value[1]) > prometheus.longestSeconds);
+    };
+    await prometheus.expectAlerts({ CoterieNoRecentBackup: { job: 'shop' } }, { fail, repair: () => backUp(b) });
+  });
+
+  it('`backup --follow` loses its destination, and later exits', async (t) => {
+    const cluster = await startCluster(t, 1);
+    await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+    await using _writes = keepDoing(() => store.put('key', 'value'));
+    const [destination, metrics] = [join(temporaryDirectory(t), 'backup'), await freeAddress()];
+    mkdirSync(destination);
+    await using follower = follow(new Subprocess('follower'), cluster, destination, metrics);
+    await using prometheus = await Prometheus.start({ shop: [...cluster.endpoints, metrics] });
+    await prometheus.untilData('coterie_continuous_backup_last_full_timestamp_seconds > 0');
+    await prometheus.expectAlerts(
+      { CoterieContinuousBackupFailing: { job: 'shop' }, CoterieContinuousBackupLagging: { job: 'shop' } },
+      brokenDestination(destination),
+    );
+    await prometheus.expectAlerts(
+      { CoterieContinuousBackupStopped: { job: 'shop' } },
+      { fail: () => follower.kill(), repair: () => follow(follower, cluster, destination, metrics) },
+    );
+  });
+
+  it("an embedded store's continuous backup loses its destination", async (t) => {
+    const directory = temporaryDirectory(t);
+    const to = join(directory, 'backup');
+    const { store, metrics } = await openEmbedded(join(directory, 'data'), { keepHistory: '1h', backup: { to } });
+    await using _store = store;
+    await using _writes = keepDoing(() => store.put('key', 'value'));
+    await using prometheus = await Prometheus.start({ app: [metrics] });
+    await prometheus.untilData('coterie_continuous_backup_last_full_timestamp_seconds > 0');
+    await prometheus.expectAlerts(
+      { CoterieContinuousBackupFailing: { job: 'app' }, CoterieContinuousBackupLagging: { job: 'app' } },
+      brokenDestination(to),
+    );
+  });
+
+  it("an embedded store's job and cron fail, and then nobody runs the cron", async (t) => {
+    const { store, metrics } = await openEmbedded(temporaryDirectory(t));
+    await using _store = store;
+    let isBroken = false;
+    const handler = () => assert(!isBroken);
+    const options = { attempts: 1, onError() {} };
+    const mail = store.queue('mail', { attempts: 1 });
+    mail.work(handler, { onError() {} });
+    const cron = await store.cron('report', EVERY_SECOND, handler, options);
+    await using prometheus = await Prometheus.start({ app: [metrics] });
+    await prometheus.expectAlerts(
+      { CoterieJobsFailed: { queue: 'mail' }, CoterieCronFailing: { cron: 'report' } },
+      {
+        fail() {
+          isBroken = true;
+          return mail.add('welcome');
+        },
+        repair() {
+          isBroken = false;
+          return mail.retry();
+        },
+      },
+    );
+    await prometheus.expectAlerts(
+      { CoterieCronOverdue: { cron: 'report' } },
+      { fail: () => cron.close(), repair: () => store.cron('report', EVERY_SECOND, handler, options) },
+    );
+  });
+});
+
+wideSuite('healthy stores', { skip }, () => {
+  it('fire no alert, idle or in a rolling restart, and give each query of the dashboard data', async (t) => {
+    const directory = temporaryDirectory(t);
+    const cluster = await startCluster(t, 3, ['--quota=1GB']);
+    const sharded = await startCluster(t, 3);
+    await succeed('shards', 'grow', '--at', 'm', `--endpoints=${sharded.endpoints}`);
+    await using secure = await startWithTls(t);
+    const embedded = await openEmbedded(join(directory, 'embedded'));
+    await using _embedded = embedded.store;
+    const metrics = await freeAddress();
+    await using _follower = follow(new Subprocess('follower'), cluster, join(directory, 'backup'), metrics);
+    // Six minutes pass in each real one. That leaves a restart 50 seconds, and an election 10.
+    await using prometheus = await Prometheus.start(
+      {
+        shop: [...cluster.endpoints, metrics],
+        sharded: sharded.endpoints,
+        secure: [secure.metrics],
+        embedded: [embedded.metrics],
+      },
+      10,
+    );
+    const untilNothingIsPending = () => prometheus.untilData('absent(ALERTS)');
+    await sleep(60_000);
+    await untilNothingIsPending();
+    assert.deepEqual(await prometheus.everFired(), [], 'when idle');
+
+    await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+    const mail = store.queue('mail');
+    mail.work(() => {});
+    await store.cron('report', EVERY_SECOND, () => {});
+    await using _load = keepDoing(() => mail.add('welcome'));
+    for (const each of [cluster, sharded]) {
+      const remaining = new Set(each.nodes);
+      while (remaining.size > 0) {
+        // Restarting the leader whenever possible causes the most elections.
+        const leader = await each.leader();
+        const [node] = remaining.has(leader) ? [leader] : remaining;
+        remaining.delete(node);
+        await node.stop();
+        await node.start();
+        await eventually(async () => (await fetch(`http://${node.client}/readyz`)).ok);
+      }
+    }
+
+    const jobOf = (query: string): string => {
+      if (query.includes('coterie_groups')) return 'sharded';
+      return query.includes('coterie_certificate') ? 'secure' : 'shop';
+    };
+    for (const query of dashboardQueries('30s')) await prometheus.untilData(query.replaceAll('$job', jobOf(query)));
+    await untilNothingIsPending();
+    assert.deepEqual(await prometheus.everFired(), [], 'in a rolling restart');
+  });
+});

@@ -1,0 +1,146 @@
+/** Runs a real Prometheus with the shipped rules, in which time passes faster. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
+import { freePorts } from '../e2e/ports.ts';
+import { Subprocess } from '../support/subprocess.ts';
+import { eventually, until } from '../support/until.ts';
+import { tool } from '../tools.ts';
+import { RULES_FILE } from './files.ts';
+
+const SCRAPE_INTERVAL = '1s';
+/** Hours and days become as long as this many minutes. */
+const MINUTES_MAX = 30;
+const MINUTES: Readonly<Record<string, number>> = { m: 1, h: 60, d: 1_440, ' * 60': 1, ' * 3600': 60 };
+
+interface Sample {
+  readonly metric: Readonly<Record<string, string>>;
+  readonly value: readonly [time: number, value: string];
+}
+
+/** Shortens the rules' windows, delays and thresholds in seconds. That of certificates, in days, stays. */
+function scaledRules(secondsPerMinute: number): string {
+  return readFileSync(RULES_FILE, 'utf8').replaceAll(/\b(\d+)([mhd]| \* 60| \* 3600)\b/g, (_, count, unit) => {
+    const seconds = secondsPerMinute * Math.min(count * MINUTES[unit], MINUTES_MAX);
+    return unit.length === 1 ? `${seconds}s` : `${seconds}`;
+  });
+}
+
+export class Prometheus implements AsyncDisposable {
+  /** The summary of each alert that a test has seen firing. */
+  static readonly summaries: Map<string, string> = new Map();
+  /** What an hour or more of the rules has become. */
+  readonly longestSeconds: number;
+  readonly #process = new Subprocess('prometheus');
+  readonly #directory = mkdtempSync(join(tmpdir(), 'coterie-prometheus-'));
+  readonly #address: string;
+
+  private constructor(address: string, secondsPerMinute: number) {
+    this.longestSeconds = secondsPerMinute * MINUTES_MAX;
+    this.#address = address;
+  }
+
+  /**
+   * Resolves once every target has been scraped.
+   * @param jobs  the addresses of each job's targets
+   * @param secondsPerMinute  how long a minute of the rules takes
+   */
+  static async start(jobs: Readonly<Record<string, readonly string[]>>, secondsPerMinute = 2): Promise<Prometheus> {
+    const [port] = await freePorts(1);
+    const prometheus = new Prometheus(`127.0.0.1:${port}`, secondsPerMinute);
+    const directory = prometheus.#directory;
+    const config = {
+      global: { scrape_interval: SCRAPE_INTERVAL, evaluation_interval: SCRAPE_INTERVAL },
+      rule_files: ['rules.yaml'],
+      scrape_configs: Object.entries(jobs).map(([job, targets]) => ({ job_name: job, static_configs: [{ targets }] })),
+    };
+    writeFileSync(join(directory, 'rules.yaml'), scaledRules(secondsPerMinute));
+    writeFileSync(join(directory, 'prometheus.yaml'), stringify(config));
+    prometheus.#process.spawn(tool('prometheus'), [
+      `--config.file=${join(directory, 'prometheus.yaml')}`,
+      `--storage.tsdb.path=${join(directory, 'data')}`,
+      `--web.listen-address=${prometheus.#address}`,
+    ]);
+    await prometheus.#process.complaint(/Server is ready to receive web requests/);
+    await prometheus.untilData(`count(up == 1) == ${Object.values(jobs).flat().length}`);
+    return prometheus;
+  }
+
+  async query(expression: string): Promise<Sample[]> {
+    return (await this.#get(`query?${new URLSearchParams({ query: expression })}`)).result;
+  }
+
+  /** Waits until a query returns a number. */
+  async untilData(expression: string): Promise<void> {
+    const hasNumber = ({ value }: Sample): boolean => Number.isFinite(Number(value[1]));
+    await eventually(async () => (await this.query(expression)).some(hasNumber), `data for ${expression}`);
+  }
+
+  /** Returns the names of all alerts that have fired since the start. */
+  async everFired(): Promise<string[]> {
+    const samples = await this.query('group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[1d]))');
+    return samples.map(({ metric }) => metric.alertname).sort();
+  }
+
+  /**
+   * Checks that the alerts do not fire before a failure, that all fire during it, and that none is left after it.
+   * @param alerts  the labels that each alert must have, by its name
+   */
+  async expectAlerts(
+    alerts: Readonly<Record<string, Readonly<Record<string, string>>>>,
+    { fail, repair }: { readonly fail: () => unknown; readonly repair: () => unknown },
+  ): Promise<void> {
+    const names = Object.keys(alerts);
+    await this.#untilClear(names);
+    await fail();
+    for (const [name, labels] of Object.entries(alerts)) await this.#untilFiring(name, labels);
+    await repair();
+    await this.#untilClear(names);
+    const rules = (await this.#get('rules')).groups.flatMap((group) => group.rules);
+    assert.deepEqual(
+      rules.flatMap(({ lastError }) => lastError ?? []),
+      [],
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#process.kill();
+    rmSync(this.#directory, { recursive: true });
+  }
+
+  async #untilFiring(name: string, labels: Readonly<Record<string, string>>): Promise<void> {
+    const wanted = Object.entries({ ...labels, alertname: name });
+    const isWanted = (alert): boolean => wanted.every(([label, value]) => alert.labels[label] === value);
+    const { annotations } = await this.#untilAlerts(`${name} must fire with ${JSON.stringify(labels)}`, (alerts) =>
+      alerts.find((alert) => alert.state === 'firing' && isWanted(alert)),
+    );
+    assert.doesNotMatch(annotations.summary, /<error|<no value>| {2}| \./);
+    Prometheus.summaries.set(name, annotations.summary);
+  }
+
+  async #untilClear(names: readonly string[]): Promise<void> {
+    await this.#untilAlerts(
+      `${names.join(', ')} must clear`,
+      (alerts) => !alerts.some(({ labels }) => names.includes(labels.alertname)) || undefined,
+    );
+  }
+
+  #untilAlerts(what: string, find: (alerts) => unknown) {
+    let alerts = [];
+    return until(
+      async () => {
+        ({ alerts } = await this.#get('alerts'));
+        return find(alerts);
+      },
+      () => `${what}, but the alerts are ${JSON.stringify(alerts.map(({ labels, state }) => ({ ...labels, state })))}`,
+    );
+  }
+
+  async #get(path: string) {
+    const { status, data, error } = await (await fetch(`http://${this.#address}/api/v1/${path}`)).json();
+    assert.equal(status, 'success', `${path}: ${error}`);
+    return data;
+  }
+}
