@@ -69,6 +69,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   'store/backup': {
     ...ON_NODE,
+    packages: ['aws4fetch'],
     folders: ['kernel', 'runtimes/host', 'store/api', 'store/api/calls', 'store/machine', 'store/server'],
   },
   'store/client': {

@@ -7,12 +7,13 @@ import { fileNamesOf } from '../src/runtimes/host/shell/batch-files.ts';
 const DIRECTORIES = [
   fileURLToPath(new URL('../.tmp/kubernetes/bin', import.meta.url)),
   fileURLToPath(new URL('../.tmp/helm/bin', import.meta.url)),
+  fileURLToPath(new URL('../.tmp/seaweedfs/bin', import.meta.url)),
   ...(process.env['PATH'] ?? '').split(delimiter),
   '/usr/sbin',
   ...globSync('/usr/lib/postgresql/*/bin'),
 ];
 
-const NOT_IN_DEBIAN = /^(?:kube|helm)/;
+const NOT_IN_DEBIAN = /^(?:kube|helm|weed)/;
 /** The packages that are not named after their program. */
 const DEBIAN_PACKAGES: Readonly<Record<string, string>> = {
   bwrap: 'bubblewrap',

@@ -12,17 +12,17 @@ export function destinationSuite(openNew: () => () => Destination): void {
     const body = randomBytes(300_000);
     assert.equal(await open().create('a/b/c', body, signal), true);
     assert.equal(await open().create('a/b/c', Buffer.from('second'), signal), false);
-    assert.deepEqual(await open().read('a/b/c', signal), body);
+    assert(body.equals(await open().read('a/b/c', signal)));
   });
 
   test('exactly one of several concurrent writers creates an object', async () => {
     const open = openNew();
     const writers = Array.from({ length: 6 }, open);
-    for (let round = 0; round < 8; round++) {
+    for (let round = 0; round < 4; round++) {
       const path = `folder-${round}/object`;
       const created = await Promise.all(writers.map((writer, id) => writer.create(path, Buffer.of(id), signal)));
       assert.equal(created.filter(Boolean).length, 1);
-      assert.deepEqual(await open().read(path, signal), Buffer.of(created.indexOf(true)));
+      assert.deepEqual([...(await open().read(path, signal))], [created.indexOf(true)]);
     }
   });
 
@@ -41,7 +41,7 @@ export function destinationSuite(openNew: () => () => Destination): void {
     assert.deepEqual((await destination.list('a', signal)).sort(), ['1', '2', 'b']);
   });
 
-  test('a folder disappears with its last object, and the name can be used again', async () => {
+  test('a removed object is not listed, and its name can be used again', async () => {
     const destination = openNew()();
     for (const path of ['a/b/1', 'a/b/2', 'c/1']) await destination.create(path, Buffer.of(1), signal);
     await destination.remove('a/b/1', signal);

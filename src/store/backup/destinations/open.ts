@@ -2,8 +2,9 @@ import type { Destination } from './destination.ts';
 import { DirectoryDestination } from './directory.ts';
 import type { DestinationSettings } from './settings.ts';
 
-/** Makes no request. The code for buckets is loaded only for a bucket. */
+/** Makes no request. The code for buckets is loaded only for a bucket. A request in flight keeps the process alive. */
 export async function openDestination(settings: DestinationSettings): Promise<Destination> {
   if (settings.kind === 'directory') return new DirectoryDestination(settings);
-  throw new Error('buckets are not supported yet');
+  const { BucketDestination } = await import('./bucket.ts');
+  return new BucketDestination(settings);
 }

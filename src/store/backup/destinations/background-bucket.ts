@@ -1,0 +1,92 @@
+import { startThread, type Thread } from '../../../runtimes/host/thread.ts';
+import { onAbort } from '../../api/calls/abort.ts';
+import { BackupError } from '../../server/maintenance/backup-file.ts';
+import type { Destination } from './destination.ts';
+import type { BucketSettings } from './settings.ts';
+
+export type BucketCall =
+  | { readonly method: 'create'; readonly path: string; readonly body: Uint8Array }
+  | { readonly method: 'read' | 'list' | 'remove'; readonly path: string };
+
+export interface BucketCommand {
+  readonly id: number;
+  readonly call: BucketCall | 'cancel';
+}
+
+export type BucketReply = { readonly id: number } & ({ readonly result: unknown } | { readonly failure: string });
+
+/**
+ * A bucket whose requests keep no process alive. They run in a thread, because Node waits for a socket that is connecting
+ * or has unsent data, even after `unref()`.
+ */
+export class BackgroundBucket implements Destination {
+  readonly name: string;
+  readonly #settings: BucketSettings;
+  readonly #pending = new Map<number, PromiseWithResolvers<unknown>>();
+  #thread: Thread | null = null;
+  #nextId = 1;
+
+  constructor(settings: BucketSettings) {
+    this.name = settings.name;
+    this.#settings = settings;
+  }
+
+  create(path: string, body: Uint8Array, signal: AbortSignal): Promise<boolean> {
+    return this.#call({ method: 'create', path, body }, signal);
+  }
+
+  read(path: string, signal: AbortSignal): Promise<Uint8Array | null> {
+    return this.#call({ method: 'read', path }, signal);
+  }
+
+  list(folder: string, signal: AbortSignal): Promise<string[]> {
+    return this.#call({ method: 'list', path: folder }, signal);
+  }
+
+  remove(path: string, signal: AbortSignal): Promise<void> {
+    return this.#call({ method: 'remove', path }, signal);
+  }
+
+  /** Ends the thread, without waiting for it: a lookup of a host name cannot be interrupted. */
+  close(): void {
+    const worker = this.#thread?.worker;
+    void worker?.terminate();
+    worker?.unref();
+  }
+
+  async #call<Result>(call: BucketCall, signal: AbortSignal): Promise<Result> {
+    signal.throwIfAborted();
+    this.#thread ??= this.#start();
+    const { port } = this.#thread;
+    const id = this.#nextId++;
+    const reply = Promise.withResolvers<unknown>();
+    this.#pending.set(id, reply);
+    const stopListening = onAbort(signal, () => {
+      port.postMessage({ id, call: 'cancel' } satisfies BucketCommand);
+      reply.reject(signal.reason);
+    });
+    try {
+      port.postMessage({ id, call } satisfies BucketCommand);
+      return (await reply.promise) as Result;
+    } finally {
+      stopListening();
+      this.#pending.delete(id);
+    }
+  }
+
+  #start(): Thread {
+    const onMessage = (reply: BucketReply): void => {
+      const waiting = this.#pending.get(reply.id);
+      if ('failure' in reply) waiting?.reject(new BackupError('backupUnusable', reply.failure));
+      else waiting?.resolve(reply.result);
+    };
+    const thread = startThread('bucket', { name: 'backup bucket', data: this.#settings, onMessage });
+    thread.worker.unref();
+    void thread.ended.then(({ message }) => {
+      this.#thread = null;
+      const error = new BackupError('backupUnusable', `cannot use ${this.name}: ${message}`);
+      for (const { reject } of this.#pending.values()) reject(error);
+    });
+    return thread;
+  }
+}

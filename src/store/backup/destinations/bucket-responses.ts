@@ -1,0 +1,82 @@
+/** Reads the responses of an S3 server. Its error texts are never passed on, because they may quote credentials. */
+import { isError } from '../../../kernel/realms.ts';
+import type { HttpResponse } from './http.ts';
+
+const CHECK_ENDPOINT = 'Check the endpoint, and that its server runs';
+const CHECK_REGION = 'Check the region';
+const CHECK_KEYS = 'Check the access key, its secret and the session token';
+const ADVICE: ReadonlyMap<string, string> = new Map([
+  ['NoSuchBucket', 'Create the bucket, or check its name and the endpoint'],
+  ['AccessDenied', 'Check that the access key may list the bucket, and get, put and delete its objects'],
+  ['InvalidAccessKeyId', CHECK_KEYS],
+  ['SignatureDoesNotMatch', CHECK_KEYS],
+  ['InvalidToken', CHECK_KEYS],
+  ['ExpiredToken', 'The temporary credentials have expired: start this process again with new ones'],
+  ['RequestTimeTooSkewed', "Set this machine's clock"],
+  ['PermanentRedirect', CHECK_REGION],
+  ['TemporaryRedirect', CHECK_REGION],
+  ['AuthorizationHeaderMalformed', CHECK_REGION],
+  ['IllegalLocationConstraintException', CHECK_REGION],
+]);
+const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
+
+export interface ListingPage {
+  /** Of the objects and folders, without the prefix. */
+  readonly names: readonly string[];
+  /** Null on the last page. */
+  readonly nextToken: string | null;
+}
+
+/** Returns null for anything but a whole page, so that no other web server's response is taken for an empty bucket. */
+export function parseListing({ status, body }: HttpResponse, prefix: string): ListingPage | null {
+  const xml = body.toString();
+  if (status !== 200 || !xml.includes('</ListBucketResult>')) return null;
+  const folders = contentsOf(xml, 'CommonPrefixes').flatMap((element) => textsOf(element, 'Prefix'));
+  const keys = [...textsOf(xml, 'Key'), ...folders];
+  if (!keys.every((key) => key.startsWith(prefix))) return null;
+  // Some tools represent a folder by an empty object whose key is the prefix.
+  const names = keys.map((key) => key.slice(prefix.length).replace(/\/$/, '')).filter((name) => name !== '');
+  if (textsOf(xml, 'IsTruncated')[0] !== 'true') return { names, nextToken: null };
+  const [nextToken] = textsOf(xml, 'NextContinuationToken');
+  return nextToken ? { names, nextToken } : null;
+}
+
+/** Returns S3's error code, such as `NoSuchKey`, or null if the response has none. */
+export function errorCodeOf({ status, body }: HttpResponse): string | null {
+  const [code = ''] = status < 300 ? [] : textsOf(body.toString(), 'Code');
+  return /^[A-Za-z][A-Za-z\d]{2,60}$/.test(code) ? code : null;
+}
+
+export function describeRefusal(response: HttpResponse): string {
+  const code = errorCodeOf(response);
+  const responded = `the server responded with ${response.status}${code === null ? '' : ` ${code}`}`;
+  if (response.status >= 500 || response.status === 429) return `${responded}. Check the server's health`;
+  if (code === null) return `${responded}, but not as S3 does. Check the endpoint`;
+  const advice = ADVICE.get(code) ?? "Check the bucket's settings";
+  const region = String(response.headers['x-amz-bucket-region'] ?? '');
+  const isRegionKnown = advice === CHECK_REGION && /^[a-z0-9-]{1,30}$/.test(region);
+  return `${responded}. ${advice}${isRegionKnown ? `: the bucket is in ${region}` : ''}`;
+}
+
+/** Explains a request that has got no response. */
+export function describeFailure(error: unknown): string {
+  const code = isError(error) && 'code' in error ? String(error.code) : 'unknown error';
+  if (code === 'ETIMEDOUT') return `the server does not respond. ${CHECK_ENDPOINT}`;
+  if (code === 'EPROTO') return 'the server does not speak TLS. Check whether the endpoint must start with http://';
+  if (/CERT|_SIGNATURE/.test(code))
+    return `the server's certificate is not trusted (${code}). For a private CA, set NODE_EXTRA_CA_CERTS`;
+  return `the connection failed (${code}). ${CHECK_ENDPOINT}`;
+}
+
+/** The elements that are read here have no attributes, and none contains another of its name. */
+function contentsOf(xml: string, element: string): string[] {
+  return Array.from(xml.matchAll(new RegExp(`<${element}>(.*?)</${element}>`, 'gs')), ([, content = '']) => content);
+}
+
+function textsOf(xml: string, element: string): string[] {
+  return contentsOf(xml, element).map((text) => text.replace(/&(#x[\da-f]{1,5}|#\d{1,6}|[a-z]+);/gi, decodeEntity));
+}
+
+function decodeEntity(entity: string, name: string): string {
+  return name.startsWith('#') ? String.fromCodePoint(Number(`0${name.slice(1)}`)) : (ENTITIES[name] ?? entity);
+}
