@@ -336,9 +336,9 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     await using _store = store;
     let isBroken = false;
     const handler = () => assert(!isBroken);
-    const options = { attempts: 1, onError() {} };
+    const options = { onError() {} };
     const mail = store.queue('mail', { attempts: 1 });
-    mail.work(handler, { onError() {} });
+    mail.work(handler, options);
     const cron = await store.cron('report', EVERY_SECOND, handler, options);
     await using prometheus = await Prometheus.start({ app: [metrics] });
     await prometheus.expectAlerts(

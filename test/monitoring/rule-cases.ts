@@ -128,10 +128,11 @@ export const CASES: Readonly<Record<string, Case>> = {
     series: member('a', FAILING_REQUESTS),
     firing: { '5m': [], '10m': ['CoterieRequestsFailing'], '24m': [] },
   },
-  "requests fail in one burst, and by the caller's mistake": {
+  "requests fail in one burst and by the caller's mistake, and waits for a lock time out": {
     series: member('a', {
       'grpc_server_handled_total{grpc_type="unary", grpc_code="Unavailable"}': '0 500x20',
       'grpc_server_handled_total{grpc_type="unary", grpc_code="FailedPrecondition"}': '0+100x20',
+      'grpc_server_handled_total{grpc_type="unary", grpc_method="Lock", grpc_code="DeadlineExceeded"}': '0+100x20',
     }),
     firing: { '2m': [], '6m': [], '15m': [] },
   },

@@ -121,11 +121,16 @@ groups:
   # Each of these waits for longer than its window, so that a single burst does not fire it.
   - name: coterie-performance
     rules:
-      # The other codes are the caller's mistakes. Streams end with an error at every restart.
+      # The other codes are the caller's mistakes. Streams end with an error at every restart, and a wait for a lock
+      # or an election may time out in a healthy store.
       - alert: CoterieRequestsFailing
         expr: |
           sum by (cluster, namespace, job) (
-            rate(grpc_server_handled_total{grpc_type="unary", grpc_code=~"Unknown|Internal|Unavailable|DataLoss|DeadlineExceeded|ResourceExhausted"}[2m])
+            rate(grpc_server_handled_total{
+              grpc_type="unary",
+              grpc_method!~"Lock|Campaign",
+              grpc_code=~"Unknown|Internal|Unavailable|DataLoss|DeadlineExceeded|ResourceExhausted"
+            }[2m])
             and on (cluster, namespace, job, instance) coterie_build_info
           )
           /
