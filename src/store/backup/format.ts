@@ -64,7 +64,7 @@ export interface Commit {
 /** Identifies the changes of one revision, which a store must have in its history to continue a chain. */
 export interface Fingerprint {
   readonly revision: number;
-  /** XOR of the SHA-256 of each change, so that their order does not matter. Empty if they could not be read. */
+  /** XOR of the start of each change's SHA-256, so that their order does not matter. There may be no change. */
   readonly digest: string;
 }
 
@@ -76,8 +76,11 @@ export interface Position {
   readonly revision: number;
   /** The chain has every change that was committed before this time. */
   readonly completeAtMs: number;
-  /** Of the last revision with changes, or else of the revision at which the chain starts. */
-  readonly fingerprint: Fingerprint;
+  /**
+   * Of the last few revisions with changes, in order. A young chain also has that of the revision at which it starts,
+   * unless that was compacted.
+   */
+  readonly fingerprints: readonly Fingerprint[];
 }
 
 export interface Segment {
@@ -145,10 +148,12 @@ const commitV1 = record<Commit>({
   changes: ['changes', list(bytes)],
 });
 
+const fingerprintV1 = record<Fingerprint>({ revision: ['revision', count], digest: ['digest', text] });
+
 const positionV1 = record<Position>({
   revision: ['revision', count],
   completeAtMs: ['completeAtMs', count],
-  fingerprint: ['fingerprint', record<Fingerprint>({ revision: ['revision', count], digest: ['digest', text] })],
+  fingerprints: ['fingerprints', list(fingerprintV1)],
 });
 
 export const segmentV1: Schema<Segment> = record<Segment>({

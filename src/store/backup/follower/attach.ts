@@ -14,7 +14,7 @@ import type { Destination } from '../destinations/destination.ts';
 import { type ChainStart, orDamaged, type Position } from '../format.ts';
 import { type Chain, ChainFolder, listChains } from '../layout.ts';
 import { storeIdOf } from '../ownership.ts';
-import { readFingerprint } from './fingerprint.ts';
+import { compareHistory, readFingerprints } from './fingerprint.ts';
 import type { FollowedStore } from './followed-store.ts';
 import type { FollowerClock } from './timing.ts';
 
@@ -108,7 +108,11 @@ async function choosePlan(search: Search, folders: readonly ChainFolder[]): Prom
     isOwnCurrent ||= isOwn(search, chain);
     later = chain;
   }
-  if (search.own !== null && isOwnCurrent && (await compareHistory(search, search.own.position)) !== 'different')
+  if (
+    search.own !== null &&
+    isOwnCurrent &&
+    (await compareHistory(search.store, search.own.position, search.signal)) !== 'different'
+  )
     return { type: 'start', cause: 'fork', number };
   throw refusal(
     search,
@@ -134,28 +138,16 @@ async function compare(search: Search, chain: Chain): Promise<Plan | 'unknown' |
   const last = await orDamaged(chain.readLastSegment());
   if (last === 'damaged') return 'unknown';
   if (last === null) return (await chain.folder.listManifests()).length === 0 ? { type: 'fill', chain } : 'unknown';
-  const verdict = await compareHistory(search, last.position);
+  const verdict = await compareHistory(search.store, last.position, search.signal);
   if (verdict !== 'identical') return verdict;
   return { type: 'continue', tail: { chain, segment: last.number, position: last.position } };
-}
-
-async function compareHistory(
-  { store, signal }: Search,
-  { revision, fingerprint }: Position,
-): Promise<'identical' | 'different' | 'unknown'> {
-  // Read only now, because another follower of this store may have uploaded until a moment ago.
-  if ((await store.readHead(signal)).revision < revision) return 'different';
-  if (fingerprint.digest === '') return 'unknown';
-  const found = await readFingerprint(store, fingerprint.revision, revision, signal);
-  if (found === null) return 'unknown';
-  return found.revision === fingerprint.revision && found.digest === fingerprint.digest ? 'identical' : 'different';
 }
 
 async function readStartPosition({ store, signal }: Search, clock: FollowerClock): Promise<Position> {
   const completeAtMs = clock.wallMs();
   const { revision } = await store.readHead(signal);
-  const fingerprint = (await readFingerprint(store, revision, revision, signal)) ?? { revision, digest: '' };
-  return { revision, completeAtMs, fingerprint };
+  const found = await readFingerprints(store, revision, revision, signal);
+  return { revision, completeAtMs, fingerprints: Array.isArray(found) ? found : [] };
 }
 
 function refusal({ destination }: Search, why: string): BackupError {

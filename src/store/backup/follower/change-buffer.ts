@@ -1,7 +1,7 @@
 /** Holds the changes that wait for the next segment, and knows up to which revision and time they are complete. */
 import { KeyValue } from '../../api/kv_pb.ts';
-import type { Commit, Position } from '../format.ts';
-import { RevisionDigest } from './fingerprint.ts';
+import type { Commit, Fingerprint, Position } from '../format.ts';
+import { FINGERPRINTS_MAX, RevisionDigest } from './fingerprint.ts';
 
 /** The watch is not read while this much is buffered. The store's history holds the rest. */
 const BUFFER_BYTES_MAX = 4 * 2 ** 20;
@@ -37,13 +37,14 @@ export class ChangeBuffer {
   #bytes = 0;
   /** The revision of which some changes have been added, and more may follow. */
   #incomplete: RevisionDigest | null = null;
-  /** The last complete revision with changes. */
-  #last: Pick<RevisionDigest, 'fingerprint'>;
+  /** The fingerprints as of the last batch, and the revisions that have been completed since. */
+  #fingerprints: readonly Fingerprint[];
+  #completed: RevisionDigest[] = [];
 
-  constructor({ revision, completeAtMs, fingerprint }: Position) {
+  constructor({ revision, completeAtMs, fingerprints }: Position) {
     this.revision = revision;
     this.completeAtMs = completeAtMs;
-    this.#last = { fingerprint: () => fingerprint };
+    this.#fingerprints = fingerprints;
   }
 
   get isFull(): boolean {
@@ -78,7 +79,7 @@ export class ChangeBuffer {
   reach(revision: number, seenAtMs: number): void {
     if (this.#incomplete !== null && this.#incomplete.revision <= revision) {
       this.#commitOf(this.#incomplete, seenAtMs).isComplete = true;
-      this.#last = this.#incomplete;
+      this.#completed.push(this.#incomplete);
       this.#incomplete = null;
     }
     this.#advanceTo(Math.max(this.revision, revision));
@@ -87,10 +88,12 @@ export class ChangeBuffer {
   /** Empties the buffer. */
   take(): Batch {
     const { revision, completeAtMs } = this;
-    const position = { revision, completeAtMs, fingerprint: this.#last.fingerprint() };
+    const added = this.#completed.slice(-FINGERPRINTS_MAX).map((digest) => digest.fingerprint());
+    this.#fingerprints = [...this.#fingerprints, ...added].slice(-FINGERPRINTS_MAX);
+    const position = { revision, completeAtMs, fingerprints: this.#fingerprints };
     const batch = { commits: this.#commits, leases: this.#leases, position };
     this.#incomplete?.fingerprint(); // releases its changes
-    [this.#commits, this.#leases, this.#bytes] = [[], new Set(), 0];
+    [this.#commits, this.#completed, this.#leases, this.#bytes] = [[], [], new Set(), 0];
     return batch;
   }
 

@@ -2,10 +2,12 @@
 import { hash } from 'node:crypto';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { EMPTY_REVISION } from '../../machine/mvcc/versions.ts';
-import type { Fingerprint } from '../format.ts';
+import type { Fingerprint, Position } from '../format.ts';
 import { changeOf, type FollowedStore, reachedBy } from './followed-store.ts';
 
-const DIGEST_BYTES = 32;
+const DIGEST_BYTES = 8;
+/** The last revision alone would not do: a store and its copy may both end with the same heartbeat. */
+export const FINGERPRINTS_MAX = 16;
 
 /** Collects the fingerprint of one revision. It hashes only on demand, because few fingerprints are ever stored. */
 export class RevisionDigest {
@@ -38,35 +40,60 @@ export class RevisionDigest {
 }
 
 /**
- * Returns the fingerprint of the last revision with changes from `first` to `last`, or else that of `first`. Returns
- * null if `first` is compacted. The store must have reached `last`.
+ * Returns the fingerprints of revision `first`, and of the revisions with changes after it up to `last`, which the store
+ * must have reached. If there are too many for a position, returns only one too many.
  */
-export async function readFingerprint(
+export async function readFingerprints(
   store: FollowedStore,
   first: number,
   last: number,
   signal: AbortSignal,
-): Promise<Fingerprint | null> {
+): Promise<Fingerprint[] | { readonly compactRevision: number }> {
+  const earlier: Fingerprint[] = [];
   let digest = new RevisionDigest(first);
-  if (last <= EMPTY_REVISION) return digest.fingerprint();
+  if (last <= EMPTY_REVISION) return [digest.fingerprint()];
   const done = new AbortController();
   try {
     const stream = store.watch(first, AbortSignal.any([signal, done.signal]));
     stream.requestProgress(last);
     for await (const response of stream) {
-      if (response.compactRevision > 0) return null;
-      for (const event of response.events) {
-        const kv = changeOf(event);
-        if (kv.modRevision > last) return digest.fingerprint();
-        if (kv.modRevision !== digest.revision) digest = new RevisionDigest(kv.modRevision);
+      if (response.compactRevision > 0) return { compactRevision: response.compactRevision };
+      for (const kv of response.events.map(changeOf)) {
+        if (kv.modRevision > last || earlier.length === FINGERPRINTS_MAX) return [...earlier, digest.fingerprint()];
+        if (kv.modRevision !== digest.revision) {
+          earlier.push(digest.fingerprint());
+          digest = new RevisionDigest(kv.modRevision);
+        }
         digest.add(KeyValue.encode(kv));
       }
-      const fingerprint = digest.fingerprint();
-      if (reachedBy(response) >= last) return fingerprint;
+      const current = digest.fingerprint();
+      if (reachedBy(response) >= last) return [...earlier, current];
     }
   } finally {
     done.abort();
   }
   signal.throwIfAborted();
   throw new Error('the store ended the watch');
+}
+
+/** Compares the end of a chain with as much of the store's history as is not compacted. */
+export async function compareHistory(
+  store: FollowedStore,
+  { revision, fingerprints }: Position,
+  signal: AbortSignal,
+): Promise<'identical' | 'different' | 'unknown'> {
+  // Read only now, because another follower of this store may have uploaded until a moment ago.
+  if ((await store.readHead(signal)).revision < revision) return 'different';
+  let expected = fingerprints;
+  while (expected[0] !== undefined) {
+    const first = expected[0].revision;
+    const found = await readFingerprints(store, first, revision, signal);
+    if (Array.isArray(found)) return describe(found) === describe(expected) ? 'identical' : 'different';
+    expected = expected.filter((one) => one.revision > first && one.revision >= found.compactRevision);
+  }
+  return 'unknown';
+}
+
+function describe(fingerprints: readonly Fingerprint[]): string {
+  return fingerprints.map(({ revision, digest }) => `${revision}:${digest}`).join();
 }

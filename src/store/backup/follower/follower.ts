@@ -37,7 +37,12 @@ const DEFAULT_CLOSE_TIMEOUT_MS = 10_000;
 const FAILURES_TO_REPORT = 2;
 /** Added to the interval. */
 const LAG_MS_TO_WARN = 30_000;
+/** After its process was suspended, a follower first gets the time to catch up. */
+const LAGGING_CHECKS_TO_WARN = 5;
+/** For each topic. */
 const WARNING_INTERVAL_MS = 600_000;
+
+type Topic = 'failure' | 'lag' | 'gap';
 
 export class Follower {
   /** Settles with the first attempt to find or start the store's chain. The follower goes on in either case. */
@@ -53,7 +58,7 @@ export class Follower {
   };
   readonly #stop = new AbortController();
   readonly #running: Promise<unknown>;
-  readonly #warnedAtMs = new Map<FollowerWarning, number>();
+  readonly #warnedAtMs = new Map<Topic, number>();
   /** The last time at which a restore was known to lack nothing, or else when this follower started. */
   #safeAtMs: number;
   #closing: Promise<boolean> | null = null;
@@ -68,7 +73,12 @@ export class Follower {
       failures: this.#segmentFailures,
       onNewChain: (chain, previous) => this.#onNewChain(chain, previous),
     });
-    this.#fullBackups = new FullBackups(this.#context, this.#chain, keepMs, this.#fullFailures);
+    this.#fullBackups = new FullBackups(this.#context, this.#chain, {
+      keepMs,
+      ...this.#fullFailures,
+      onTaken: ({ revision, keys, bytes }) =>
+        options.onLog?.(`saved a full backup of revision ${revision}: ${keys} keys, ${bytes} bytes`),
+    });
     this.started = this.#chain.started;
     const { signal } = this.#stop;
     const loops = [this.#chain.run(signal), this.#fullBackups.run(signal), this.#monitor(intervalMs, signal)];
@@ -136,23 +146,16 @@ export class Follower {
 
   async #monitor(intervalMs: number, signal: AbortSignal): Promise<never> {
     const { changed, destination } = this.#context;
-    for (let logged = this.#fullBackups.newest; ; ) {
-      await changed.until(() => this.#fullBackups.newest?.backup !== logged?.backup, signal, PROBE_INTERVAL_MS);
-      const { newest } = this.#fullBackups;
-      if (newest !== null && newest.backup !== logged?.backup)
-        this.#options.onLog?.(
-          `${destination.name} has a full backup of revision ${newest.revision}, with ${newest.keys} keys`,
-        );
-      logged = newest;
+    for (let checks = 0; ; ) {
+      await changed.pause(PROBE_INTERVAL_MS, signal);
       const lagMs = this.#measureLag();
-      if (lagMs < intervalMs + LAG_MS_TO_WARN) continue;
+      checks = lagMs < intervalMs + LAG_MS_TO_WARN ? 0 : checks + 1;
+      if (checks < LAGGING_CHECKS_TO_WARN) continue;
       const slow = this.#fullBackups.isRestorable
-        ? 'uploads are slower than writes'
-        : 'its first full backup is not complete';
-      this.#warn(
-        'backupLagging',
-        `the backup in ${destination.name} is ${Math.round(lagMs / 1000)} s behind: ${this.#error() ?? slow}`,
-      );
+        ? 'it cannot keep up with the writes'
+        : 'its full backup is not complete';
+      const why = this.#error() ?? slow;
+      this.#warn('lag', `the backup in ${destination.name} is ${Math.round(lagMs / 1000)} s behind: ${why}`);
     }
   }
 
@@ -182,20 +185,20 @@ export class Follower {
     } else if (previous !== null) {
       const since = new Date(previous.position.completeAtMs).toISOString();
       const why = 'the history was compacted, or the destination is damaged';
-      this.#warn('backupLagging', `the backup has a gap since ${since}, because ${why}. This store has ${started}`);
+      this.#warn('gap', `the backup has a gap since ${since}, because ${why}. This store has ${started}`);
     }
   }
 
   #onFailuresChange(): void {
     const error = this.#error();
-    if (error !== null) this.#warn('backupFailing', `the continuous backup is failing: ${error}`);
+    if (error !== null) this.#warn('failure', `the continuous backup is failing: ${error}`);
     this.#context.changed.notify();
   }
 
-  #warn(code: FollowerWarning, message: string): void {
+  #warn(topic: Topic, message: string): void {
     const nowMs = this.#context.clock.elapsedMs();
-    if (nowMs - (this.#warnedAtMs.get(code) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
-    this.#warnedAtMs.set(code, nowMs);
-    this.#options.onWarning(code, message);
+    if (nowMs - (this.#warnedAtMs.get(topic) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
+    this.#warnedAtMs.set(topic, nowMs);
+    this.#options.onWarning(topic === 'failure' ? 'backupFailing' : 'backupLagging', message);
   }
 }

@@ -15,9 +15,11 @@ const CHECK_INTERVAL_MS = 3_600_000;
 /** Each attempt may read the whole store, so the backoff is longer than for segments. */
 const RETRY_MS_MAX = 60_000;
 
-export interface FullBackupFailures {
+export interface FullBackupOptions {
+  readonly keepMs: number | undefined;
+  readonly onTaken: (manifest: Manifest) => void;
   readonly attempts: Failures;
-  /** Of the object that is being uploaded, within one attempt. */
+  /** The failures of the object that is being uploaded, within one attempt. */
   readonly uploads: Failures;
 }
 
@@ -26,20 +28,13 @@ export class FullBackups {
   newest: Manifest | null = null;
   readonly #context: FollowerContext;
   readonly #follower: ChainFollower;
-  readonly #keepMs: number | undefined;
-  readonly #failures: FullBackupFailures;
+  readonly #options: FullBackupOptions;
   #isBusy = false;
 
-  constructor(
-    context: FollowerContext,
-    follower: ChainFollower,
-    keepMs: number | undefined,
-    failures: FullBackupFailures,
-  ) {
+  constructor(context: FollowerContext, follower: ChainFollower, options: FullBackupOptions) {
     this.#context = context;
     this.#follower = follower;
-    this.#keepMs = keepMs;
-    this.#failures = failures;
+    this.#options = options;
   }
 
   /** Whether the current chain has a full backup, without which it cannot be restored. */
@@ -55,20 +50,20 @@ export class FullBackups {
   async run(signal: AbortSignal): Promise<never> {
     const { changed } = this.#context;
     const follower = this.#follower;
-    const checkMs = Math.min(CHECK_INTERVAL_MS, this.#keepMs ?? CHECK_INTERVAL_MS);
+    const checkMs = Math.min(CHECK_INTERVAL_MS, this.#options.keepMs ?? CHECK_INTERVAL_MS);
     for (;;) {
       await changed.until(() => follower.writer !== null, signal);
       this.#isBusy = true;
       try {
         if (follower.tail !== null) await this.#check(follower.tail, signal);
-        this.#failures.attempts.clear();
+        this.#options.attempts.clear();
       } catch (error) {
         signal.throwIfAborted();
-        this.#failures.attempts.add(error);
+        this.#options.attempts.add(error);
       }
       this.#isBusy = false;
       changed.notify();
-      const { count } = this.#failures.attempts;
+      const { count } = this.#options.attempts;
       if (count > 0) await changed.pause(backoffMs(count, RETRY_MS_MAX), signal);
       else await changed.until(() => this.#isDue(), signal, checkMs);
     }
@@ -77,8 +72,8 @@ export class FullBackups {
   async #check(tail: Tail, signal: AbortSignal): Promise<void> {
     this.newest = await readNewestManifest(tail.chain);
     if (this.#isDue()) await this.#take(tail, signal);
-    if (this.#keepMs !== undefined && this.#follower.writer !== null)
-      await prune(tail.chain, this.#context.clock.wallMs() - this.#keepMs);
+    if (this.#options.keepMs !== undefined && this.#follower.writer !== null)
+      await prune(tail.chain, this.#context.clock.wallMs() - this.#options.keepMs);
   }
 
   /** Users and roles are not in a watch, so only a full backup can record a change to them. */
@@ -90,7 +85,7 @@ export class FullBackups {
 
   async #take(start: Tail, signal: AbortSignal): Promise<void> {
     const { chain } = start;
-    const manifest = await uploadParts(this.#context, start, this.#failures.uploads, signal);
+    const manifest = await uploadParts(this.#context, start, this.#options.uploads, signal);
     // The chain may have been continued by a copy of the store. Only if it reaches the snapshot is that the chain's own.
     const isOther = (tail: Tail | null): boolean => tail?.chain.start.chainId !== chain.start.chainId;
     const hasReached = (tail: Tail | null): boolean =>
@@ -99,8 +94,9 @@ export class FullBackups {
     await this.#follower.flush(probe, (tail) => isOther(tail) || hasReached(tail), signal);
     if (isOther(this.#follower.tail)) return;
     const object = await encodeObject(manifestV1, manifest);
-    await uploadNew(this.#context, chain.folder.manifestPath(manifest.backup), object, this.#failures.uploads, signal);
+    await uploadNew(this.#context, chain.folder.manifestPath(manifest.backup), object, this.#options.uploads, signal);
     this.newest = manifest;
+    this.#options.onTaken(manifest);
   }
 }
 

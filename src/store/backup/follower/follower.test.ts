@@ -1,0 +1,278 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+import { eventually } from '../../../../test/support/until.ts';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
+import { AuthRequest } from '../../api/command_pb.ts';
+import { compact, put, remove, txn } from '../../machine/requests.ts';
+import { enableSharding, serveMember } from '../../server/served.fixture.ts';
+import { MemoryDestination } from '../destinations/memory.fixture.ts';
+import { listChains } from '../layout.ts';
+import {
+  assertChainEquals,
+  call,
+  NO_SIGNAL,
+  openChains,
+  readManifests,
+  readSegments,
+  TestClock,
+  TestFollower,
+  write,
+} from './follower.fixture.ts';
+import { followMember } from './member-store.ts';
+
+const DAY_MS = 24 * 3_600_000;
+
+async function setUp(t) {
+  const served = await serveMember();
+  t.after(() => served[Symbol.asyncDispose]());
+  const { member } = served;
+  const [destination, clock] = [new MemoryDestination(), new TestClock()];
+  const follow = (options?) => new TestFollower(member, destination, clock, options);
+  const chain = async (at = 0) => (await openChains(destination))[at];
+  return { served, member, destination, clock, follow, chain };
+}
+
+function fail() {
+  throw new Error('the destination is down');
+}
+
+for (const shards of [null, ['k3', 'k6'], 4]) {
+  test(`a chain has every change, and its full backup no history (shards: ${shards})`, async (t) => {
+    const { served, member, destination, follow, chain } = await setUp(t);
+    if (shards !== null) await enableSharding([served], shards);
+    const change = async (round) => {
+      const keys = [1, 4, 7].map((first) => bytes(`k${first + (round % 3)}`));
+      await call(
+        member,
+        txn(
+          [],
+          keys.map((key) => put(key, bytes(`v${round}`))),
+        ),
+      );
+      await call(member, remove(bytes(`k${round % 10}`)));
+    };
+    for (let round = 0; round < 10; round += 1) await change(round);
+    const first = follow();
+    await first.reaches(1);
+    for (let round = 10; round < 20; round += 1) await change(round);
+    assert.equal(await first.close(), true);
+    for (let round = 20; round < 25; round += 1) await change(round);
+    assert.equal(await follow().close(), true);
+
+    assert.equal((await openChains(destination)).length, 1);
+    await assertChainEquals(await chain(), member);
+    const [manifest, ...others] = await readManifests(await chain());
+    assert.deepEqual(others, []);
+    assert(manifest.keys > 0 && manifest.keys <= 9);
+    assert.deepEqual(first.warnings, []);
+  });
+}
+
+test('following writes nothing to the store, and records each TTL once', async (t) => {
+  const { member, follow, chain } = await setUp(t);
+  const follower = follow();
+  await follower.reaches(1);
+  await call(member, { type: 'leaseGrant', id: 7n, ttlSeconds: 600 });
+  await follower.reaches((await call(member, put(bytes('a'), bytes('1'), { lease: 7n }))).revision);
+  await call(member, put(bytes('b'), bytes('1'), { lease: 7n }));
+  await follower.close();
+  assert.deepEqual(
+    (await readSegments(await chain())).flatMap(({ leases }) => leases),
+    [[7n, 600]],
+  );
+
+  await call(member, put(bytes('c'), bytes('1'), { lease: 7n }));
+  const { appliedSlot } = member.status();
+  await follow().close();
+  assert.equal(member.status().appliedSlot, appliedSlot);
+});
+
+test('a revision that spans segments counts only when complete, also if the follower dies in between', async (t) => {
+  const { member, destination, follow, chain } = await setUp(t);
+  await follow().close();
+  for (let at = 0; at < 30; at += 1) {
+    const keys = Array.from({ length: 1_000 }, (_, index) => bytes(`k/${at}/${index}`));
+    await call(
+      member,
+      txn(
+        [],
+        Array.from({ length: 10 }, (_, part) =>
+          txn(
+            [],
+            keys.slice(100 * part, 100 * part + 100).map((key) => put(key, key)),
+          ),
+        ),
+      ),
+    );
+  }
+  await follow().close();
+  const { revision } = await call(member, remove(bytes('k/'), { end: bytes('k0') }));
+  destination.afterCreate = () => {
+    destination.before = fail;
+  };
+  const dying = follow();
+  await dying.warns(/is down/);
+  await dying.close(0);
+  [destination.before, destination.afterCreate] = [() => {}, () => {}];
+  const last = await (await chain()).readLastSegment();
+  assert.deepEqual([last.position.revision, last.commits.at(-1).isComplete], [revision - 1, false]);
+
+  await follow().close();
+  await assertChainEquals(await chain(), member);
+});
+
+test('while the destination is down the follower stops reading, reports its lag, and loses nothing', async (t) => {
+  const { member, destination, clock, follow, chain } = await setUp(t);
+  const store = followMember(member);
+  let received = 0;
+  const watch = (revision, signal) => {
+    const stream = store.watch(revision, signal);
+    async function* counted() {
+      for await (const response of stream) {
+        received += response.events.length;
+        yield response;
+      }
+    }
+    return { requestProgress: stream.requestProgress, [Symbol.asyncIterator]: counted };
+  };
+  await using follower = follow({ store: { ...store, watch } });
+  await follower.reaches(1);
+  destination.before = fail;
+  let revision = 0;
+  for (let at = 0; at < 20; at += 1) ({ revision } = await call(member, put(bytes(`k${at}`), randomBytes(2 ** 20))));
+  await follower.warns(/^backupFailing/);
+  clock.advance(120_000);
+  await follower.warns(/^backupLagging: .* is 120 s behind: the destination is down/);
+  assert.deepEqual([follower.status().lagMs, follower.status().error], [120_000, 'the destination is down']);
+  assert(received < 15, `${received} values were read`);
+
+  destination.before = () => {};
+  await follower.reaches(revision);
+  await eventually(() => follower.status().lagMs === 0);
+  assert.equal(follower.status().error, null);
+  assert.equal(follower.warnings.filter((warning) => warning.startsWith('backupFailing')).length, 1);
+  await assertChainEquals(await chain(), member);
+});
+
+test('close() gives up at its time limit, and says what is missing', async (t) => {
+  const { member, destination, follow } = await setUp(t);
+  const follower = follow();
+  await follower.reaches(1);
+  destination.before = fail;
+  await write(member, 'a');
+  await follower.warns(/is down/);
+  assert.equal(await follower.close(1_000), false);
+  assert.match(follower.warnings.at(-1), /lacks the last changes: the destination is down/);
+});
+
+test('an upload whose response was lost is not repeated under another number', async (t) => {
+  const { member, destination, follow, chain } = await setUp(t);
+  destination.afterCreate = fail;
+  const follower = follow();
+  await follower.reaches(1);
+  for (const key of ['a', 'b', 'c']) await follower.reaches(await write(member, key));
+  await follower.close(0);
+  const commits = (await readSegments(await chain())).flatMap(({ commits }) => commits);
+  assert.deepEqual(
+    commits.map(({ revision }) => revision),
+    [2, 3, 4],
+  );
+  await assertChainEquals(await chain(), member);
+});
+
+test('two followers of one store write one chain', async (t) => {
+  const { member, destination, follow, chain } = await setUp(t);
+  const followers = [follow(), follow()];
+  for (let at = 0; at < 20; at += 1) await followers[at % 2].reaches(await write(member, `k${at % 7}`, `${at}`));
+  assert.deepEqual(await Promise.all(followers.map((follower) => follower.close())), [true, true]);
+  assert.equal((await openChains(destination)).length, 1);
+  await assertChainEquals(await chain(), member);
+  assert.deepEqual(
+    followers.flatMap(({ warnings }) => warnings),
+    [],
+  );
+});
+
+test('a commit is dated between the last time without it and when it was seen', async (t) => {
+  const { member, clock, follow, chain } = await setUp(t);
+  const startMs = clock.wallMs();
+  await write(member, 'before');
+  await follow().close();
+  clock.advance(3_600_000);
+  await follow().close(); // nothing has changed, so the hour without a follower is no gap
+  await write(member, 'missed');
+  clock.advance(600_000);
+  await follow().close();
+  const commits = (await readSegments(await chain())).flatMap(({ commits }) => commits);
+  assert.deepEqual(
+    commits.map(({ afterMs, seenAtMs }) => [afterMs - startMs, seenAtMs - startMs]),
+    [[3_600_000, 4_200_000]],
+  );
+});
+
+test('an idle follower records its position once a minute, and has no lag', async (t) => {
+  const { member, clock, follow, chain } = await setUp(t);
+  await write(member, 'a');
+  await using follower = follow();
+  await follower.reaches(2);
+  const before = await (await chain()).folder.lastSegment();
+  for (const stepMs of [59_000, 1_000]) {
+    assert.equal(await (await chain()).folder.lastSegment(), before);
+    clock.advance(stepMs);
+    await eventually(() => follower.status().lagMs === 0);
+  }
+  await eventually(async () => (await (await chain()).folder.lastSegment()) === before + 1);
+  assert((await (await chain()).readLastSegment()).position.completeAtMs >= clock.wallMs() - 1_000);
+});
+
+test('a full backup follows a change of the users, and each day', async (t) => {
+  const { member, clock, follow, chain } = await setUp(t);
+  await using follower = follow();
+  await follower.reaches(await write(member, 'a'));
+  const hasManifests = (count) => eventually(async () => (await readManifests(await chain())).length === count);
+  await call(member, AuthRequest.of({ action: 'addRole', role: 'reader' }));
+  await hasManifests(2);
+  const { backup } = (await readManifests(await chain()))[1];
+  assert.deepEqual([...(await (await chain()).readPart(backup, 1)).users.roles.keys()], ['reader']);
+  await follower.reaches(await write(member, 'b'));
+  clock.advance(DAY_MS);
+  await hasManifests(3);
+  await assertChainEquals(await chain(), member);
+});
+
+test('a compacted history starts a new chain, but a compaction of uploaded changes does not', async (t) => {
+  const { member, destination, follow, chain } = await setUp(t);
+  await write(member, 'a');
+  await follow().close();
+  await write(member, 'b');
+  const { revision } = await call(member, remove(bytes('a')));
+  await follow().close();
+  await call(member, compact(revision));
+  await follow().close();
+  assert.equal((await openChains(destination)).length, 1);
+
+  await write(member, 'c');
+  await call(member, compact(await write(member, 'd')));
+  await follow().close();
+  assert.equal((await chain(1)).start.cause, 'gap');
+  await assertChainEquals(await chain(1), member);
+});
+
+test('a follower starts again if its destination is emptied or its last segment is damaged', async (t) => {
+  const { member, destination, clock, follow, chain } = await setUp(t);
+  const follower = follow();
+  await follower.reaches(await write(member, 'a'));
+  destination.objects.clear();
+  await follower.reaches(await write(member, 'b'));
+  clock.advance(60_000);
+  await follower.warns(/has a gap/);
+  await follower.close();
+  const { folder } = await (await listChains(destination, NO_SIGNAL)).at(-1).open();
+  await assertChainEquals(await folder.open(), member);
+
+  destination.objects.set(folder.segmentPath(await folder.lastSegment()), randomBytes(100));
+  for (const path of destination.objects.keys()) if (path.startsWith('chain-000001')) destination.objects.delete(path);
+  await follow().close();
+  await assertChainEquals(await chain(1), member);
+});

@@ -1,0 +1,182 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { eventually } from '../../../../test/support/until.ts';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
+import { remove } from '../../machine/requests.ts';
+import { serveMember } from '../../server/served.fixture.ts';
+import { MemoryDestination } from '../destinations/memory.fixture.ts';
+import { isInUse, storeIdOf, takeOver } from '../ownership.ts';
+import { canFollow } from './attach.ts';
+import {
+  assertChainEquals,
+  call,
+  NO_SIGNAL,
+  openChains,
+  readManifests,
+  TestClock,
+  TestFollower,
+  write,
+} from './follower.fixture.ts';
+import { followMember } from './member-store.ts';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+function setUp(t) {
+  const [destination, clock] = [new MemoryDestination(), new TestClock()];
+  /** Stores with one id and the same keys are what a copied directory gives. */
+  async function storeWith(clusterId, ...keys) {
+    const served = await serveMember();
+    t.after(() => served[Symbol.asyncDispose]());
+    const { member } = served;
+    for (const key of keys) await write(member, key);
+    const real = followMember(member);
+    const store = { ...real, readHead: async (signal) => ({ ...(await real.readHead(signal)), clusterId }) };
+    return { member, store, follow: (options?) => new TestFollower(member, destination, clock, { store, ...options }) };
+  }
+  const paths = () => [...destination.objects.keys()].sort();
+  return { destination, clock, storeWith, paths };
+}
+
+test('another store is refused until a takeover, which stops the former owner at its next upload', async (t) => {
+  const { destination, clock, storeWith, paths } = setUp(t);
+  const [original, other] = [await storeWith(1n, 'a'), await storeWith(2n, 'b')];
+  assert.equal(await isInUse(destination, NO_SIGNAL), false);
+  await using first = original.follow();
+  await first.reaches(2);
+  assert.equal(await isInUse(destination, NO_SIGNAL), true);
+  const before = paths();
+  await using second = other.follow({ keepMs: 1 });
+  await assert.rejects(second.started, { code: 'destinationTaken' });
+  await second.warns(/belongs to the store with the id 1, and this store has the id 2.*--take-over/);
+  assert.deepEqual(paths(), before);
+  assert.equal(await canFollow(other.store, destination, NO_SIGNAL), false);
+
+  await takeOver(destination, storeIdOf(2n), NO_SIGNAL);
+  await write(original.member, 'lost');
+  await first.warns(/belongs to the store with the id 2/);
+  assert.equal(await first.close(), false);
+  const [earlier] = await openChains(destination);
+  assert.equal((await earlier.readLastSegment()).position.revision, 2);
+  await second.close(0);
+  clock.advance(1_000);
+  assert.equal(await other.follow().close(), true);
+  await assertChainEquals((await openChains(destination))[1], other.member);
+});
+
+for (const [name, keys] of [
+  ['is behind', ['a']],
+  ['has other changes at the same revision', ['a', 'x']],
+  ['differs only before the last revision', ['x', 'b']],
+  ['has other changes and is ahead', ['a', 'x', 'y']],
+]) {
+  test(`a copy that ${name} is refused`, async (t) => {
+    const { destination, storeWith, paths } = setUp(t);
+    const original = await storeWith(1n);
+    const running = original.follow();
+    await running.started;
+    for (const key of ['a', 'b']) await write(original.member, key);
+    await running.close();
+    const before = paths();
+    const follower = (await storeWith(1n, ...keys)).follow();
+    assert.equal(await follower.close(), false);
+    await assert.rejects(follower.started, { code: 'destinationTaken', message: /is a copy or an older state/ });
+    assert.deepEqual(paths(), before);
+    assert.equal(await canFollow(original.store, destination, NO_SIGNAL), true);
+  });
+}
+
+test('a running store forks if a copy continues its chain, and each then keeps to its own', async (t) => {
+  const { destination, clock, storeWith } = setUp(t);
+  const [original, copy] = [await storeWith(1n, 'a'), await storeWith(1n, 'a')];
+  const running = original.follow({ keepMs: HOUR_MS });
+  await running.reaches(2);
+  const copied = copy.follow();
+  await copied.reaches(await write(copy.member, 'staging'));
+  await copied.close();
+  await write(original.member, 'production');
+  await running.warns(/a copy of this store writes to its backup/);
+  await running.close();
+
+  clock.advance(2 * DAY_MS);
+  for (const { member, follow } of [original, copy]) {
+    await write(member, 'later');
+    assert.equal(await follow({ keepMs: HOUR_MS }).close(), true);
+  }
+  const chains = await openChains(destination);
+  assert.deepEqual(
+    chains.map(({ start }) => start.cause),
+    ['first', 'fork'],
+  );
+  await assertChainEquals(chains[0], copy.member);
+  await assertChainEquals(chains[1], original.member);
+});
+
+test('a running follower does not fork if it is its store that has lost changes', async (t) => {
+  const { destination, storeWith } = setUp(t);
+  const [original, wiped] = [await storeWith(1n, 'a', 'b'), await storeWith(1n)];
+  const broken = new AbortController();
+  const current = () => (broken.signal.aborted ? wiped : original).store;
+  const store = {
+    ...original.store,
+    readHead: (signal) => current().readHead(signal),
+    watch: (revision, signal) =>
+      current().watch(revision, broken.signal.aborted ? signal : AbortSignal.any([signal, broken.signal])),
+  };
+  await using follower = original.follow({ store });
+  await follower.reaches(3);
+  broken.abort();
+  await follower.warns(/is a copy or an older state/);
+  assert.equal((await openChains(destination)).length, 1);
+});
+
+test('pruning keeps the full backup before the oldest moment to restore, and all that follows it', async (t) => {
+  const { destination, clock, storeWith } = setUp(t);
+  const { member, follow } = await storeWith(1n, 'a');
+  await destination.create('notes.txt', bytes('not ours'), NO_SIGNAL);
+  for (let day = 0; day < 5; day += 1) {
+    await write(member, `day ${day}`);
+    await follow({ keepMs: 2.5 * DAY_MS }).close();
+    clock.advance(DAY_MS);
+  }
+  const [chain] = await openChains(destination);
+  const manifests = await readManifests(chain);
+  assert.deepEqual(
+    manifests.map(({ takenAtMs }) => (clock.wallMs() - takenAtMs) / DAY_MS),
+    [4, 3, 2, 1],
+  );
+  assert.equal((await chain.folder.listBackupsWithParts()).length, 4);
+  assert.equal((await chain.folder.listSegments().next()).value[0], manifests[0].firstSegment);
+  assert(destination.objects.has('notes.txt'));
+  await assertChainEquals(chain, member);
+});
+
+test("an empty store never displaces its predecessor's chain, and one with data only after the retention", async (t) => {
+  const { destination, clock, storeWith } = setUp(t);
+  await (await storeWith(1n, 'a')).follow().close();
+  const { member, follow } = await storeWith(2n, 'b');
+  await call(member, remove(bytes('b')));
+  await takeOver(destination, storeIdOf(2n), NO_SIGNAL);
+  const runAfter = async (ms) => {
+    clock.advance(ms);
+    await follow({ keepMs: HOUR_MS }).close();
+    return (await openChains(destination)).length;
+  };
+  assert.deepEqual([await runAfter(DAY_MS), await runAfter(DAY_MS)], [2, 2]);
+  await write(member, 'c');
+  assert.deepEqual([await runAfter(DAY_MS), await runAfter(HOUR_MS)], [2, 1]);
+  await assertChainEquals((await openChains(destination))[0], member);
+});
+
+test('a full backup that has lost a part is taken again, and nothing is pruned in its favour', async (t) => {
+  const { destination, clock, storeWith, paths } = setUp(t);
+  const { follow } = await storeWith(1n, 'a');
+  await follow().close();
+  clock.advance(DAY_MS);
+  await follow().close();
+  destination.objects.delete(paths().findLast((path) => path.includes('/parts/')));
+  clock.advance(2 * HOUR_MS);
+  await follow({ keepMs: HOUR_MS }).close();
+  const [chain] = await openChains(destination);
+  await eventually(async () => (await readManifests(chain)).length === 3);
+});
