@@ -20,7 +20,7 @@ export const LEADER_PROBE = { type: 'question', query: { type: 'released', holde
 /** Statistics of a sharded store, fetched from the core's leader on demand. */
 export class StatsCache implements KeyspaceStats {
   overview: Overview | null = null;
-  /** Groups for which the core knows no leader, and which did not answer a probe from this member either. */
+  /** Groups for which the core knows no leader or no live majority, and which did not answer a probe from this member either. */
   leaderless: Set<GroupId> = new Set();
   readonly #jobs: JobRunner;
   readonly #node: MemberContext['node'];
@@ -105,7 +105,7 @@ export class StatsCache implements KeyspaceStats {
   async #fetch(): Promise<void> {
     this.overview = await this.#jobs.runJob<Overview>({ type: 'overview' });
     this.#totals = sumGroupStats(this.overview);
-    this.leaderless = new Set(this.overview.groups.filter(({ leader }) => leader === null).map(({ group }) => group));
+    this.leaderless = new Set(findSuspectGroups(this.overview));
     // A newly elected leader has not reported to the core yet, so probe the groups that appear leaderless.
     const probes = [...this.leaderless].map(async (group) => {
       await this.#jobs.runJob({ ...LEADER_PROBE, group }, { timeoutMs: REFRESH_TIMEOUT_MS });
@@ -113,4 +113,15 @@ export class StatsCache implements KeyspaceStats {
     });
     await Promise.allSettled(probes);
   }
+}
+
+/** The leader of a quiescent group sends no heartbeats, so it does not notice that it has lost its majority. */
+function findSuspectGroups({ nodes, groups }: Overview): GroupId[] {
+  const live = new Set(nodes.filter(({ health }) => health === 'live').map(({ node }) => node));
+  return groups
+    .filter(
+      ({ leader, replicas }) =>
+        leader === null || 2 * replicas.filter((node) => live.has(node)).length <= replicas.length,
+    )
+    .map(({ group }) => group);
 }
