@@ -32,7 +32,7 @@ for (const name of ['Express', 'Fastify', 'Hono'])
         send(base + target, { ...admin, 'content-type': 'text/plain' }, 'POST', body);
       assert.equal((await send(`${base}keys`)).status, 401);
       assert.equal((await send(base.slice(0, -1), admin)).headers['location'], './store/');
-      assert.match((await send(base, admin)).text, /is the leader/);
+      assert.match((await send(base, admin)).text, /No problems/);
 
       const queue = store.queue('mail');
       await queue.add('job');

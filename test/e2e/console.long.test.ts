@@ -307,6 +307,7 @@ test("an instance's options apply to the console's port, and its own port stays 
     [base, 303],
   ] as const) {
     assert.match((await send(`${url}keys`)).text, /greeting hello/);
+    assert.match((await send(url)).text, /Members .* Recent elections/);
     assert.equal(
       (await send(`${url}action?do=pause&name=mail`, { origin: new URL(url).origin }, 'POST')).status,
       status,

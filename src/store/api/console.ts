@@ -59,9 +59,9 @@ nav a:hover, nav [aria-current] { color: var(--ink); }
 nav [aria-current] { border-color: var(--blue); }
 `;
 
-/** In a namespace, the first page is an overview of that namespace, and shows nothing of the cluster. */
-export function renderNavigation(current: ConsoleSection, isInNamespace = false): string {
-  const label = (name: string): string => (name === 'Cluster' && isInNamespace ? 'Overview' : name);
+/** @param hasOverview  whether the first page shows a namespace, or a store without a cluster */
+export function renderNavigation(current: ConsoleSection, hasOverview = false): string {
+  const label = (name: string): string => (name === 'Cluster' && hasOverview ? 'Overview' : name);
   const links = Object.entries(SECTIONS).map(
     ([name, path]) => `<a href="${path}"${name === current ? ' aria-current="page"' : ''}>${label(name)}</a>`,
   );

@@ -93,6 +93,11 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     return this.#shared.root;
   }
 
+  /** Whether `open()` runs the store without a cluster, for the console. It is not part of `Store`. */
+  get isStandalone(): boolean {
+    return this.#shared.backend.isStandalone ?? false;
+  }
+
   async clear(options: ClearOptions = {}): Promise<number> {
     if (this === this.root)
       throw new InvalidArgumentError(

@@ -22,16 +22,14 @@ import {
   RENEWAL_ADVICE,
 } from '../api/calls/member-warnings.ts';
 import type { CertificateExpiry, MemberDescription, MemberStatus, Reachability } from '../api/member-status.ts';
-import { figures } from './elements.ts';
-import type { DataProblems } from './problems.ts';
+import { backupProblems, backupSection } from './backups.ts';
+import { capitalize, figures } from './elements.ts';
+import type { Activity } from './overview.ts';
+import { type DataProblems, type FirstPage, type Problem, renderProblems, unfinishedOperations } from './problems.ts';
 
-interface MonitorData {
+interface MonitorData extends Activity {
   /** The members that the monitor has heard from or lost. */
   readonly members: ReadonlyMap<string, MonitoredMember>;
-  readonly callsPerSecond: number;
-  readonly keys: number;
-  readonly leases: number;
-  readonly watchers: number;
   readonly shards: Content;
   timeline(member: string): Html;
 }
@@ -73,6 +71,8 @@ export const CLUSTER_STYLE = `
 .problems a .data { font-weight: 600; }
 .problems .quiet { display: block; }
 .problems .escape { color: var(--purple); }
+.cause { display: block; }
+.destination { max-width: none; margin-top: 8px; }
 .unchecked { border-color: var(--quiet); }
 .member:target .node { outline: 2px solid var(--wrong); outline-offset: 2px; }
 `;
@@ -80,10 +80,8 @@ export const CLUSTER_STYLE = `
 const RETENTION_ADVICE = html`Unless programs read old revisions, set a retention period on every member:
 <code>--keep-history 1h</code> for a server, or <code>keepHistory: '1h'</code> for <code>open()</code>.`;
 
-export function renderCluster(cluster: Cluster): { readonly headline: string; readonly content: Html } {
-  const { status, data, monitor } = cluster;
-  const [worst, ...others] = findProblems(cluster);
-  const listed = [...others.map((problem) => html`<b>${problem.headline}.</b> ${adviceFor(problem)}`), ...data.found];
+export function renderCluster(cluster: Cluster): FirstPage {
+  const { status, nowMs, data, monitor } = cluster;
   const unknown = status.members.filter((member) => reachabilityOf(member, cluster) === 'unknown');
   const unchecked = [
     ...(unknown.length > 0
@@ -93,30 +91,27 @@ export function renderCluster(cluster: Cluster): { readonly headline: string; re
   ];
   const leadership = status.groups ? `All ${status.groups} groups have leaders` : `${status.leader} is the leader`;
   const verdict = monitor === undefined || status.groups || unknown.length > 0 ? '' : 'Healthy: ';
-  const inData = listed.length > 0 ? 'Queues or crons need attention' : null;
-  const trouble = worst?.headline ?? inData;
-  const headline = trouble ?? verdict + leadership;
-  const content = html`${trouble === null ? html`<h1><span class="right">✓</span> ${headline}</h1>` : html`<h1 class="wrong">✕ ${headline}</h1><p>${worst === undefined ? `${leadership}.` : adviceFor(worst)}</p>`}
-${listed.length > 0 && html`<ul class="problems">${listed.map((problem) => html`<li class="warning">${problem}</li>\n`)}</ul>`}
+  const { headline, content: problems } = renderProblems(
+    findProblems(cluster),
+    data.found,
+    verdict + leadership,
+    `${leadership}.`,
+  );
+  const content = html`${problems}
 ${historyWarning(cluster)}${expiryWarning(cluster)}
 ${unchecked.map((what) => html`<p class="warning unchecked">${what}</p>`)}
 ${totals(cluster)}
+${backupSection(status, nowMs, null)}
 ${monitor?.shards ?? null}
 <h2 id="members">Members</h2>
 <ul class="members">${status.members.map((member) => memberRow(member, cluster))}</ul>`;
   return { headline, content };
 }
 
-interface Problem {
-  readonly headline: string;
-  readonly advice: Content;
-  /** The member to link to. Default: the list of members. */
-  readonly member?: string | undefined;
-}
-
-function adviceFor({ advice, member }: Problem): Html {
+/** @param member  Default: the list of members */
+function memberLink(member?: string): Html {
   const target = member === undefined ? 'members' : `member-${encodeURIComponent(member)}`;
-  return html`${advice} <a href="#${target}">Show ${member ?? 'the members'}</a>`;
+  return html`<a href="#${target}">Show ${member ?? 'the members'}</a>`;
 }
 
 /** Returns the problems of the cluster itself, the most serious first. */
@@ -125,7 +120,7 @@ function findProblems(cluster: Cluster): Problem[] {
   const { leader, members, isFull, groups, leaderlessGroups, underReplicatedGroups, replicationFactor = 0 } = status;
   const problems: Problem[] = [];
   const add = (headline: string, advice: Content, member?: string): void =>
-    void problems.push({ headline, advice, member });
+    void problems.push({ headline, advice: html`${advice} ${memberLink(member)}` });
   const corruption = describeCorruption(status);
   if (corruption !== null)
     add('Replicas differ', `CORRUPT alarm: ${corruption}. ${CORRUPTION_ADVICE}`, status.corruptReplicas?.[0]?.member);
@@ -167,9 +162,7 @@ function findProblems(cluster: Cluster): Problem[] {
       'Writes need a majority with disk space, so the store tolerates fewer failures. Free some space, or enlarge the disk.',
       lowDisks.length === 1 ? lowDisks[0]?.member : undefined,
     );
-  if (status.isRestoring) add('A restore has not finished', 'The store may hold only a part of the backup.');
-  if (status.isRecovering)
-    add('A disaster recovery has not finished', 'Wait for it, or run it again if it was interrupted.');
+  problems.push(...unfinishedOperations(status), ...backupProblems(status));
   if (underReplicatedGroups)
     add(
       `Too few replicas in ${underReplicatedGroups} of ${groups} groups`,
@@ -206,7 +199,7 @@ function expiryWarning(cluster: Cluster): Content {
 }
 
 function warning(what: string, advice: Content): Html {
-  return html`<p class="warning"><b>${what.charAt(0).toUpperCase()}${what.slice(1)}.</b> ${advice}</p>`;
+  return html`<p class="warning"><b>${capitalize(what)}.</b> ${advice}</p>`;
 }
 
 function totals({ status, monitor }: Cluster): Html {

@@ -1,6 +1,26 @@
 /** What a member's own page shares with the pages of the console. */
 import { type Content, type Html, html } from '../../kernel/html/template.ts';
 
+/** On a narrow screen each row becomes a block. */
+export const TABLE_STYLE = `
+table { width: 100%; border-collapse: collapse; }
+td, th { padding: 7px 16px 7px 0; border-bottom: 1px solid var(--line); text-align: left; vertical-align: baseline; overflow: clip; }
+td:last-child, th:last-child { padding-right: 0; }
+td:not(:has(.data)), th { white-space: nowrap; }
+td:has(.data) { min-width: 130px; }
+@media (max-width: 700px) {
+  thead, td:empty { display: none; }
+  tr { display: flex; flex-wrap: wrap; gap: 2px 14px; padding: 8px 0; border-bottom: 1px solid var(--line); }
+  td, td:has(.data) { min-width: 0; padding: 0; border: 0; }
+  td:first-child, td:has(.diff) { width: 100%; }
+  td:not(:has(.data)) { white-space: normal; }
+  td + td:not([data-label=""])::before { content: attr(data-label) " "; color: var(--quiet); font-size: 13px; }
+}`;
+
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
 export function note(content: Content): Html {
   return html`<p class="quiet">${content}</p>`;
 }

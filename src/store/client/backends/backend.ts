@@ -28,6 +28,8 @@ export interface Backend {
   readonly clock: Clock;
   /** Whether the member runs in this process, so that what the client holds counts against the member's memory. */
   readonly isEmbedded?: boolean;
+  /** Whether `open()` runs the store without a cluster, in this process or in another that shares the directory. */
+  readonly isStandalone?: boolean;
   call<Request extends ClientRequest>(
     request: Request,
     signal: AbortSignal | undefined,

@@ -59,6 +59,7 @@ const OWN_ORIGIN = { address: '', principal: TRUSTED };
 /** Executes requests on a member that runs in this thread. */
 export class EmbeddedBackend implements Backend {
   readonly isEmbedded = true;
+  readonly isStandalone = true;
   readonly clock: Clock = localClock;
   readonly #member: Member;
   readonly #failure: Failure;

@@ -76,10 +76,7 @@ test('a handler is mounted below a path, by its option or by a framework', async
   });
   for (const base of [byOption, likeExpress]) {
     assert.equal((await send(`${base}admin/keys`)).headers['location'], './keys/');
-    assert.match(
-      (await send(`${base}admin/keys/`)).text,
-      /✓ a is the leader .* history .* Members a leader version \d+\.\d+\.\d+/,
-    );
+    assert.match((await send(`${base}admin/keys/`)).text, /✓ No problems .* History .* Coterie \d+\.\d+\.\d+/);
     assert.match((await send(`${base}admin/keys/keys`)).text, /No keys/);
     assert.equal((await send(`${base}admin/keys/other`)).status, 404);
   }

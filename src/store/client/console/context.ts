@@ -6,7 +6,7 @@ import type { Namespace } from '../store.ts';
 
 /** A store or namespace with the calls that only the console needs. Every one of this package has them. */
 export type ConsoleStore = Namespace &
-  Pick<BackedStore, 'prefix' | 'root' | 'temporaryNamespace' | 'queryLeases' | 'queryPermissions'>;
+  Pick<BackedStore, 'prefix' | 'root' | 'isStandalone' | 'temporaryNamespace' | 'queryLeases' | 'queryPermissions'>;
 
 /** Who is looking at the console, and what they may do. */
 export interface Viewer {
@@ -22,6 +22,8 @@ export interface Viewer {
   /** The keys that the viewer may write, like `readable`. It only decides which actions are offered. Default: null. */
   readonly writable?: readonly Span[] | null;
   readonly allowWrites: boolean;
+  /** Whether `open()` runs the store without a cluster. Default: false. */
+  readonly isStandalone?: boolean;
   /**
    * The whole store with all permissions, which only a member has. It is used only to find out which collections contain
    * a key, so that a viewer who may not read their definitions cannot bypass their indexes. Default: `store.root`.

@@ -4,6 +4,7 @@ import { renderPage } from '../../../kernel/html/page.ts';
 import { type Content, Html, html } from '../../../kernel/html/template.ts';
 import { type ConsoleSection, NAVIGATION_STYLE, renderNavigation } from '../../api/console.ts';
 import { CLUSTER_STYLE } from '../../pages/cluster.ts';
+import { TABLE_STYLE } from '../../pages/elements.ts';
 import { link } from './html.ts';
 import { QUEUE_STYLE } from './queue-style.ts';
 import { escapeBytes, inline } from './text.ts';
@@ -25,6 +26,8 @@ export interface Frame {
   /** Says who is looking, and whether they may write. */
   readonly mode: Content;
   readonly notice: string | null;
+  /** Whether the first page is an overview, and not the cluster page. */
+  readonly hasOverview: boolean;
   /** Null outside a namespace. `leaveUrl` is null if the console is mounted on this one. */
   readonly namespace: { readonly prefix: Uint8Array; readonly leaveUrl: string | null } | null;
 }
@@ -53,11 +56,7 @@ pre.data { max-height: 480px; padding: 10px 12px; border-radius: 6px; background
 dl { display: grid; grid-template-columns: repeat(auto-fit, minmax(130px, 1fr)); gap: 12px 8px; margin: 12px 0; padding: 12px 16px; border-radius: 6px; background: var(--raised); }
 dt, th { color: var(--quiet); font-size: 13px; font-weight: 400; }
 dd { margin: 0; font-size: 18px; overflow-wrap: anywhere; }
-table { width: 100%; border-collapse: collapse; }
-td, th { padding: 7px 16px 7px 0; border-bottom: 1px solid var(--line); text-align: left; vertical-align: baseline; overflow: clip; }
-td:last-child, th:last-child { padding-right: 0; }
-td:not(:has(.data)), th { white-space: nowrap; }
-td:has(.data) { min-width: 130px; }
+${TABLE_STYLE}
 tr:has(+ tr > [colspan]), tr:has(+ tr > [colspan]) td { border: 0; padding-bottom: 0; }
 .crons table { table-layout: fixed; }
 .crons th:nth-last-child(-n+2) { width: 80px; }
@@ -102,15 +101,7 @@ body:has(.entries .clipped) { max-width: 1400px; }
   .clipped > span { overflow: clip; text-overflow: ellipsis; }
 }
 ${QUEUE_STYLE}
-#lost:not([hidden]) ~ main { opacity: .45; }
-@media (max-width: 700px) {
-  thead, td:empty { display: none; }
-  tr { display: flex; flex-wrap: wrap; gap: 2px 14px; padding: 8px 0; border-bottom: 1px solid var(--line); }
-  td, td:has(.data) { min-width: 0; padding: 0; border: 0; }
-  td:first-child, td:has(.diff) { width: 100%; }
-  td:not(:has(.data)) { white-space: normal; }
-  td + td:not([data-label=""])::before { content: attr(data-label) " "; color: var(--quiet); font-size: 13px; }
-}`;
+#lost:not([hidden]) ~ main { opacity: .45; }`;
 
 /**
  * Live updates fetch the page again, so their cost is that of one page however fast the store changes, and the server
@@ -171,13 +162,13 @@ export const SECURITY_HEADERS: Readonly<Record<string, string>> = {
   'referrer-policy': 'same-origin',
 };
 
-export function renderView(view: View, { section, mode, notice, namespace }: Frame): ConsoleResponse {
+export function renderView(view: View, { section, mode, notice, namespace, hasOverview }: Frame): ConsoleResponse {
   const { isLive = true } = view;
   const banner =
     namespace &&
     html`<p class="namespace"><span>Namespace <b>${inline(namespace.prefix)}</b></span> ${namespace.leaveUrl !== null && link(namespace.leaveUrl, 'Leave')}</p>`;
   const title = [view.title, ...(namespace === null ? [] : [escapeBytes(namespace.prefix)]), 'Coterie'].join(' · ');
-  const { markup } = html`${banner}${new Html(renderNavigation(section, namespace !== null))}
+  const { markup } = html`${banner}${new Html(renderNavigation(section, hasOverview))}
 <p class="quiet mode"><span>${mode}</span> ${isLive && html`<span id="age" class="wrong"></span> <label><input type="checkbox" id="live" checked> Live updates</label>`}</p>
 <p id="lost" class="wrong" role="alert" hidden>✕ The server is not responding, so this page is out of date.</p>
 ${notice !== null && html`<p class="notice" role="status">${notice}</p>`}

@@ -85,7 +85,8 @@ export function createConsole(store: Namespace, options: ConsoleOptions = {}): C
     if (splitConsolePath(page).page.includes('/') && mountPath === '')
       return plain(404, 'page not found: if the console is mounted below a path, pass it as the option "path"\n');
     const permitted = permittedKeys(await readPermissions(store.root));
-    const viewer = { store, user: null, ...permittedInside(permitted, store.prefix), allowWrites };
+    const { isStandalone } = store;
+    const viewer = { store, user: null, ...permittedInside(permitted, store.prefix), allowWrites, isStandalone };
     return respond(viewer, method, page, target.searchParams, () => readForm(request));
   };
 

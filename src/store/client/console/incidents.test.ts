@@ -56,6 +56,7 @@ test('the home page links to the problems of queues and crons, and only for thos
 
 test('a mounted console shows a leader that was lost while it checked the queues', async (t) => {
   await using store = await open(':memory:');
+  t.mock.getter(store, 'isStandalone', () => false);
   let status = await store.status();
   t.mock.method(store, 'status', async () => status);
   t.mock.method(store, 'range', () => {

@@ -13,11 +13,12 @@ export async function consoleListener(
   mode: ConsoleMode | undefined,
   access: SecurityOptions,
   onListening: (url: string) => void,
+  { hasCluster = false }: { readonly hasCluster?: boolean } = {},
 ): Promise<(parts: ServerParts) => Promise<Listener>> {
   const security = loadSecurity(access);
   await checkExposure(security, at);
   return async (parts) => {
-    const listener = await serveSite({ ...parts, ...security, ...at, console: memberConsole(mode) });
+    const listener = await serveSite({ ...parts, ...security, ...at, console: memberConsole(mode, !hasCluster) });
     onListening(`${security.tls === undefined ? 'http' : 'https'}://${listener.address}/`);
     return listener;
   };

@@ -13,8 +13,11 @@ import { permittedKeys } from './permissions.ts';
 
 type Track = (request: StoreRequest, pending: Promise<StoreResponse>) => void;
 
-/** @param mode  Default: `read`, except for anonymous requests from other machines */
-export function memberConsole(mode?: ConsoleMode): MemberConsole | undefined {
+/**
+ * @param mode  Default: `read`, except for anonymous requests from other machines
+ * @param isStandalone  whether `open()` runs the member without a cluster
+ */
+export function memberConsole(mode?: ConsoleMode, isStandalone = false): MemberConsole | undefined {
   if (mode === 'off') return undefined;
   const viewerFor = (member: Member, principal: string, track?: Track): Viewer => {
     const user = member.auth.state.isEnabled ? parsePrincipal(principal).name : null;
@@ -23,11 +26,13 @@ export function memberConsole(mode?: ConsoleMode): MemberConsole | undefined {
       user,
       ...permittedKeys(user === null ? null : permissionsOf(member, user)),
       allowWrites: mode === 'write',
+      isStandalone,
       trustedStore: new BackedStore(backendFor(member, TRUSTED)),
     };
   };
   return {
     allowsAnonymousRemote: mode !== undefined,
+    isStandalone,
     async respond(member, principal, { method, url, header, origin, body = new Uint8Array() }, calls) {
       const { respond } = await import('./respond.ts');
       const form = async () => ({ type: header('content-type'), body });

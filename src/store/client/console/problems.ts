@@ -1,17 +1,18 @@
-/** Finds the problems of queues and crons for the cluster page, within a bounded time and number of reads. */
+/** Finds the problems of queues and crons for the first page, within a bounded time and number of reads. */
 import { type Content, html } from '../../../kernel/html/template.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import { nameIn } from '../../api/queue-keys.ts';
-import { formatTime } from '../../pages/elements.ts';
+import { formatTime, note } from '../../pages/elements.ts';
 import { type DataProblems, notChecked } from '../../pages/problems.ts';
 import { RefusedError } from '../kv/errors.ts';
 import { type CronStatus, OVERRUN_DUE_TIMES, readCronStatus } from '../recipes/cron/cron-admin.ts';
 import { mayRead, orRefusal, type Viewer } from './context.ts';
-import { link, url } from './html.ts';
+import { link, table, url } from './html.ts';
 import { findSubprefixes, prefixSpan } from './key-scan.ts';
 import { namespaceUrl, viewerInside } from './namespace-paths.ts';
-import { queueProblems, readQueueHealth } from './queue-health.ts';
+import { type QueueHealth, queueProblems, readQueueHealth } from './queue-health.ts';
+import { QUEUE_HEADINGS, queueCells } from './queue-table.ts';
 import { inline } from './text.ts';
 import { yieldIfDue } from './time-slice.ts';
 
@@ -20,6 +21,7 @@ const CHECK_MS_MAX = 3_000;
 const NAMES_MAX = 200;
 const NAMES_PER_BATCH = 5;
 const PROBLEMS_SHOWN = 20;
+const QUEUES_SHOWN = 10;
 const ERROR_BYTES_SHOWN = 200;
 /** Missed runs stay a problem for this long, even if later runs succeed. */
 const MISSED_SHOWN_MS = 24 * 60 * 60 * 1_000;
@@ -35,18 +37,45 @@ interface Scope {
   readonly suffix: Content;
 }
 
+interface CheckedQueue {
+  readonly scope: Scope;
+  readonly health: QueueHealth;
+}
+
 /** @param namespaces  prefixes that are checked too, within the same limits */
 export async function findProblems(
   viewer: Viewer,
   { leader }: MemberStatus,
   namespaces: readonly string[] = [],
 ): Promise<DataProblems> {
-  if (leader === null) return notChecked('there is no leader');
-  const both = await Promise.all([
-    checkAll(viewer, namespaces, 'queue', checkQueue),
+  if (leader === null) return notChecked(viewer.isStandalone ? 'the store is not serving' : 'there is no leader');
+  const checked: CheckedQueue[] = [];
+  const [queues, crons] = await Promise.all([
+    checkAll(viewer, namespaces, 'queue', (scope, name) => checkQueue(scope, name, checked)),
     checkAll(viewer, namespaces, 'cron', checkCron),
   ]);
-  return { found: both.flatMap(({ found }) => found), unchecked: both.flatMap(({ unchecked }) => unchecked) };
+  return {
+    found: [...queues.found, ...crons.found],
+    unchecked: [...queues.unchecked, ...crons.unchecked],
+    queues: queueTable(checked, queues.unchecked.length === 0),
+  };
+}
+
+/** Prefers the queues with problems, and then those with jobs. The rows are in order of name, so that they stay put. */
+function queueTable(checked: readonly CheckedQueue[], isComplete: boolean): Content {
+  const rank = ({ health }: CheckedQueue): number => {
+    if (queueProblems(health).length > 0) return 0;
+    return Object.values(health.counts).some((count) => count > 0) ? 1 : 2;
+  };
+  const byName = (a: CheckedQueue, b: CheckedQueue): number =>
+    a.scope.baseUrl.localeCompare(b.scope.baseUrl, 'en') || a.health.name.localeCompare(b.health.name, 'en');
+  const shown = checked.toSorted((a, b) => rank(a) - rank(b) || byName(a, b)).slice(0, QUEUES_SHOWN);
+  const rows = shown.sort(byName).map(({ health, scope }) => queueCells(health, scope.baseUrl, scope.suffix));
+  const hidden = checked.length - shown.length;
+  return [
+    table(QUEUE_HEADINGS, rows, isComplete ? 'No queues.' : 'No queue was checked.'),
+    hidden > 0 && note(html`More queues: ${hidden}. ${link('queues', 'Show the queues')}`),
+  ];
 }
 
 function* scopesOf(viewer: Viewer, namespaces: readonly string[]): Generator<Scope> {
@@ -62,7 +91,7 @@ async function checkAll(
   namespaces: readonly string[],
   kind: 'queue' | 'cron',
   check: (scope: Scope, name: string) => Promise<Content[]>,
-): Promise<DataProblems> {
+): Promise<Omit<DataProblems, 'queues'>> {
   const { store } = viewer;
   const found: Content[] = [];
   const reasons = new Set<string>();
@@ -117,9 +146,12 @@ async function checkAll(
   };
 }
 
-async function checkQueue({ viewer, baseUrl, suffix }: Scope, name: string): Promise<Content[]> {
+/** Adds the queue to `checked`, and returns its problems. */
+async function checkQueue(scope: Scope, name: string, checked: CheckedQueue[]): Promise<Content[]> {
+  const { viewer, baseUrl, suffix } = scope;
   const health = await readQueueHealth(viewer.store, name);
   if (health === null) return [];
+  checked.push({ scope, health });
   return queueProblems(health).map(({ text, href }) =>
     link(baseUrl + href, html`Queue ${inline(name)}${suffix} ${text}`),
   );

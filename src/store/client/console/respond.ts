@@ -150,7 +150,7 @@ function errorView(context: PageContext, { section, header, denied }: Omit<Route
     title: section,
     status: STATUS_BY_CODE[code] ?? 503,
     header: header?.(context) ?? html`<h1>${section}</h1>`,
-    main: html`<p class="empty" role="alert">${code === 'unavailable' && html`<b class="wrong">The store is unavailable.</b> ${!isInNamespace(context) && link('./', 'Show the cluster')}<br>`}${message}</p>`,
+    main: html`<p class="empty" role="alert">${code === 'unavailable' && html`<b class="wrong">The store is unavailable.</b> ${!isInNamespace(context) && link('./', context.isStandalone ? 'Show the overview' : 'Show the cluster')}<br>`}${message}</p>`,
   };
 }
 
@@ -159,6 +159,7 @@ function frameOf(context: PageContext, section: ConsoleSection, notice: string |
   return {
     section,
     notice,
+    hasOverview: isInNamespace(context) || context.isStandalone === true,
     mode: [user !== null && html`User ${inline(user)} · `, allowWrites ? 'Writes enabled' : 'Read-only'],
     namespace: isInNamespace(context) ? { prefix: store.prefix, leaveUrl: entered && OUTSIDE_URL } : null,
   };

@@ -105,7 +105,9 @@ async function prepareListeners(
   const console = memberConsole(at === null ? mode : undefined);
   return {
     listeners: [
-      ...(at === null ? [] : [await consoleListener(at, mode, options.access, options.onConsole)]),
+      ...(at === null
+        ? []
+        : [await consoleListener(at, mode, options.access, options.onConsole, { hasCluster: true })]),
       ...(options.metrics ? [metricsListener(options.metrics)] : []),
     ],
     peerPortListener: ({ member, monitor }) =>

@@ -26,6 +26,7 @@ const BACKUP_ATTEMPTS_MAX = 5;
  * processes may be that member's own, so their calls are exempt from load shedding.
  */
 export class SharedBackend implements Backend {
+  readonly isStandalone = true;
   readonly clock: Clock = localClock;
   readonly #ownership: Ownership;
   readonly #link: OwnerLink;

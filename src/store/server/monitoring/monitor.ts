@@ -28,7 +28,7 @@ import type { KeyspaceStats } from '../keyspace/keyspace.ts';
 import type { DiskSpaceMonitor } from '../maintenance/disk-space.ts';
 import { realEnvironment } from '../real-environment.ts';
 import { CallCounts } from '../services/call-counts.ts';
-import type { Monitoring } from '../services/http/site.ts';
+import type { MemberConsole, Monitoring } from '../services/http/site.ts';
 import type { RequestLogOptions } from '../services/request-log.ts';
 import type { HttpResponse } from '../transport/http/site.ts';
 import { AppliedSlots } from './applied-slots.ts';
@@ -232,9 +232,13 @@ export class Monitor implements Monitoring {
     return renderMetrics(status, this, await this.#dataMetrics());
   }
 
-  async renderPage(status: MemberStatus, hasConsole: boolean, data: DataProblems): Promise<HttpResponse> {
+  async renderPage(
+    status: MemberStatus,
+    console: MemberConsole | undefined,
+    data: DataProblems,
+  ): Promise<HttpResponse> {
     const { renderStatusPage } = await import('./page.ts');
-    return renderStatusPage(status, this, hasConsole, data);
+    return renderStatusPage(status, this, console, data);
   }
 
   /** A peer is reachable if it is connected and answers pings. The oldest release does not answer them. */

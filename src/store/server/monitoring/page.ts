@@ -1,6 +1,7 @@
 /**
- * Serves the cluster page with the monitor's data. Each member is drawn as a timeline. The line is thick while the member is the
- * leader. A cross marks where it became unreachable, and the line is dotted from there.
+ * Serves a member's first page with the monitor's data: the cluster page, or the overview of a store without a cluster.
+ * The cluster page draws each member as a timeline. The line is thick while the member is the leader. A cross marks
+ * where it became unreachable, and the line is dotted from there.
  */
 import { hash } from 'node:crypto';
 import { renderPage } from '../../../kernel/html/page.ts';
@@ -8,8 +9,10 @@ import { Html, html } from '../../../kernel/html/template.ts';
 import { NAVIGATION_STYLE, renderNavigation } from '../../api/console.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import { CLUSTER_STYLE, renderCluster } from '../../pages/cluster.ts';
-import { formatTime } from '../../pages/elements.ts';
-import type { DataProblems } from '../../pages/problems.ts';
+import { formatTime, TABLE_STYLE } from '../../pages/elements.ts';
+import { type Activity, renderOverview } from '../../pages/overview.ts';
+import type { DataProblems, FirstPage } from '../../pages/problems.ts';
+import type { MemberConsole } from '../services/http/site.ts';
 import type { HttpResponse } from '../transport/http/site.ts';
 import type { Election, Monitor, Sample } from './monitor.ts';
 import { SHARDS_STYLE, shardsSection } from './shards-section.ts';
@@ -33,6 +36,17 @@ main > dl { grid-template-columns: repeat(auto-fit, minmax(96px, 1fr)); margin-t
 .election { display: flex; flex-wrap: wrap; gap: 0 16px; justify-content: space-between; align-items: baseline; }
 #lost:not([hidden]) + main { opacity: .45; }
 ${CLUSTER_STYLE}${SHARDS_STYLE}${NAVIGATION_STYLE}`;
+
+/** The overview looks as it does in a mounted console. */
+const OVERVIEW_STYLE = `${TABLE_STYLE}
+h1 { margin-bottom: 12px; }
+h2 { margin-top: 28px; }
+main > dl { grid-template-columns: repeat(auto-fit, minmax(130px, 1fr)); margin: 12px 0; }
+main a { text-decoration: none; }
+th { color: var(--quiet); font-size: 13px; font-weight: 400; }
+.data { font: 13px/1.5 ui-monospace, monospace; white-space: pre-wrap; overflow-wrap: anywhere; }
+.escape { color: var(--purple); }
+.empty { max-width: none; padding: 14px 16px; border-radius: 6px; background: var(--raised); }`;
 
 /**
  * Refreshes the page every two seconds, unless it is hidden or text is selected. Shows a warning when the member stops
@@ -67,41 +81,60 @@ const LOSS_REASONS: Readonly<Record<NonNullable<Election['loss']>['why'], string
 export function renderStatusPage(
   status: MemberStatus,
   monitor: Monitor,
-  hasConsole: boolean,
+  console: MemberConsole | undefined,
   data: DataProblems,
 ): HttpResponse {
+  const isStandalone = console?.isStandalone ?? false;
+  const { headline, content } = isStandalone
+    ? renderOverview({ status, nowMs: Date.now(), data, activity: activityOf(monitor) })
+    : renderMonitoredCluster(status, monitor, data);
+  const lost = isStandalone
+    ? 'The store is not responding, so this page is out of date.'
+    : `${status.name} is not responding, so this page is out of date. Open another member's page.`;
+  const { markup: body } = html`${console !== undefined && new Html(renderNavigation('Cluster', isStandalone))}
+<p id="lost" class="wrong" role="alert" hidden>✕ ${lost}</p>
+<main>
+${content}
+</main>
+<p class="quiet"><a href="metrics">metrics</a> · <a href="readyz?verbose">readiness</a> · <a href="version">version</a></p>
+<script type="module">${new Html(SCRIPT)}</script>`;
+  const style = isStandalone ? STYLE + OVERVIEW_STYLE : STYLE;
+  return { status: 200, headers: HEADERS, body: renderPage({ title: `${headline} · Coterie`, style, body }) };
+}
+
+function renderMonitoredCluster(status: MemberStatus, monitor: Monitor, data: DataProblems): FirstPage {
   const { samples, elections, sources } = monitor;
   const { overview } = sources.stats;
   const now = new Date();
-  const reports = samples.slice(-1).flatMap(loadReports);
   const peak = Math.max(0, ...samples.flatMap(loadReports).map(({ callsPerSecond }) => callsPerSecond));
-  const { headline, content } = renderCluster({
+  const { headline, content: cluster } = renderCluster({
     status,
     nowMs: now.getTime(),
     data,
     monitor: {
+      ...activityOf(monitor),
       members: samples.at(-1)?.members ?? new Map(),
-      callsPerSecond: reports.reduce((sum, { callsPerSecond }) => sum + callsPerSecond, 0),
-      keys: sources.stats.stats().keys,
-      leases: sources.machine().leases.size,
-      watchers: reports.reduce((sum, { watchers }) => sum + watchers, 0),
       shards: overview !== null && shardsSection(overview, !sources.machine().auth.state.isEnabled),
       timeline: (name) => lane(name, samples, peak),
     },
   });
-  const { markup: body } = html`${hasConsole && new Html(renderNavigation('Cluster'))}
-<p id="lost" class="wrong" role="alert" hidden>✕ ${status.name} is not responding, so this page is out of date. Open another member's page.</p>
-<main>
-<p class="quiet">Coterie · cluster ${status.clusterId.toString(16)} · reported by <b>${status.name}</b> at ${formatTime(now)}</p>
-${content}
+  const content = html`<p class="quiet">Coterie · cluster ${status.clusterId.toString(16)} · reported by <b>${status.name}</b> at ${formatTime(now)}</p>
+${cluster}
 <p class="quiet">Timelines cover the last ${samples.length} s. A thick line marks the leader, and a dotted line an unreachable member.
 The blue area shows load (peak: ${peak} calls/s). ${status.groups ? 'Roles and elections refer to the core group.' : 'Lag is the number of revisions behind the most up-to-date member.'}</p>
 <h2>Recent elections</h2>
-<ul>${elections.length === 0 ? html`<li>None since this member started.</li>` : elections.toReversed().map(electionRow)}</ul>
-</main>
-<p class="quiet"><a href="metrics">metrics</a> · <a href="readyz?verbose">readiness</a> · <a href="version">version</a></p>
-<script type="module">${new Html(SCRIPT)}</script>`;
-  return { status: 200, headers: HEADERS, body: renderPage({ title: `${headline} · Coterie`, style: STYLE, body }) };
+<ul>${elections.length === 0 ? html`<li>None since this member started.</li>` : elections.toReversed().map(electionRow)}</ul>`;
+  return { headline, content };
+}
+
+function activityOf({ samples, sources }: Monitor): Activity {
+  const reports = samples.slice(-1).flatMap(loadReports);
+  return {
+    callsPerSecond: reports.reduce((sum, { callsPerSecond }) => sum + callsPerSecond, 0),
+    keys: sources.stats.stats().keys,
+    leases: sources.machine().leases.size,
+    watchers: reports.reduce((sum, { watchers }) => sum + watchers, 0),
+  };
 }
 
 /** The drawing holds only numbers, which `html` would write with thousands separators. */

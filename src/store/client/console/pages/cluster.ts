@@ -1,7 +1,8 @@
-/** The cluster page of a mounted console, from `store.status()`. A member serves the same page with its monitor's data. */
+/** The first page of a mounted console, from `store.status()`. A member serves the same page with its monitor's data. */
 import { html } from '../../../../kernel/html/template.ts';
 import { renderCluster } from '../../../pages/cluster.ts';
 import { note } from '../../../pages/elements.ts';
+import { renderOverview } from '../../../pages/overview.ts';
 import type { DataProblems } from '../../../pages/problems.ts';
 import { isInNamespace, type PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
@@ -16,8 +17,9 @@ export async function clusterPage(context: PageContext): Promise<View> {
   if (isInNamespace(context)) return namespaceOverview(data);
   // A check fails when the quorum has just been lost, which the earlier status does not show yet.
   const status = data.unchecked.length === 0 ? before : await store.status();
-  const { content } = renderCluster({ status, data, nowMs: store.clock.date().getTime() });
-  const main = html`${content}
+  const shown = { status, data, nowMs: store.clock.date().getTime() };
+  if (context.isStandalone) return { title: 'Overview', header: null, main: renderOverview(shown).content };
+  const main = html`${renderCluster(shown).content}
 ${status.members.length > 1 && note(html`Reported by ${inline(status.name)}. For the versions and certificates of all members, open a member's own page or run coterie status.`)}`;
   return { title: 'Cluster', header: null, main };
 }

@@ -13,13 +13,14 @@ import { JobState } from '../../recipes/queue/records/job-keys.ts';
 import { MINUTES_KEPT, readThroughput } from '../../recipes/queue/records/throughput.ts';
 import { type PageContext, requiredParameter } from '../context.ts';
 import type { View } from '../frame.ts';
-import { link, pager, table, url } from '../html.ts';
+import { pager, table, url } from '../html.ts';
 import { jobSearch, queueKeys } from '../job-links.ts';
 import { keyParameters, resolveStart } from '../key-links.ts';
 import { scanKeys } from '../key-scan.ts';
 import { nameSearch, readNamedPage } from '../named.ts';
 import { queueButton } from '../queue-actions.ts';
 import { countJobs, type QueueHealth, queueProblems, readQueueHealth } from '../queue-health.ts';
+import { QUEUE_HEADINGS, queueCells, stateLabel } from '../queue-table.ts';
 import { inline } from '../text.ts';
 import { smallThroughputChart, throughputChart } from '../throughput-chart.ts';
 import { completedJobs } from './completed.ts';
@@ -54,32 +55,11 @@ export async function queuesPage(context: PageContext): Promise<View> {
       status: 403,
       main: html`<p class="empty">Your roles do not allow reading these queues. A queue needs read permission for the prefix <code>queue/NAME/</code>.</p>`,
     };
-  const rows = page.statuses.map(({ health, throughput }): Content[] => {
-    const { name, counts, oldestWaitingMs, workers } = health;
-    return [
-      link(url('queue', { name }), inline(name)),
-      stateLabel(health),
-      ...JobState.map((state) => {
-        const count =
-          state === 'failed' && counts.failed > 0 ? html`<b class="wrong">${counts.failed}</b>` : counts[state];
-        return counts[state] === 0 ? 0 : link(url('queue', { name, state }), count);
-      }),
-      oldestWaitingMs !== null && formatDuration(oldestWaitingMs, 0),
-      workers,
-      smallThroughputChart(throughput, health.hasOlderWorkers),
-    ];
-  });
-  const headings = [
-    'Queue',
-    'State',
-    'Waiting',
-    'Delayed',
-    'Active',
-    'Failed',
-    'Oldest waiting',
-    'Workers',
-    `Last ${SMALL_CHART.minutes} min`,
-  ];
+  const rows = page.statuses.map(({ health, throughput }): Content[] => [
+    ...queueCells(health),
+    smallThroughputChart(throughput, health.hasOlderWorkers),
+  ]);
+  const headings = [...QUEUE_HEADINGS, `Last ${SMALL_CHART.minutes} min`];
   return { ...frame, main: [table(headings, rows, page.ifEmpty), page.pager] };
 }
 
@@ -119,10 +99,6 @@ function jobsIn(context: PageContext, health: QueueHealth, tab: Tab): Promise<Co
   if (tab === 'completed') return completedJobs(context.store, health);
   if (tab === 'failed') return failedJobs(context, health.name, health.counts.failed);
   return unfinishedJobs(context, health.name, tab);
-}
-
-function stateLabel({ state, unserved }: QueueHealth): Content {
-  return state === 'paused' || unserved > 0 ? html`<b class="wrong">${state}</b>` : state;
 }
 
 async function unfinishedJobs(context: PageContext, name: string, state: JobState): Promise<Html> {

@@ -20,14 +20,16 @@ export interface Monitoring {
   readonly hasFailed: boolean;
   /** Returns the metrics in Prometheus's text format. */
   renderMetrics(status: MemberStatus): Promise<string>;
-  /** Returns the cluster's status page, with links to the console's other pages if it is served. */
-  renderPage(status: MemberStatus, hasConsole: boolean, data: DataProblems): Promise<HttpResponse>;
+  /** Returns the first page, with links to the console's other pages if it is served. */
+  renderPage(status: MemberStatus, console: MemberConsole | undefined, data: DataProblems): Promise<HttpResponse>;
 }
 
 /** The console's pages that show data. They are client code, so whoever assembles a member supplies them. */
 export interface MemberConsole {
   /** Whether to serve requests from other machines that have neither a user nor a client certificate. */
   readonly allowsAnonymousRemote: boolean;
+  /** Whether `open()` runs the member without a cluster, so that the first page is an overview. */
+  readonly isStandalone: boolean;
   /** Answers an authenticated request, with the permissions of `principal`. */
   respond(member: Member, principal: string, request: HttpRequest, calls?: CallCounts): Promise<HttpResponse>;
   /** Checks the queues and crons that `principal` may read. It never rejects, and waits only a few seconds. */
@@ -106,7 +108,7 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
     if (url.pathname !== '/' || monitor === undefined) return publicPages(request);
     return asUser(request, checkHost(host), async (principal) => {
       const [data] = await Promise.all([findProblems(principal, request), member.refresh()]);
-      return monitor.renderPage(member.status(), console !== undefined, data);
+      return monitor.renderPage(member.status(), console, data);
     });
   };
   return console === undefined
