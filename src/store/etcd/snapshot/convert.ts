@@ -1,13 +1,12 @@
 /** Converts a backup file to an etcd snapshot. */
 import { CompactionProgress } from '../../api/command_pb.ts';
-import { KeyValue } from '../../api/kv_pb.ts';
 import { noUsers } from '../../machine/auth/users.ts';
 import { COMPACTION } from '../../machine/mvcc/compaction.ts';
-import { ROWS, rowAfter, rowKey, rowPosition } from '../../machine/mvcc/row.ts';
-import { EMPTY_REVISION } from '../../machine/mvcc/versions.ts';
+import { ROWS, rowAfter } from '../../machine/mvcc/row.ts';
 import type { Page } from '../../machine/portable-state.ts';
 import { mergeRows, type RunPage } from '../../server/keyspace/merge-rows.ts';
 import { type Backup, type OnProgress, readFrames, saveVerified } from '../../server/maintenance/backup-file.ts';
+import { findOldestRevision } from '../../server/maintenance/backup-history.ts';
 import { explainMalformedRow } from '../../server/maintenance/restore-source.ts';
 import { usersNeedingPasswords } from './passwords.ts';
 import { checkEtcdSnapshot } from './snapshot.ts';
@@ -32,14 +31,14 @@ interface BackupIndex {
   readonly runs: readonly Run[];
   /** Leases, users and the compaction's progress. */
   readonly metadata: readonly Page[];
-  readonly hasHistory: boolean;
 }
 
 /** @throws BackupError  if the backup is malformed, or `file` cannot be written */
 export async function convertBackup(backup: Backup, file: string, onProgress: OnProgress): Promise<Converted> {
   const { revision, takenAt } = backup;
   try {
-    const { runs, metadata, hasHistory } = await indexBackup(backup);
+    const { runs, metadata } = await indexBackup(backup);
+    const hasHistory = (await findOldestRevision(backup)) !== null;
     async function* history(): AsyncGenerator<Page> {
       yield* metadata;
       if (!hasHistory) yield [[COMPACTION, CompactionProgress.encodePart({ revision })]];
@@ -56,30 +55,20 @@ export async function convertBackup(backup: Backup, file: string, onProgress: On
   }
 }
 
-/**
- * A backup does not say whether its store was sharded, and so whether it has the history. Only that of a single group
- * records a compaction. Without one, the history is there if no revision, and no version number, is skipped.
- */
 async function indexBackup(backup: Backup): Promise<BackupIndex> {
   const runs: Run[] = [];
   const metadata: Page[] = [];
-  let last = rowKey(EMPTY_REVISION, 0);
-  let [versionMax, hasGap] = [0, false];
+  let last = ROWS;
   for await (const { page, at, next } of readFrames(backup)) {
     metadata.push(page.filter(([key]) => !key.startsWith(ROWS)));
-    for (const [key, row] of page.filter(([key]) => key.startsWith(ROWS))) {
+    for (const [key] of page.filter(([key]) => key.startsWith(ROWS))) {
       const run = runs.at(-1);
       if (run === undefined || key <= last) runs.push({ from: key, at, end: next });
       else run.end = next;
-      const { version } = KeyValue.decode(row);
-      hasGap ||=
-        version > versionMax + 1 || (key !== rowAfter(last) && key !== rowKey(rowPosition(last).revision + 1, 0));
-      [last, versionMax] = [key, Math.max(versionMax, version)];
+      last = key;
     }
   }
-  const isCompacted = metadata.some((page) => page.some(([key]) => key === COMPACTION));
-  const hasHistory = isCompacted || (!hasGap && rowPosition(last).revision === backup.revision);
-  return { runs, metadata: metadata.filter((page) => page.length > 0), hasHistory };
+  return { runs, metadata: metadata.filter((page) => page.length > 0) };
 }
 
 async function readRun(backup: Backup, run: Run): Promise<RunPage<Run>> {

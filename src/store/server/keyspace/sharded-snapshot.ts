@@ -1,6 +1,6 @@
 /**
  * Takes a consistent snapshot of a sharded store, in the format of a single group: users, live keys and leases.
- * A backup leaves out the history, because a restore would compact it. A snapshot for etcd includes it.
+ * A backup leaves out the history, and is marked so. A snapshot for etcd includes it.
  *
  *   1. Place a compaction hold on every group, so that the history stays readable.
  *   2. Read all leases. Leases have no history, so the lease group chooses the snapshot's revision.
@@ -24,6 +24,7 @@ import type { PinnedState } from '../api.ts';
 import type { Environment } from '../environment.ts';
 import type { JobRunner } from './keyspace.ts';
 import { mergeRows, type RunPage } from './merge-rows.ts';
+import { noHistoryMark } from './no-history-mark.ts';
 
 /** Long enough for a job to outlast a split. The router gives up earlier if a group is down. */
 const JOB_OPTIONS = { timeoutMs: 30_000 };
@@ -87,6 +88,7 @@ export async function snapshotGroups(
     return readPage(jobs, cursor);
   };
   async function* liveRows(): AsyncGenerator<Page> {
+    yield [noHistoryMark(revision)];
     const cursors = cursorsAt({ revision, from: ROWS });
     for (let cursor = cursors.shift(); cursor !== undefined; cursor = cursors.shift()) {
       const { rows, rest } = await read(cursor);
