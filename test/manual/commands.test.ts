@@ -23,7 +23,7 @@ const COMMAND_START = new RegExp(`(?:${PROGRAM.map(({ source }) => source).join(
 const QUOTED = / (?:'[^']*'|"[^"]*")(?= |$)/g;
 const COMMAND_END = /[`'"|;)<]|\\n| (?:--|&&?|#)(?: |$)|[.,:](?![\w/])(?<! .)/;
 /** Texts that begin like a command, and are not one. */
-const PROSE = /^(?:needs Node|native protocol|background work)\b/;
+const PROSE = /^(?:needs Node|native protocol|background work|chain)\b/;
 
 /** Returns the words after the program's name, for each command in a text. */
 function commandsIn(text: string): string[] {

@@ -104,6 +104,14 @@ export class ChainFolder {
     for (const folder of await this.#list('changes', NUMBER_NAME)) yield await this.#numbersIn(`changes/${folder}`);
   }
 
+  /** Returns the numbers of the segments from `first` to `last` that exist. Lists all their folders at once. */
+  async listSegmentsBetween(first: number, last: number): Promise<number[]> {
+    const [from, to] = [Math.floor(first / SEGMENTS_PER_FOLDER), Math.floor(last / SEGMENTS_PER_FOLDER)];
+    const folders = Array.from({ length: to - from + 1 }, (_, index) => `changes/${pad(from + index, 7)}`);
+    const numbers = await Promise.all(folders.map((folder) => this.#numbersIn(folder)));
+    return numbers.flat().filter((number) => number >= first && number <= last);
+  }
+
   /** Returns the highest number of a segment, or null if there is none. */
   async lastSegment(): Promise<number | null> {
     for (const folder of (await this.#list('changes', NUMBER_NAME)).reverse()) {

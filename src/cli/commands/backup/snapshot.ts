@@ -16,7 +16,7 @@ import { withBackupInput } from '../../input/backup-input.ts';
 import { printResult, printWarning, toJsonLine } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
 import type { Terminal } from '../../terminal.ts';
-import { runRestore, SKIP_HASH_CHECK_FLAG, warnAboutFile } from './restore.ts';
+import { restoreFromFile, SKIP_HASH_CHECK_FLAG, warnAboutFile } from './restore-file.ts';
 
 type StatusFormat = 'simple' | 'table' | 'json' | 'fields';
 
@@ -44,7 +44,7 @@ Example:
 
   $0 backup store.backup && $0 snapshot restore store.backup --data-dir ./restored.etcd
 `,
-  run: (given, terminal) => runRestore(given, terminal, planForEtcd(given), 'etcdutl'),
+  run: (given, terminal) => restoreFromFile(given, terminal, planForEtcd(given), 'etcdutl'),
 };
 
 const snapshotStatus: Command = {

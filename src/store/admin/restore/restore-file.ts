@@ -6,11 +6,13 @@ import { bytesAt } from '../../../runtimes/host/read-at.ts';
 import { isBbolt } from '../../etcd/snapshot/bbolt.ts';
 import { checkEtcdSnapshot, type SnapshotOptions } from '../../etcd/snapshot/snapshot.ts';
 import { BackupError, checkBackup, explainFileError, isBackup } from '../../server/maintenance/backup-file.ts';
-import { backupState, type InitialState } from '../../server/maintenance/initial-state.ts';
-import { backupSource, type RestoreSource, stateOf } from '../../server/maintenance/restore-source.ts';
+import { findOldestRevision } from '../../server/maintenance/backup-history.ts';
+import { backupState } from '../../server/maintenance/initial-state.ts';
+import { backupSource, type KeyHistory, stateOf } from '../../server/maintenance/restore-source.ts';
+import type { RestoreContents } from './unknown-leases.ts';
 
 /** A file that has passed verification. */
-export interface RestoreFile {
+export interface RestoreFile extends RestoreContents {
   readonly file: string;
   readonly format: 'coterie' | 'etcd';
   readonly revision: number;
@@ -22,32 +24,36 @@ export interface RestoreFile {
   readonly isBefore04: boolean;
   /** The users whose passwords etcd cannot verify, if the file has etcd's format. */
   readonly usersNeedingPasswords: readonly string[];
-  /** The contents for a running cluster. */
-  readonly source: RestoreSource;
-  /** The contents for new data directories. */
-  readonly state: InitialState;
+  /** Returns null if the file has only the latest version of each key. */
+  readHistory(): Promise<KeyHistory | null>;
 }
 
 /** @throws BackupError  if the file is unreadable, damaged or of an unknown format */
 export async function checkRestoreFile(file: string, options: SnapshotOptions): Promise<RestoreFile> {
   try {
     if (await isEtcdSnapshot(file)) {
-      const snapshot = await checkEtcdSnapshot(file, options);
-      return { ...snapshot, file, format: 'etcd', isBefore04: false, state: stateOf(snapshot.source) };
+      const { history, ...snapshot } = await checkEtcdSnapshot(file, options);
+      const state = stateOf(snapshot.source);
+      return { ...snapshot, file, format: 'etcd', isBefore04: false, state, readHistory: async () => history };
     }
   } catch (error) {
     const remedy = "Give the path of a file written by 'coterie backup' or 'etcdctl snapshot save'";
     throw explainFileError(error, `cannot read "${file}"`, remedy);
   }
   const backup = await checkBackup(file, undefined, options.onProgress);
+  const source = backupSource(backup);
   return {
     ...backup,
     format: 'coterie',
     hasChecksum: true,
     usersNeedingPasswords: [],
     isBefore04: backup.format < FIRST_FORMAT.shortRevisions,
-    source: backupSource(backup),
+    source,
     state: backupState(backup),
+    async readHistory() {
+      const oldestRevision = await findOldestRevision(backup);
+      return oldestRevision === null ? null : { oldestRevision, records: source.records };
+    },
   };
 }
 

@@ -41,12 +41,17 @@ export async function readTakenAt(database: Bbolt): Promise<string | null> {
   return (await readBucket(database, ORIGIN_BUCKET)).get('takenAt')?.toString() ?? null;
 }
 
+/** Returns the revision of the last compaction that etcd has begun, or else that of an empty store. */
+export async function readOldestRevision(database: Bbolt): Promise<number> {
+  const meta = await readBucket(database, 'meta');
+  const compactions = ['finishedCompactRev', 'scheduledCompactRev'].flatMap((name) => meta.get(name) ?? []);
+  return Math.max(EMPTY_REVISION, ...compactions.map((stored) => decodeRevision(stored).main));
+}
+
 /** Reads every key, so that damage is found, and returns the revision at which etcd would start from this database. */
 export async function scanRevision(database: Bbolt, onBytes: (bytes: number) => void): Promise<number> {
   // A compaction may have removed the newest row, if that was a tombstone.
-  const meta = await readBucket(database, 'meta');
-  const compactions = ['finishedCompactRev', 'scheduledCompactRev'].flatMap((name) => meta.get(name) ?? []);
-  let revision = Math.max(EMPTY_REVISION, ...compactions.map((stored) => decodeRevision(stored).main));
+  let revision = await readOldestRevision(database);
   let bytes = 0;
   for await (const leaf of database.leaves('key')) {
     for (const entry of leaf) {
@@ -60,17 +65,11 @@ export async function scanRevision(database: Bbolt, onBytes: (bytes: number) => 
 }
 
 /** Yields the versions of all keys, oldest first. */
-export async function* readVersions(
-  database: Bbolt,
-  leases: ReadonlyMap<bigint, number>,
-): AsyncGenerator<RestoreRecord> {
+export async function* readVersions(database: Bbolt): AsyncGenerator<RestoreRecord> {
   for await (const leaf of database.leaves('key')) {
     for (const entry of leaf) {
       const version = decodeVersion(entry);
-      if (version === null) continue;
-      const { kv, sub } = version;
-      // etcd keeps a key whose lease is missing, and never expires it. Here that is a key without a lease.
-      yield { type: 'key', kv: kv.lease === 0n || leases.has(kv.lease) ? kv : { ...kv, lease: 0n }, sub };
+      if (version !== null) yield { type: 'key', ...version };
     }
   }
 }

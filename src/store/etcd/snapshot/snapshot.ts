@@ -15,12 +15,13 @@ import {
   type OnProgress,
   verifyChecksum,
 } from '../../server/maintenance/backup-file.ts';
-import type { RestoreRecord, RestoreSource } from '../../server/maintenance/restore-source.ts';
+import type { KeyHistory, RestoreRecord, RestoreSource } from '../../server/maintenance/restore-source.ts';
 import { Bbolt, BboltError } from './bbolt.ts';
 import { usersNeedingPasswords } from './passwords.ts';
 import {
   isEtcdDatabase,
   readLeases,
+  readOldestRevision,
   readStorageVersion,
   readTakenAt,
   readUsers,
@@ -38,6 +39,7 @@ export interface EtcdSnapshot {
   /** The users who cannot log in to an etcd that is restored from the snapshot. */
   readonly usersNeedingPasswords: readonly string[];
   readonly source: RestoreSource;
+  readonly history: KeyHistory;
 }
 
 export interface SnapshotOptions {
@@ -75,7 +77,7 @@ export async function checkEtcdSnapshot(file: string, options: SnapshotOptions):
     async function* records(): AsyncGenerator<RestoreRecord> {
       await using handle = await open(file);
       try {
-        yield* readVersions(await Bbolt.open(handle, databaseBytes), leases);
+        yield* readVersions(await Bbolt.open(handle, databaseBytes));
       } catch (error) {
         await requireUnchanged(handle, stats, what);
         throw explainDamage(error, what);
@@ -91,10 +93,22 @@ export async function checkEtcdSnapshot(file: string, options: SnapshotOptions):
       hasChecksum,
       takenAt,
       usersNeedingPasswords: usersNeedingPasswords(users),
-      source: { id, records },
+      source: { id, records: () => detachFromMissingLeases(records(), leases) },
+      history: { oldestRevision: await readOldestRevision(database), records },
     };
   } catch (error) {
     throw explainDamage(error, what);
+  }
+}
+
+/** etcd keeps a key whose lease is missing, and never expires it. Here that is a key without a lease. */
+async function* detachFromMissingLeases(
+  records: AsyncIterable<RestoreRecord>,
+  leases: ReadonlyMap<bigint, number>,
+): AsyncGenerator<RestoreRecord> {
+  for await (const record of records) {
+    const isMissing = record.type === 'key' && record.kv.lease !== 0n && !leases.has(record.kv.lease);
+    yield isMissing ? { ...record, kv: { ...record.kv, lease: 0n } } : record;
   }
 }
 

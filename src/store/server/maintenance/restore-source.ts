@@ -27,6 +27,12 @@ export interface RestoreSource {
   records(): AsyncIterable<RestoreRecord>;
 }
 
+/** The versions of the keys, back to a compaction. */
+export interface KeyHistory extends Pick<RestoreSource, 'records'> {
+  /** The state at this revision and at every later one is complete. */
+  readonly oldestRevision: number;
+}
+
 /** Reads a backup file. Its tokens, alarms and compaction progress belong to the old cluster, and are left out. */
 export function backupSource(backup: Backup): RestoreSource {
   async function* records(): AsyncGenerator<RestoreRecord> {
@@ -77,7 +83,7 @@ export function stateOf(source: RestoreSource): InitialState {
   return { id: source.id, timeMs: 0, pages };
 }
 
-function encodeRecord(record: RestoreRecord): Page[number] {
+export function encodeRecord(record: RestoreRecord): Page[number] {
   switch (record.type) {
     case 'key':
       return [rowKey(record.kv.modRevision, record.sub), KeyValue.encode(record.kv)];

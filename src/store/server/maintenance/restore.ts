@@ -37,6 +37,8 @@ export interface RestoreOptions {
   readonly onProgress?: OnProgress;
 }
 
+type DirectoryOptions = Pick<RestoreOptions, 'directories' | 'allowsOtherFiles'>;
+
 const BYTES_PER_FLUSH = 16 * 1024 * 1024;
 const ROWS_PER_FLUSH = 64_000;
 const INDEX_STEPS_PER_FLUSH = 128;
@@ -51,8 +53,7 @@ const ID_DIGITS = 15;
  */
 export async function restore(state: InitialState, options: RestoreOptions): Promise<string> {
   const directories = [...options.directories.values()];
-  for (const directory of directories) await requireUnused(directory, options); // check all before creating any
-  for (const directory of directories) await checkLookAlike(directory);
+  await checkDirectories(options); // all of them, before creating any
   const missing = directories.filter((directory) => !existsSync(directory));
   const locks: DirectoryLock[] = [];
   try {
@@ -68,6 +69,12 @@ export async function restore(state: InitialState, options: RestoreOptions): Pro
     for (const lock of locks) await lock.release();
     await Promise.allSettled(missing.map((directory) => rmdir(directory))); // removes only those left empty
   }
+}
+
+/** @throws BackupError  if a directory is not empty. Nothing is changed */
+export async function checkDirectories(options: DirectoryOptions): Promise<void> {
+  for (const directory of options.directories.values()) await requireUnused(directory, options);
+  for (const directory of options.directories.values()) await checkLookAlike(directory);
 }
 
 async function lockForRestore(directory: string): Promise<DirectoryLock> {
@@ -119,7 +126,7 @@ async function removeRestored(directory: string): Promise<void> {
     await rm(join(directory, name), { recursive: true, force: true });
 }
 
-async function requireUnused(directory: string, { allowsOtherFiles = false }: RestoreOptions): Promise<void> {
+async function requireUnused(directory: string, { allowsOtherFiles = false }: DirectoryOptions): Promise<void> {
   const names: string[] = await readdir(directory).catch(() => []);
   const replaceable = names.includes(RESTORE_INCOMPLETE_FILE) ? [RESTORE_INCOMPLETE_FILE, STORAGE] : [];
   const isInTheWay = (name: string): boolean =>

@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { connect, open } from '../../../exports/coterie.ts';
+import { ChainWriter, START_MS } from '../../../store/admin/restore/continuous/chain.fixture.ts';
+import { revisionClock } from '../../../store/admin/start-revision.ts';
+import { DirectoryDestination } from '../../../store/backup/destinations/directory.ts';
+import { listChains } from '../../../store/backup/layout.ts';
+import { enableSharding, serveMember } from '../../../store/server/served.fixture.ts';
+import { runRecorded } from '../../recorded-terminal.fixture.ts';
+
+/** A store that gets two keys at 14:00, and loses one at 14:05. */
+async function damagedShop(t) {
+  const directory = temporaryDirectory(t);
+  const path = join(directory, 'backup');
+  const destination = new DirectoryDestination({ kind: 'directory', path, name: path });
+  const writer = await ChainWriter.start(destination);
+  await writer.backUp();
+  writer.commit({ session: 'ada' }, 7n);
+  await writer.follow({ user: 'ada' });
+  writer.nowMs = START_MS + 300_000;
+  await writer.upload();
+  await writer.follow({ user: null });
+  const restore = (...words) => runRecorded(['restore', path, ...words]);
+  const owners = async () => {
+    const folders = await listChains(destination, t.signal);
+    return Promise.all(folders.map(async (folder) => (await folder.open()).start.storeId));
+  };
+  return { directory, path, writer, restore, owners };
+}
+
+test('a restore to a time prints the moment reached, keeps the key of an unknown lease, and can take over', async (t) => {
+  const { directory, restore, owners } = await damagedShop(t);
+  const data = join(directory, 'data');
+  const { stdout, stderr } = await restore('--at', '2026-03-01T15:05+01:00', '--data', data);
+  assert.match(
+    stdout,
+    /^restored revision 3 of 2026-03-01T14:00:01.000Z as cluster .*\n1 unknown lease got 60 s/,
+    stderr,
+  );
+  assert.match(stdout, /cannot back up to .*\n {2}.* backup \S+ --take-over --data \S+data\n$/);
+  assert.deepEqual(await owners(), ['a1']);
+  await using store = await open(data);
+  assert.equal((await store.get('user')).valueText, 'ada');
+  assert.equal((await store.get('session')).lease, 7n);
+
+  assert.match((await restore('--data', data, '--take-over')).stderr, /is not empty/);
+  assert.deepEqual(await owners(), ['a1']);
+  const taken = JSON.parse((await restore('--data', join(directory, 'new'), '--take-over', '--json')).stdout);
+  assert.deepEqual(taken.reached, { chain: 1, revision: 4, time: '2026-03-01T14:05:01.000Z' });
+  assert.deepEqual(await owners(), ['a1', BigInt(taken.clusterId).toString(16)]);
+});
+
+test('a restored store starts above every revision of the destination, and not only above its target', async (t) => {
+  const { directory, writer, restore } = await damagedShop(t);
+  writer.revision = 2 * revisionClock(0, Date.now());
+  await writer.follow({ ahead: '' });
+  const flags = ['--at', '3', '--data', join(directory, 'data'), '--json'];
+  assert.match((await restore(...flags, '--revision', '1000')).stderr, /--revision must be an integer/);
+  assert(JSON.parse((await restore(...flags)).stdout).revision > writer.revision);
+});
+
+test('members that are restored one by one form one cluster, although the old store goes on', async (t) => {
+  const { directory, writer, restore, owners } = await damagedShop(t);
+  const cluster = ['--cluster', 'a=127.0.0.1:1,b=127.0.0.1:2', '--json'];
+  const member = (name, ...more) => restore(...cluster, '--name', name, '--data', join(directory, name), ...more);
+  const [, at, revision] = /add --at (\d+) --revision (\d+) here/.exec((await member('a')).stderr);
+  const first = await member('a', '--revision', revision, '--take-over');
+  assert.match(first.stderr, /restore the other members with --at 4"/);
+  writer.segments += 1; // the takeover has written one
+  await writer.backUp();
+  await writer.follow({ later: '' });
+  const second = await member('b', '--revision', revision, '--at', at, '--take-over');
+  assert.equal(JSON.parse(second.stdout).clusterId, JSON.parse(first.stdout).clusterId);
+  assert.equal((await owners()).length, 2);
+});
+
+test('restore --into fills a sharded cluster from a destination, and gives the destination to that cluster', async (t) => {
+  const { restore, owners } = await damagedShop(t);
+  await using target = await serveMember();
+  await enableSharding([target], ['t']);
+  const { stdout, stderr } = await restore('--at', '3', '--into', target.address, '--take-over');
+  assert.match(stdout, /^restored revision 3 of .* into .*\n1 unknown lease .*\n.* now belongs to/, stderr);
+  await using store = connect([target.address]);
+  assert.deepEqual([(await store.get('user')).valueText, (await store.get('session')).lease], ['ada', 7n]);
+  assert.equal((await owners()).at(-1), (await store.status()).clusterId.toString(16));
+});
+
+test('--list shows the changes of each minute, and --check fails once a segment is missing', async (t) => {
+  const { directory, path, writer, restore } = await damagedShop(t);
+  const listing = `Chain 1 of store a1, the first in this destination
+  From: 2026-03-01T14:00:00.000Z (revision 1)
+  To:   2026-03-01T14:05:01.000Z (revision 4)
+  1 full backup, the latest with 0 keys
+
+  MINUTE (UTC)      CHANGES  DELETIONS  REVISION BEFORE
+  2026-03-01 14:00  2        0          1
+  2026-03-01 14:05  1        1          3
+`;
+  assert.deepEqual(await restore('--list'), { code: 0, stdout: listing, stderr: '' });
+  const { chains } = JSON.parse((await restore('--list', '--since', '2026-03-01T14:04Z', '--json')).stdout);
+  assert.deepEqual(chains[0].minutes, [
+    { minute: '2026-03-01T14:05:00.000Z', revisionBefore: 3, changes: 1, deletions: 1 },
+  ]);
+  assert.match((await restore('--check')).stdout, / is intact\n$/);
+
+  await rm(join(path, writer.chain.folder.segmentPath(3)));
+  const checked = await restore('--check');
+  assert.equal(checked.code, 1);
+  assert.match(checked.stdout, /Gap after 2026-03-01T14:00:01.000Z \(revision 3\): a segment is missing/);
+  const data = join(directory, 'data');
+  assert.match((await restore('--data', data)).stderr, /is missing\. The nearest .* --at 2026-03-01T14:00:01.000Z/);
+  assert(!existsSync(data));
+});
+
+test('wrong flags and sources are refused, and change nothing', async (t) => {
+  const { directory, path } = await damagedShop(t);
+  const data = ['--data', join(directory, 'data')];
+  for (const [words, message] of [
+    [[path, ...data, '--at', '2026-03-01T14:05:00'], /needs a time zone: write 2026-03-01T14:05:00Z for UTC/],
+    [[path, ...data, '--at', '2026-02-30T14:05:00Z'], /must be a revision, or a time such as/],
+    [[path, ...data, '--at', '14:05'], /must be a revision, or a time such as/],
+    [[path, ...data, '--at', ''], /--at/],
+    [[path, ...data, '--at', '0'], /--at must be an integer/],
+    [[path, ...data, '--at', '2026-03-01T14:05+25:00'], /offset/],
+    [[path, ...data, '--chain', '2'], /has no chain 2/],
+    [[path, ...data, '--list'], /--list restores nothing/],
+    [[path, '--since', '1h'], /--since needs --list/],
+    [[directory, ...data], /holds no continuous backup/],
+    [[join(directory, 'absent'), '--list'], /is neither a directory nor s3:/],
+    [[join(directory, 'file'), ...data, '--at', '2026-03-01T14:05:00Z'], /cannot be a time for a backup file/],
+  ]) {
+    const { code, stderr } = await runRecorded(['restore', ...words]);
+    assert.match(stderr, message);
+    assert.notEqual(code, 0);
+  }
+  assert.deepEqual(await readdir(directory), ['backup']);
+});

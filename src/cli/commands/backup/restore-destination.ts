@@ -1,0 +1,133 @@
+/** `restore` for a continuous backup. */
+import { setMaxListeners } from 'node:events';
+import { errorMessage } from '../../../kernel/realms.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
+import { type Catalog, highestSeen, readCatalog } from '../../../store/admin/restore/continuous/catalog.ts';
+import { formatTime, type Moment } from '../../../store/admin/restore/continuous/moment.ts';
+import { type Selection, selectChain, withState } from '../../../store/admin/restore/continuous/read-state.ts';
+import { retryReads } from '../../../store/admin/restore/continuous/retry-reads.ts';
+import { LONG_REVISION, unseenRevision } from '../../../store/admin/start-revision.ts';
+import type { Destination } from '../../../store/backup/destinations/destination.ts';
+import { storeIdOf, takeOver } from '../../../store/backup/ownership.ts';
+import { stateOf } from '../../../store/server/maintenance/restore-source.ts';
+import type { Arguments } from '../../arguments.ts';
+import { CommandFailure } from '../../command.ts';
+import { DESTINATION_FLAGS, openGivenDestination } from '../../flags/destination.ts';
+import type { Plan } from '../../flags/restore-plan.ts';
+import { parseStartRevision } from '../../flags/start-revision.ts';
+import { momentToJson } from '../../output/backup-report.ts';
+import { programName } from '../../program-name.ts';
+import type { Terminal } from '../../terminal.ts';
+import { parseTarget } from '../../values/moment.ts';
+import { RestoreRun } from './restore-run.ts';
+
+/** Calls `use` with the destination that is the command's argument. Requests that are still running then are aborted. */
+export async function withDestination<T>(
+  given: Arguments,
+  terminal: Terminal,
+  use: (destination: Destination, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const requests = new AbortController();
+  setMaxListeners(0, requests.signal); // each of the parallel requests listens
+  try {
+    return await use(retryReads(await openGivenDestination(given, terminal)), requests.signal);
+  } finally {
+    requests.abort();
+  }
+}
+
+export function parseChain(given: Arguments): number | undefined {
+  return given.number('chain', { min: 1, max: Number.MAX_SAFE_INTEGER });
+}
+
+export async function restoreFromDestination(given: Arguments, terminal: Terminal, plan: Plan): Promise<number> {
+  const [target, chain] = [parseTarget(given.text('at')), parseChain(given)];
+  using run = new RestoreRun(given, terminal, plan);
+  return await withDestination(given, terminal, async (destination, signal) => {
+    const catalog = await readCatalog(destination, signal);
+    const selection = await selectChain(catalog, target, chain);
+    const revision = chooseStartRevision(run, catalog, selection);
+    await run.checkTarget();
+    for (const warning of selection.warnings) run.warn(warning);
+    const { json, text, clusterId, moment } = await withState(selection, run.onProgress, async (state) => {
+      const { source, moment } = state;
+      for (const warning of state.warnings) run.warn(warning);
+      warnIfOthersMayDiffer(run, selection, moment);
+      const what = describeReached(moment, selection);
+      const isLongExpected = highestSeen(catalog).revision >= LONG_REVISION;
+      return { ...(await run.write({ source, state: stateOf(source) }, { what, revision, isLongExpected })), moment };
+    });
+    const ownership = await settleOwnership(run, destination, catalog, storeIdOf(clusterId), signal);
+    return await run.print({
+      json: { ...json, reached: momentToJson(moment), tookOver: given.has('take-over') },
+      text: text + ownership,
+    });
+  });
+}
+
+function describeReached({ chain, revision, timeMs }: Moment, { namesChains }: Selection): string {
+  return `revision ${revision}${timeMs === null ? '' : ` of ${formatTime(timeMs)}`}${namesChains ? ` in chain ${chain}` : ''}`;
+}
+
+/** The store starts above the revisions of every chain, because clients have seen those after the target too. */
+function chooseStartRevision(run: RestoreRun, catalog: Catalog, selection: Selection): number {
+  const seen = highestSeen(catalog);
+  const typed = parseStartRevision(run.given, seen.revision);
+  if (typed !== undefined) return typed;
+  const unseen = unseenRevision({ revision: seen.revision, takenAt: formatTime(seen.timeMs) }, Date.now());
+  if (!run.isOneOfSeveral) return unseen;
+  const { target, entry } = selection;
+  const at =
+    target.type === 'latest' ? `${flagsFor(selection, entry.tail?.position.revision ?? entry.head.revision)} ` : '';
+  throw run.needsSameRevision(`${at}--revision ${unseen}`);
+}
+
+/** Members that are restored with different data refuse each other. */
+function warnIfOthersMayDiffer(run: RestoreRun, selection: Selection, { revision }: Moment): void {
+  if (!run.isOneOfSeveral) return;
+  if (selection.target.type === 'latest') {
+    const flags = flagsFor(selection, revision);
+    run.warn(`the latest moment moves while the old store runs: restore the other members with ${flags}`);
+  }
+  if (run.given.has('bump-revision'))
+    run.warn('--bump-revision adds to a revision that grows while the old store runs: prefer the same --revision');
+}
+
+function flagsFor({ entry, namesChains }: Selection, revision: number): string {
+  return `${namesChains ? `--chain ${entry.number} ` : ''}--at ${revision}`;
+}
+
+/** Takes the destination over if that was asked for. Returns the lines that say whose it is. */
+async function settleOwnership(
+  run: RestoreRun,
+  destination: Destination,
+  { chains, unreadable }: Catalog,
+  storeId: string,
+  signal: AbortSignal,
+): Promise<string> {
+  const name = printable(destination.name);
+  const newest = chains.at(-1);
+  // The restore of another member, on another machine, may have taken it over already.
+  const isOwner = newest?.chain.start.storeId === storeId && unreadable.every(({ number }) => number < newest.number);
+  const owns = `${name} now belongs to the restored store, and the old store can no longer back up there\n`;
+  if (isOwner) return owns;
+  const command = `${programName()} ${takeOverCommand(run)}`;
+  if (!run.given.has('take-over'))
+    return `The restored store cannot back up to ${name}, which belongs to another store. To take it over:\n  ${command}\n`;
+  try {
+    await takeOver(destination, storeId, signal);
+    return owns;
+  } catch (error) {
+    const found = `the store was restored, but taking over ${name} failed: ${errorMessage(error)}`;
+    throw new CommandFailure(`${found}. Do not restore again, but run: ${command}`);
+  }
+}
+
+function takeOverCommand({ given, plan }: RestoreRun): string {
+  const [directory] = plan.directories.values();
+  const into = given.text('into');
+  const store = into === undefined ? flagWords('data', directory ?? '') : flagWords('endpoints', into);
+  const flags = ['--take-over', ...store, ...given.words(Object.keys(DESTINATION_FLAGS))];
+  return shellLine(['backup', ...argumentWords([given.at(0)], flags)]);
+}

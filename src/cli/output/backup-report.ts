@@ -1,0 +1,114 @@
+/** Describes what a continuous backup can restore. */
+import { printable } from '../../kernel/text/printable.ts';
+import { describeMoment, formatTime, type Moment } from '../../store/admin/restore/continuous/moment.ts';
+import type { ChainSurvey, Gap, Minute } from '../../store/admin/restore/continuous/survey.ts';
+import type { DestinationSurvey } from '../../store/admin/restore/continuous/survey-destination.ts';
+import type { ChainStart } from '../../store/backup/format.ts';
+import { columns, counted } from './columns.ts';
+
+interface ReportOptions {
+  /** Only the latest minutes of each chain are shown. */
+  readonly minutesMax: number;
+  readonly suggestsSince: boolean;
+}
+
+const CAUSES: Readonly<Record<ChainStart['cause'], string>> = {
+  first: 'the first in this destination',
+  gap: 'started because the previous chain could not be continued',
+  fork: 'started because a copy of the store continued the previous chain',
+  takeover: 'started by a takeover',
+};
+
+const GAP_CAUSES: Readonly<Record<Gap['cause'], string>> = {
+  lag: 'the follower was down or far behind, so only revisions can be restored, and no times',
+  damage: 'a segment is missing or damaged',
+  nextChain: 'no chain has this time',
+};
+
+/** For each chain. `--json` has all. */
+const PROBLEMS_SHOWN = 20;
+
+export function momentToJson({ chain, revision, timeMs }: Moment): Record<string, unknown> {
+  return { chain, revision, time: timeMs === null ? null : formatTime(timeMs) };
+}
+
+export function problemsOf({ catalog, chains }: DestinationSurvey): string[] {
+  return [...catalog.unreadable.map(({ error }) => error.message), ...chains.flatMap(({ problems }) => problems)];
+}
+
+export function surveyToJson(survey: DestinationSurvey): Record<string, unknown> {
+  return { destination: survey.catalog.name, chains: survey.chains.map(chainToJson), problems: problemsOf(survey) };
+}
+
+function chainToJson({ entry, backups, range, gaps, minutes, isWhole }: ChainSurvey): Record<string, unknown> {
+  const { storeId, cause, startedAtMs } = entry.chain.start;
+  return {
+    chain: entry.number,
+    store: storeId,
+    cause,
+    startedAt: formatTime(startedAtMs),
+    from: range && momentToJson(range.from),
+    to: range && momentToJson(range.to),
+    fullBackups: backups.map(({ revision, takenAtMs, keys, bytes }) => ({
+      revision,
+      time: formatTime(takenAtMs),
+      keys,
+      bytes,
+    })),
+    gaps: gaps.map(({ cause, from, to }) => ({ cause, from: momentToJson(from), to: to && momentToJson(to) })),
+    minutes: minutes.map(({ startMs, ...counts }) => ({ minute: formatTime(startMs), ...counts })),
+    isWhole,
+  };
+}
+
+export function describeSurvey({ catalog, chains }: DestinationSurvey, options: ReportOptions): string {
+  const sections = [
+    ...catalog.unreadable.map(({ number, error }) => ({
+      number,
+      text: `Chain ${number}\n  Problem: ${printable(error.message)}\n`,
+    })),
+    ...chains.map((chain) => ({ number: chain.entry.number, text: describeChain(chain, options) })),
+  ];
+  const texts = sections.sort((a, b) => a.number - b.number).map(({ text }) => text);
+  if (options.suggestsSince && chains.some(({ isWhole, minutes }) => !isWhole || minutes.length > options.minutesMax))
+    texts.push('For earlier minutes, and earlier times when the follower was down, add --since, as in --since 24h\n');
+  return texts.join('\n');
+}
+
+function describeChain(
+  { entry, backups, range, gaps, minutes, problems }: ChainSurvey,
+  options: ReportOptions,
+): string {
+  const { storeId, cause } = entry.chain.start;
+  const hidden = problems.length - PROBLEMS_SHOWN;
+  const lines = [
+    ...(range === null
+      ? ['Nothing to restore: it has no complete full backup']
+      : [
+          `From: ${describeMoment(range.from)}`,
+          `To:   ${describeMoment(range.to)}`,
+          `${counted(backups.length, 'full backup')}, the latest with ${counted(backups.at(-1)?.keys ?? 0, 'key')}`,
+        ]),
+    ...gaps.map(describeGap),
+    ...problems.slice(0, PROBLEMS_SHOWN).map((problem) => `Problem: ${problem}`),
+    ...(hidden > 0 ? [`and ${counted(hidden, 'more problem')}`] : []),
+  ];
+  const heading = `Chain ${entry.number} of store ${printable(storeId)}, ${CAUSES[cause]}\n`;
+  const shown = minutes.slice(Math.max(0, minutes.length - options.minutesMax));
+  return heading + lines.map((line) => `  ${printable(line)}\n`).join('') + describeMinutes(shown);
+}
+
+function describeGap({ cause, from, to }: Gap): string {
+  const span =
+    to === null ? `after ${describeMoment(from)}` : `between ${describeMoment(from)} and ${describeMoment(to)}`;
+  return `Gap ${span}: ${GAP_CAUSES[cause]}`;
+}
+
+function describeMinutes(minutes: readonly Minute[]): string {
+  if (minutes.length === 0) return '';
+  const rows = minutes.map(({ startMs, changes, deletions, revisionBefore }) => {
+    const minute = formatTime(startMs).slice(0, 'YYYY-MM-DDThh:mm'.length).replace('T', ' ');
+    return [`  ${minute}`, changes, deletions, revisionBefore];
+  });
+  return `\n${columns([['  MINUTE (UTC)', 'CHANGES', 'DELETIONS', 'REVISION BEFORE'], ...rows])}`;
+}

@@ -1,0 +1,115 @@
+/** Reads what a destination holds, with a few requests for each chain: its start, its manifests and its last segment. */
+import { DOWNLOAD_EXAMPLE, describeUrl } from '../../../api/backup-target.ts';
+import type { Destination } from '../../../backup/destinations/destination.ts';
+import { isDamage, type Manifest, type Segment } from '../../../backup/format.ts';
+import { type Chain, type ChainFolder, firstSegmentOf, listChains } from '../../../backup/layout.ts';
+import { BackupError } from '../../../server/maintenance/backup-file.ts';
+import type { Moment } from './moment.ts';
+import { readAhead } from './read-ahead.ts';
+
+export interface ChainEntry {
+  readonly number: number;
+  readonly chain: Chain;
+  /** The intact manifests, the oldest first. */
+  readonly backups: readonly Manifest[];
+  readonly damagedBackups: readonly { readonly name: string; readonly error: BackupError }[];
+  /** The highest number of a segment that exists or must exist, or 0. */
+  readonly lastSegment: number;
+  /** The last intact segment, without its changes. Null if none was found. */
+  readonly tail: Omit<Segment, 'commits' | 'leases'> | null;
+  /** The highest revision that the chain is known to have seen, and a time at which the store had reached it. */
+  readonly head: { readonly revision: number; readonly timeMs: number };
+}
+
+/** A chain whose start is missing or damaged. Nothing in it can be verified. */
+export interface UnreadableChain {
+  readonly number: number;
+  readonly error: BackupError;
+}
+
+export interface Catalog {
+  readonly name: string;
+  /** The oldest first. */
+  readonly chains: readonly ChainEntry[];
+  readonly unreadable: readonly UnreadableChain[];
+}
+
+/** How far back from its end a chain is searched for an intact segment. */
+const TAIL_SEGMENTS_MAX = 100;
+
+/** @throws BackupError  if the destination cannot be read, or holds no chain */
+export async function readCatalog(destination: Destination, signal: AbortSignal): Promise<Catalog> {
+  const chains: ChainEntry[] = [];
+  const unreadable: UnreadableChain[] = [];
+  for await (const found of readAhead(await listChains(destination, signal), readChain)) {
+    if (found === null) continue;
+    if ('error' in found) unreadable.push(found);
+    else chains.push(found);
+  }
+  if (chains.length + unreadable.length > 0) return { name: destination.name, chains, unreadable };
+  const forFile = describeUrl(destination.name) === null ? 'give its path' : `use a pipe: ${DOWNLOAD_EXAMPLE}`;
+  const remedy = `Give the destination that the store backs up to. To restore a backup file, ${forFile}`;
+  throw new BackupError('backupUnusable', `${destination.name} holds no continuous backup. ${remedy}`);
+}
+
+async function readChain(folder: ChainFolder): Promise<ChainEntry | UnreadableChain | null> {
+  const { number } = folder;
+  const chain = await orDamage(folder.open());
+  if (chain === null) return null;
+  if (isDamage(chain)) return { number, error: chain };
+  // The manifests are read first, because the follower writes one only after the segments that it needs.
+  const { backups, damagedBackups } = await readManifests(chain);
+  const firstSegments = [...backups.map(({ backup }) => backup), ...damagedBackups.map(({ name }) => name)];
+  const lastSegment = Math.max((await folder.lastSegment()) ?? 0, ...firstSegments.map(firstSegmentOf));
+  const last = await readTail(chain, lastSegment);
+  const states = [
+    { revision: 0, timeMs: chain.start.startedAtMs },
+    ...backups.map(({ revision, takenAtMs }) => ({ revision, timeMs: takenAtMs })),
+    ...(last === null ? [] : [{ revision: last.position.revision, timeMs: last.writtenAtMs }]),
+    ...(last?.commits ?? []).slice(-1).map(({ revision, seenAtMs }) => ({ revision, timeMs: seenAtMs })),
+  ];
+  const head = states.reduce((highest, state) => (state.revision > highest.revision ? state : highest));
+  const tail = last === null ? null : { ...last, commits: [], leases: [] };
+  return { number, chain, backups, damagedBackups, lastSegment, tail, head };
+}
+
+async function readManifests(chain: Chain): Promise<Pick<ChainEntry, 'backups' | 'damagedBackups'>> {
+  const backups: Manifest[] = [];
+  const damaged: { name: string; error: BackupError }[] = [];
+  const read = async (name: string) => ({ name, found: await orDamage(chain.readManifest(name)) });
+  for await (const { name, found } of readAhead(await chain.folder.listManifests(), read)) {
+    if (isDamage(found)) damaged.push({ name, error: found });
+    else backups.push(found);
+  }
+  backups.sort((a, b) => a.revision - b.revision || a.takenAtMs - b.takenAtMs);
+  // A manifest that was pruned after the listing is not damaged.
+  const remaining = damaged.length === 0 ? [] : await chain.folder.listManifests();
+  return { backups, damagedBackups: damaged.filter(({ name }) => remaining.includes(name)) };
+}
+
+async function readTail(chain: Chain, lastSegment: number): Promise<Segment | null> {
+  for (let number = lastSegment; number > Math.max(0, lastSegment - TAIL_SEGMENTS_MAX); number -= 1) {
+    const segment = await orDamage(chain.readSegment(number));
+    if (!isDamage(segment)) return segment;
+  }
+  return null;
+}
+
+/** Returns the error of a missing or damaged object, instead of throwing it. */
+export function orDamage<T>(reading: Promise<T>): Promise<T | BackupError> {
+  return reading.catch((error) => (isDamage(error) ? error : Promise.reject(error)));
+}
+
+export function momentOfBackup({ number }: ChainEntry, { revision, takenAtMs }: Manifest): Moment {
+  return { chain: number, revision, timeMs: takenAtMs };
+}
+
+export function hasSeveralChains({ chains, unreadable }: Catalog): boolean {
+  return chains.length + unreadable.length > 1;
+}
+
+/** Returns the highest revision of any chain, and a time at which its store had reached it. */
+export function highestSeen({ chains }: Catalog): ChainEntry['head'] {
+  const nothing = { revision: 0, timeMs: 0 };
+  return chains.reduce((highest, { head }) => (head.revision > highest.revision ? head : highest), nothing);
+}

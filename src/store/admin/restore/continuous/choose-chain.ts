@@ -1,0 +1,135 @@
+/** Decides which chain a restore means. It never guesses between chains that may hold different data. */
+import type { Manifest } from '../../../backup/format.ts';
+import { BackupError } from '../../../server/maintenance/backup-file.ts';
+import type { Catalog, ChainEntry } from './catalog.ts';
+import { compareToTarget, describeTarget, formatTime, LAG_MS_MAX, type Target } from './moment.ts';
+
+export type Choice =
+  | { readonly type: 'chosen'; readonly entry: ChainEntry; readonly warnings: readonly string[] }
+  | { readonly type: 'none'; readonly why: string };
+
+/** Leaves only the chain with this number in the catalog, if a number is given. */
+export function onlyChain(catalog: Catalog, wanted: number | undefined): Catalog {
+  if (wanted === undefined) return catalog;
+  const chains = catalog.chains.filter(({ number }) => number === wanted);
+  const unreadable = catalog.unreadable.filter(({ number }) => number === wanted);
+  if (chains.length + unreadable.length > 0) return { ...catalog, chains, unreadable };
+  const numbers = [...catalog.chains, ...catalog.unreadable].map(({ number }) => number).sort((a, b) => a - b);
+  throw new BackupError(
+    'backupUnusable',
+    `${catalog.name} has no chain ${wanted}: its chains are ${numbers.join(', ')}`,
+  );
+}
+
+/** @throws BackupError  if several chains could be meant */
+export function chooseChain(catalog: Catalog, target: Target): Choice {
+  return target.type === 'latest' ? chooseLatest(catalog) : chooseCovering(catalog, target);
+}
+
+/** Returns the full backups from which a target can be reached, the best first. */
+export function backupsBefore({ backups }: ChainEntry, target: Target): Manifest[] {
+  const isBefore = ({ revision, takenAtMs }: Manifest): boolean =>
+    compareToTarget({ revision, timeMs: takenAtMs }, target) <= 0;
+  return backups.filter(isBefore).reverse();
+}
+
+function chooseLatest({ chains, unreadable }: Catalog): Choice {
+  const newest = chains.findLast((entry) => !isEmptyTakeover(entry));
+  const lost = unreadable.find(({ number }) => number > (newest?.number ?? 0));
+  if (lost !== undefined) return { type: 'none', why: lost.error.message };
+  if (newest === undefined) return { type: 'none', why: 'no store has uploaded anything yet' };
+  if (newest.backups.length === 0) {
+    const unfinished = `chain ${newest.number}, the newest, has no complete full backup yet`;
+    return { type: 'none', why: newest.damagedBackups.at(-1)?.error.message ?? unfinished };
+  }
+  const earlier = chains.filter(({ number }) => number <= newest.number);
+  const rivals = findRivals(earlier).filter(({ backups }) => backups.length > 0);
+  if (rivals.length > 1) throw ambiguous(rivals, { type: 'latest' });
+  const warnings = chains
+    .slice(earlier.length)
+    .slice(-1)
+    .map(
+      ({ number, chain: { start } }) =>
+        `store ${start.storeId} has taken the destination over in chain ${number}, but has uploaded nothing yet: ` +
+        `restoring the end of chain ${newest.number}`,
+    );
+  return { type: 'chosen', entry: newest, warnings };
+}
+
+function isEmptyTakeover({ chain, lastSegment }: ChainEntry): boolean {
+  return chain.start.cause === 'takeover' && lastSegment === 0;
+}
+
+/** Returns the chains that may hold the owner's latest state, if several stores or copies have written. */
+function findRivals(chains: readonly ChainEntry[]): ChainEntry[] {
+  const takeover = chains.findLast(({ chain }) => chain.start.cause === 'takeover');
+  const current = chains.filter(({ number }) => number >= (takeover?.number ?? 0));
+  const outlasts = (earlier: ChainEntry, later: ChainEntry): boolean =>
+    earlier.number < later.number && earlier.backups.length > 0 && endMs(earlier) > later.chain.start.startedAtMs;
+  const isForked = current.some(
+    (later) =>
+      current.some((earlier) => outlasts(earlier, later)) ||
+      (later.chain.start.cause === 'fork' &&
+        current.some(({ number, backups }) => number < later.number && backups.length > 0)),
+  );
+  const previousOwners = takeover === undefined ? [] : chains.filter((earlier) => outlasts(earlier, takeover));
+  return [...previousOwners, ...(isForked ? current : current.slice(-1))];
+}
+
+function chooseCovering({ chains, unreadable }: Catalog, target: Target): Choice {
+  const started = chains.filter((entry) => backupsBefore(entry, target).length > 0);
+  const covering = started.filter((entry) => reaches(entry, target) && !isSucceeded(entry, started, target));
+  if (covering.length > 1) throw ambiguous(covering, target);
+  const unknown = [
+    ...unreadable.map(({ error }) => error.message),
+    ...chains.flatMap(({ backups, damagedBackups }) =>
+      backups.length > 0 ? [] : damagedBackups.map(({ error }) => error.message),
+    ),
+  ];
+  // A chain whose last segments are damaged may have reached the target. A replay names the segment.
+  const entry = covering[0] ?? started.findLast(({ tail, lastSegment }) => tail?.number !== lastSegment);
+  if (entry !== undefined) {
+    const warnings = unknown.map((problem) => `${problem}, so that chain was not considered`);
+    return { type: 'chosen', entry, warnings };
+  }
+  const damage = [
+    ...unknown,
+    ...chains.flatMap(({ damagedBackups }) => damagedBackups.map(({ error }) => error.message)),
+  ];
+  return { type: 'none', why: [describePosition(started, chains), ...damage.slice(0, 1)].join(', and ') };
+}
+
+function describePosition(started: readonly ChainEntry[], chains: readonly ChainEntry[]): string {
+  if (started.length === 0) return 'no complete full backup is that old';
+  const isLater = chains.some((entry) => entry.backups.length > 0 && !started.includes(entry));
+  return isLater ? 'it is in a gap between two chains' : 'the backup ends before it';
+}
+
+function reaches(entry: ChainEntry, target: Target): boolean {
+  return compareToTarget({ revision: entry.head.revision, timeMs: endMs(entry) + LAG_MS_MAX }, target) >= 0;
+}
+
+/** Whether the chain had ended when another one began, which has the time as well. */
+function isSucceeded(entry: ChainEntry, started: readonly ChainEntry[], target: Target): boolean {
+  const startsLater = ({ number, backups: [oldest] }: ChainEntry): boolean =>
+    number > entry.number && oldest !== undefined && oldest.takenAtMs >= endMs(entry);
+  return target.type === 'time' && started.some(startsLater);
+}
+
+/** When the chain's follower last saw its store. */
+function endMs({ tail, backups }: ChainEntry): number {
+  return Math.max(tail?.writtenAtMs ?? 0, backups.at(-1)?.takenAtMs ?? 0);
+}
+
+function ambiguous(entries: readonly ChainEntry[], target: Target): BackupError {
+  const described = entries.map(({ number, chain: { start }, backups, tail }) => {
+    const [from, to] = [
+      backups[0]?.takenAtMs ?? 0,
+      Math.max(tail?.position.completeAtMs ?? 0, backups.at(-1)?.takenAtMs ?? 0),
+    ];
+    const end = `${formatTime(to)}, revision ${tail?.position.revision ?? backups.at(-1)?.revision}`;
+    return `--chain ${number} (store ${start.storeId}, ${start.cause}, from ${formatTime(from)} to ${end})`;
+  });
+  const found = `several chains have ${describeTarget(target)}, and their data may differ`;
+  return new BackupError('backupUnusable', `${found}: look at them with --list, and add ${described.join(' or ')}`);
+}

@@ -1,0 +1,30 @@
+/** Reads the parts of a full backup. */
+import { damagedObject, type Manifest, type Part } from '../../../backup/format.ts';
+import type { Chain } from '../../../backup/layout.ts';
+import { numbersBetween, readAhead, sizeOfRows } from './read-ahead.ts';
+
+/** @throws BackupError  if a part is missing or damaged, or the parts do not match the manifest */
+export async function* readParts(chain: Chain, { backup, parts, keys }: Manifest): AsyncGenerator<Part> {
+  const read = (number: number): Promise<Part> => chain.readPart(backup, number);
+  let found = 0;
+  for await (const part of readAhead(numbersBetween(1, parts), read, (part) => sizeOfRows(part.keys))) {
+    found += part.keys.length;
+    yield part;
+  }
+  if (found === keys) return;
+  const { folder } = chain;
+  throw damagedObject(
+    folder.describe(folder.manifestPath(backup)),
+    `it lists ${keys} keys, but its parts have ${found}`,
+  );
+}
+
+/**
+ * Checks that every part exists, without reading any.
+ * @throws BackupError  if one is missing
+ */
+export async function requireParts({ folder }: Chain, { backup, parts }: Manifest): Promise<void> {
+  const existing = new Set(await folder.listParts(backup));
+  const missing = numbersBetween(1, parts).find((number) => !existing.has(number));
+  if (missing !== undefined) throw folder.missing(folder.partPath(backup, missing));
+}

@@ -1,0 +1,64 @@
+/** Finds the moments to suggest when a target cannot be restored. */
+import { isDamage, type Manifest, type Segment } from '../../../backup/format.ts';
+import { type ChainEntry, momentOfBackup } from './catalog.ts';
+import { compareToTarget, type Moment, type Nearest, type Target } from './moment.ts';
+import { numbersBetween, readAhead } from './read-ahead.ts';
+import { surveyChain } from './survey.ts';
+import { sizeOfSegment, Timeline } from './timeline.ts';
+
+/** The last segments of each chain are read. The others are only listed, so that an error does not take minutes. */
+const SEGMENTS_READ = 200;
+
+/**
+ * Chooses among the full backups, the ends of the chains and of their gaps, and the moments in `known`.
+ * @param known  moments that a replay has found
+ */
+export async function findNearest(
+  chains: readonly ChainEntry[],
+  target: Target,
+  known: Partial<Nearest> = {},
+): Promise<Nearest> {
+  const moments = known.after ? [known.after] : [];
+  for (const entry of chains) {
+    const options = { readsFromSegment: entry.lastSegment + 1 - SEGMENTS_READ, readsParts: false, onObject() {} };
+    const { backups, range, gaps } = await surveyChain(entry, options);
+    moments.push(...backups.map((backup) => momentOfBackup(entry, backup)));
+    moments.push(...gaps.flatMap(({ from, to }) => (to === null ? [from] : [from, to])), ...(range ? [range.to] : []));
+  }
+  const timeOf = ({ chain, timeMs }: Moment): number =>
+    timeMs ?? chains.find(({ number }) => number === chain)?.head.timeMs ?? 0;
+  const sorted = moments.toSorted(
+    (a, b) => (target.type === 'revision' ? a.revision - b.revision : 0) || timeOf(a) - timeOf(b),
+  );
+  const isLater = (moment: Moment): boolean => compareToTarget({ ...moment, timeMs: timeOf(moment) }, target) > 0;
+  return {
+    before: known.before ?? sorted.findLast((moment) => !isLater(moment)) ?? null,
+    after: sorted.find(isLater) ?? null,
+  };
+}
+
+/** Returns the first moment after `timeMs` at which the follower had caught up, if the chain has one. */
+export async function findEndOfLag(
+  entry: ChainEntry,
+  base: Manifest,
+  fromSegment: number,
+  timeMs: number,
+): Promise<Moment | null> {
+  const timeline = new Timeline(entry, base);
+  const read = (number: number): Promise<Segment> => entry.chain.readSegment(number);
+  try {
+    for await (const segment of readAhead(numbersBetween(fromSegment, entry.lastSegment), read, sizeOfSegment)) {
+      if (segment.number === fromSegment) timeline.skipTo(segment);
+      for (const commit of timeline.enter(segment)) {
+        timeline.reach(commit);
+        if (timeline.lastTimed.timeMs > timeMs) return timeline.lastTimed;
+        timeline.pass(commit);
+      }
+      timeline.leave(segment);
+      if (timeline.lastTimed.timeMs > timeMs) return timeline.lastTimed;
+    }
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+  }
+  return null;
+}

@@ -1,0 +1,102 @@
+/** Applies the segments after a full backup, up to a target. */
+import { type Commit, isDamage, type Manifest, type Segment } from '../../../backup/format.ts';
+import type { LatestVersions } from '../latest-versions.ts';
+import { type Extent, ScratchFile } from '../scratch-file.ts';
+import type { ChainEntry } from './catalog.ts';
+import type { Moment, Target } from './moment.ts';
+import { numbersBetween, readAhead } from './read-ahead.ts';
+import { sizeOfSegment, Timeline } from './timeline.ts';
+
+export type Replayed =
+  | { readonly type: 'reached'; readonly moment: Moment; readonly lastSegment: number }
+  /** Neither this full backup nor an earlier one leads to the target. */
+  | {
+      readonly type: 'unreachable';
+      readonly cause: Cause;
+      readonly why: string;
+      readonly before: Moment;
+      readonly lastSegment: number;
+    };
+
+type Cause = 'lag' | 'end' | 'damage';
+
+const LAG = 'it is in a gap, in which the follower was down or far behind';
+const END = 'the backup ends before it';
+
+export async function replay(
+  entry: ChainEntry,
+  base: Manifest,
+  target: Target,
+  versions: LatestVersions,
+  onSegment: (number: number) => void,
+): Promise<Replayed> {
+  await using changes = new CompleteRevisions(versions);
+  const timeline = new Timeline(entry, base);
+  let lastSegment = base.firstSegment;
+  const reached = (): Replayed => {
+    const moment = target.type === 'latest' ? timeline.moment : timeline.lastChange;
+    return { type: 'reached', moment, lastSegment };
+  };
+  const unreachable = (cause: Cause, why: string): Replayed => {
+    const before = target.type === 'time' ? timeline.lastTimed : timeline.moment;
+    return { type: 'unreachable', cause, why, before, lastSegment };
+  };
+  const isInGap = (): boolean => target.type === 'time' && timeline.isInGap(target.timeMs);
+
+  if (isConfirmed(timeline, target)) return reached();
+  const read = (number: number): Promise<Segment> => entry.chain.readSegment(number);
+  try {
+    for await (const segment of readAhead(numbersBetween(base.firstSegment, entry.lastSegment), read, sizeOfSegment)) {
+      lastSegment = segment.number;
+      onSegment(segment.number);
+      for (const [id, ttlSeconds] of segment.leases) versions.addLease(id, ttlSeconds);
+      for (const commit of timeline.enter(segment)) {
+        timeline.reach(commit);
+        if (isAfter(commit, target)) return isInGap() ? unreachable('lag', LAG) : reached();
+        await changes.add(commit);
+        timeline.pass(commit);
+      }
+      timeline.leave(segment);
+      if (isConfirmed(timeline, target)) return reached();
+    }
+    timeline.requireEnd();
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+    const isReached = target.type === 'time' && target.timeMs <= timeline.lastTimed.timeMs;
+    return isReached ? reached() : unreachable('damage', error.message);
+  }
+  return target.type === 'revision' || isInGap() ? unreachable('end', END) : reached();
+}
+
+/** Whether no later segment can have a change that belongs to the target. */
+function isConfirmed({ revision, completeAtMs }: Timeline, target: Target): boolean {
+  if (target.type === 'revision') return revision >= target.revision;
+  return target.type === 'time' && completeAtMs > target.timeMs;
+}
+
+function isAfter({ revision, seenAtMs }: Commit, target: Target): boolean {
+  if (target.type === 'revision') return revision > target.revision;
+  return target.type === 'time' && seenAtMs > target.timeMs;
+}
+
+/** Holds back the changes of a revision until it is complete. One revision may delete more keys than fit in memory. */
+class CompleteRevisions implements AsyncDisposable {
+  readonly #versions: LatestVersions;
+  readonly #file = new ScratchFile<readonly Uint8Array[]>();
+  #held: Extent[] = [];
+
+  constructor(versions: LatestVersions) {
+    this.#versions = versions;
+  }
+
+  async add({ offset, isComplete, changes }: Commit): Promise<void> {
+    if (offset === 0) this.#held = [];
+    if (!isComplete) return void this.#held.push(await this.#file.append(changes));
+    for (const extent of this.#held.splice(0)) await this.#versions.addVersions(await this.#file.read(extent));
+    await this.#versions.addVersions(changes);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#file[Symbol.asyncDispose]();
+  }
+}

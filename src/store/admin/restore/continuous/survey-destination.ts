@@ -1,0 +1,83 @@
+/** Surveys all chains of a destination, for `restore --list` and `restore --check`. */
+import type { Destination } from '../../../backup/destinations/destination.ts';
+import { isDamage } from '../../../backup/format.ts';
+import { type Catalog, type ChainEntry, orDamage, readCatalog } from './catalog.ts';
+import { onlyChain } from './choose-chain.ts';
+import { type ChainSurvey, surveyChain } from './survey.ts';
+
+/** How much to read. Other objects are only listed, which shows whether any is missing. */
+export type Scope =
+  | { readonly type: 'everything' }
+  | { readonly type: 'recent' }
+  | { readonly type: 'since'; readonly timeMs: number };
+
+export interface DestinationSurvey {
+  readonly catalog: Catalog;
+  /** The oldest first. */
+  readonly chains: readonly ChainSurvey[];
+}
+
+interface Options {
+  readonly scope: Scope;
+  /** Default: all chains. */
+  readonly chain: number | undefined;
+  readonly signal: AbortSignal;
+  onObject(): void;
+}
+
+/** An hour of a store that changes every second, or more of one that does not. */
+const RECENT_SEGMENTS = 3_600;
+
+export async function surveyDestination(destination: Destination, options: Options): Promise<DestinationSurvey> {
+  for (;;) {
+    const catalog = onlyChain(await readCatalog(destination, options.signal), options.chain);
+    const chains = await surveyChains(catalog, options);
+    const wasPruned = await Promise.all(chains.filter(({ problems }) => problems.length > 0).map(hasLostBackup));
+    if (!wasPruned.includes(true)) return { catalog, chains: addGapsBetween(chains) };
+  }
+}
+
+async function surveyChains(catalog: Catalog, { scope, onObject }: Options): Promise<ChainSurvey[]> {
+  const chains: ChainSurvey[] = [];
+  let segmentsLeft = scope.type === 'recent' ? RECENT_SEGMENTS : Number.POSITIVE_INFINITY;
+  for (const entry of catalog.chains.toReversed()) {
+    const readsFromSegment =
+      scope.type === 'since' ? await findSegment(entry, scope.timeMs) : entry.lastSegment + 1 - segmentsLeft;
+    chains.unshift(await surveyChain(entry, { readsFromSegment, readsParts: scope.type === 'everything', onObject }));
+    segmentsLeft = Math.max(0, segmentsLeft - countSegments(entry));
+  }
+  return chains;
+}
+
+/** Adds to each chain the gap up to the next one that can be restored, unless an earlier chain covers that time. */
+function addGapsBetween(chains: readonly ChainSurvey[]): ChainSurvey[] {
+  return chains.map((chain, index) => {
+    const next = chains.slice(index + 1).find(({ range }) => range !== null)?.range;
+    if (chain.range === null || !next) return chain;
+    const isOverlapping = ({ range }: ChainSurvey): boolean => (range?.to.timeMs ?? 0) >= (next.from.timeMs ?? 0);
+    if (chains.slice(0, index + 1).some(isOverlapping)) return chain;
+    return { ...chain, gaps: [...chain.gaps, { cause: 'nextChain', from: chain.range.to, to: next.from }] };
+  });
+}
+
+function countSegments({ backups: [oldest], lastSegment }: ChainEntry): number {
+  return oldest === undefined ? 0 : lastSegment + 1 - oldest.firstSegment;
+}
+
+/** Returns the first segment that was written from `timeMs` on, by binary search. Damage makes it an earlier one. */
+async function findSegment({ chain, backups: [oldest], lastSegment }: ChainEntry, timeMs: number): Promise<number> {
+  let [low, high] = [oldest?.firstSegment ?? lastSegment + 1, lastSegment + 1];
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    const segment = await orDamage(chain.readSegment(middle));
+    if (isDamage(segment) || segment.writtenAtMs >= timeMs) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+/** Pruning deletes a manifest before anything that it needs. What went missing afterwards may be no damage. */
+async function hasLostBackup({ entry: { chain, backups } }: ChainSurvey): Promise<boolean> {
+  const remaining = await chain.folder.listManifests();
+  return backups.some(({ backup }) => !remaining.includes(backup));
+}
