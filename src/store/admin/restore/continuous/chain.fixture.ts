@@ -80,7 +80,7 @@ export class ChainWriter {
       number: this.segments,
       writtenAtMs: this.nowMs,
       previousRevision: this.#previousRevision,
-      position: { revision, completeAtMs, fingerprint: { revision, digest: '' } },
+      position: { revision, completeAtMs, fingerprints: [] },
       commits: this.commits.splice(0),
       leases: this.leases.splice(0),
     };
