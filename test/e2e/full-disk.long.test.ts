@@ -4,8 +4,10 @@ import { appendFile, mkdtemp, readdir, rm, statfs, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
-import { until } from '../support/until.ts';
+import { scrape } from '../../src/store/server/monitoring/scrape.fixture.ts';
+import { eventually, until } from '../support/until.ts';
 import { skipUnless } from '../tools.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
@@ -59,6 +61,7 @@ test('a member whose disk is full refuses writes, reads, deletes and compacts, a
     async () => (await isRefused(store, 'more')) || undefined, // as soon as the member has looked
     () => node.complaints,
   );
+  assert.equal((await scrape(node.client)).get('coterie_store_full{cause="disk"}'), 1);
   for (const key of kept) assert.deepEqual((await store.get(key))?.value, VALUE);
   assert.equal((await store.delete(kept[0] ?? '')).deleted, 1);
   await store.compact((await store.status()).revision);
@@ -85,12 +88,17 @@ test('a store whose disk fills while it is idle refuses the very next write, and
     await rm(disk, { recursive: true });
   });
   const untilIdle = trackTimers(t);
+  const emitWarning = t.mock.method(process, 'emitWarning', () => {});
   await using store = await open(join(disk, 'a'));
   await store.put('kept', VALUE);
   await untilIdle();
   const { bavail, bsize } = await statfs(disk);
   await writeFile(join(disk, 'ballast'), new Uint8Array(bavail * bsize - (1 << 20)));
   assert.ok(await isRefused(store, 'more'));
+  assert.deepEqual(
+    emitWarning.mock.calls.map(({ arguments: [, options] }) => options.code),
+    ['diskShort'],
+  );
   await untilIdle();
   await rm(join(disk, 'ballast'));
   assert.ok(!(await isRefused(store, 'more')));
@@ -125,6 +133,21 @@ test('a leader whose disk is full transfers leadership to a member with free spa
   );
   for (let index = 0; index < 20; index += 1) await store.put(`key/${index}`, VALUE);
   assert.deepEqual((await store.get('key/7'))?.value, VALUE);
+
+  const status = await until(
+    async () => {
+      const result = await runRecorded(['status', '--endpoints', cluster.endpoints.join()]);
+      return result.code === 0 ? result.stdout : undefined;
+    },
+    () => 'a healthy status',
+  );
+  assert.match(status, new RegExp(`MB \\(low\\).*tolerates 0 failures\\nnote: ${full.name} \\(.* free\\) is low`, 's'));
+  const other = await cluster.leader();
+  const lowDisk = async ({ client }: TestNode) => (await scrape(client)).get('coterie_disk_low');
+  assert.deepEqual([await lowDisk(full), await lowDisk(other)], [1, 0]);
+  const page = async () => (await fetch(`http://${other.client}/`)).text();
+  await eventually(async () => /MB free\) is low on disk space/.test(await page()));
+  assert.equal((await fetch(`http://${full.client}/readyz`)).status, 200);
 });
 
 test('a second restart on a full disk says so, leaves no file behind, and loses nothing', async (t) => {

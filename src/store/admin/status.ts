@@ -106,7 +106,8 @@ export function findDisk(member: MemberReport, members: readonly MemberReport[])
   if (member.status === null) return undefined;
   const { clusterId, name } = member.status;
   const reporters = [member, ...members].flatMap(({ status }) => (status?.clusterId === clusterId ? status : []));
-  return reporters.flatMap((status) => diskOf(status, name) ?? [])[0];
+  const disks = reporters.flatMap((status) => diskOf(status, name) ?? []);
+  return disks.find(({ freeBytes, isLow }) => freeBytes !== null || isLow) ?? disks[0];
 }
 
 export function isSharded(members: readonly MemberReport[]): boolean {

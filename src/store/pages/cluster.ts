@@ -234,9 +234,10 @@ ${memberFigures(name, cluster)}${detailsRow(name, cluster)}${monitor?.timeline(n
 }
 
 function diskNote(name: string, status: MemberStatus): Content {
-  const { freeBytes = null, isLow = false } = diskOf(status, name) ?? {};
-  const free = freeBytes !== null && html` <span class="quiet disk">· ${formatBytes(freeBytes, 'MB')} free</span>`;
-  return [free, isLow && html` <b class="wrong disk">· low on disk space</b>`];
+  const disk = diskOf(status, name);
+  if (disk === undefined || (disk.freeBytes === null && !disk.isLow)) return null;
+  const text = disk.freeBytes === null ? 'low on disk space' : `${formatBytes(disk.freeBytes, 'MB')} free disk`;
+  return html` <span class="quiet disk">· ${disk.isLow ? html`<b class="wrong">${text}</b>` : text}</span>`;
 }
 
 function memberFigures(name: string, cluster: Cluster): Content {

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
+import { sample } from '../../../../test/seeds.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../../test/support/until.ts';
 import { open } from '../../../exports/coterie.ts';
@@ -14,7 +15,7 @@ import { scrape, scrapeUntil } from '../../server/monitoring/scrape.fixture.ts';
 const LAST_BACKUP = 'coterie_backup_last_served_timestamp_seconds';
 const PUTS = 'grpc_server_started_total{grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"}';
 
-for (const kind of ['plain', ':memory:', 'shared', 'cluster']) {
+for (const kind of sample(['plain', ':memory:', 'shared', 'cluster'], (each) => each !== 'shared')) {
   test(`a ${kind} store serves its metrics alone, and they show only a whole backup`, async (t) => {
     const [port, peerPort] = await freePorts(2);
     const address = `127.0.0.1:${port}`;

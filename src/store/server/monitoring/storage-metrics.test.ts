@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
+import { test } from 'node:test';
+import { eventually } from '../../../../test/support/until.ts';
+import { connect } from '../../../exports/coterie.ts';
+import { maintenanceService } from '../../api/maintenance_pb.ts';
+import { enableSharding, LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
+import { scrape, scrapeUntil } from './scrape.fixture.ts';
+
+const LAST_BACKUP = 'coterie_backup_last_served_timestamp_seconds';
+const OVER_QUOTA = 'coterie_store_full{cause="quota"}';
+
+for (const partitions of [0, 2]) {
+  test(`writes are refused when the counted bytes pass the quota, in a store with ${partitions} partitions`, async () => {
+    await using served = await serveMember({ quotaBytes: 100_000 });
+    if (partitions > 0) await enableSharding([served], partitions);
+    await using store = connect(served.address, LONG_TIMEOUT);
+    const share = (values) => values.get('coterie_quota_used_bytes') / values.get('coterie_quota_bytes');
+    for (let key = 0; key < 9; key += 1) await store.put(`${key}`, new Uint8Array(10_000));
+    const below = await scrapeUntil(served.address, (values) => share(values) > 0.9);
+    assert.deepEqual([share(below) < 1, below.get(OVER_QUOTA)], [true, 0]);
+
+    await store.put('last', new Uint8Array(10_000));
+    const above = await scrapeUntil(served.address, (values) => share(values) > 1);
+    assert.deepEqual([above.get(OVER_QUOTA), above.get('coterie_store_full{cause="disk"}')], [1, 0]);
+    await assert.rejects(store.put('more', 'value'), { code: 'noSpace' });
+  });
+}
+
+test('a snapshot counts as a backup only if its caller reads it to the end', async (t) => {
+  await using served = await serveMember();
+  await using store = connect(served.address, LONG_TIMEOUT);
+  for (let key = 0; key < 8; key += 1) await store.put(`${key}`, new Uint8Array(1_000_000));
+  const session = connectHttp2(`http://${served.address}`);
+  t.after(() => session.destroy());
+  const { path } = maintenanceService.snapshot;
+  const requestSnapshot = () =>
+    session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' }).end(new Uint8Array(5));
+
+  const aborted = requestSnapshot();
+  await once(aborted, 'readable');
+  aborted.destroy();
+  await eventually(() => served.monitor.calls.forPath(path).handled.some((count) => count > 0));
+  assert.equal((await scrape(served.address)).get(LAST_BACKUP), 0);
+
+  const startSeconds = Date.now() / 1_000;
+  await once(requestSnapshot().resume(), 'end');
+  assert.ok((await scrape(served.address)).get(LAST_BACKUP) >= startSeconds);
+});
