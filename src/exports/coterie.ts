@@ -5,6 +5,7 @@
 import '../../bin/check-node.cjs';
 
 export { CertificateError, type TlsOptions } from '../runtimes/host/tls/certificates.ts';
+export type { ContinuousBackupOptions } from '../store/api/backup-target.ts';
 export type { LastRun } from '../store/api/calls/cron-state.ts';
 export type { QueueStatus } from '../store/api/calls/queue-stats.ts';
 export type { StoreErrorCode } from '../store/api/command_pb.ts';
@@ -23,6 +24,7 @@ export type {
 } from '../store/api/kv_pb.ts';
 export type {
   CertificateExpiry,
+  ContinuousBackupStatus,
   DiskStatus,
   MemberDescription,
   MemberStatus,

@@ -17,7 +17,7 @@ const THREADS = {
   lmdbWriter: 'runtimes/host/lmdb/writer.thread',
   lmdbCheck: 'runtimes/host/lmdb/check.thread',
   bcrypt: 'store/server/services/auth/bcrypt.thread',
-  bucket: 'store/backup/destinations/bucket.thread',
+  destination: 'store/backup/destinations/destination.thread',
   children: 'lab/external/child/children.thread',
 } as const;
 export type ThreadScript = keyof typeof THREADS;

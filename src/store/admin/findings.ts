@@ -82,6 +82,7 @@ export function checkCluster(members: readonly MemberReport[], suggest: Suggesti
     ...checkQuota(statuses, suggest),
     ...checkDisks(members, suggest),
     ...checkCertificates(statuses),
+    ...checkContinuousBackup(statuses),
     ...checkHistory(statuses, suggest),
     ...checkFragmentation(members, suggest),
     ...checkVoterCount(members, suggest),
@@ -306,6 +307,14 @@ export function* checkHistory(statuses: readonly StoreStatus[], suggest: Suggest
     "Unless programs read old revisions, set --keep-history 1h on every member (keepHistory: '1h' for open()).\n" +
     `To discard all history once: ${suggest.client(`compact ${status.revision}`)}`;
   yield note('mostlyHistory', describeHistory(status), remedy);
+}
+
+function* checkContinuousBackup(statuses: readonly StoreStatus[]): Generator<Finding> {
+  for (const { backup } of statuses) {
+    if (backup === undefined || backup.error === null) continue;
+    const what = `the continuous backup to ${backup.to} is failing, and is ${Math.round(backup.lagMs / 1000)} s behind`;
+    yield note('backupFailing', what, backup.error);
+  }
 }
 
 function* checkFragmentation(members: readonly MemberReport[], suggest: Suggestions): Generator<Finding> {

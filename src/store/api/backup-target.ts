@@ -9,10 +9,14 @@ export interface BackupPart {
   readonly isLast: boolean;
 }
 
-/** Where a continuous backup is kept. All options but `to` are only for a bucket. */
-export interface DestinationOptions {
+/** The option `backup` of `open()`. The endpoint, the region and the credentials are only for a bucket. */
+export interface ContinuousBackupOptions {
   /** A directory, or `s3://BUCKET/PREFIX` for an S3-compatible bucket. */
   readonly to: string;
+  /** How far back a restore must remain possible, such as `'7d'`. Default: nothing is deleted. */
+  readonly keep?: string | undefined;
+  /** The least time between two uploads of changes, at most an hour. Default: 1000. */
+  readonly intervalMs?: number | undefined;
   /** The URL of a server other than AWS. Default: `AWS_ENDPOINT_URL_S3`, or else `AWS_ENDPOINT_URL`. */
   readonly endpoint?: string | undefined;
   /** Default: `AWS_REGION`, or else `AWS_DEFAULT_REGION`, or else `us-east-1`. */
@@ -24,6 +28,9 @@ export interface DestinationOptions {
   /** For temporary credentials. Default: `AWS_SESSION_TOKEN`. */
   readonly sessionToken?: string | undefined;
 }
+
+/** Where a continuous backup is kept. */
+export type DestinationOptions = Omit<ContinuousBackupOptions, 'keep' | 'intervalMs'>;
 
 /** A single letter is a Windows drive. One slash is enough, because `path.join` removes the second. */
 const URL_START = /^\s*([a-z][a-z0-9+.-]+):\//i;

@@ -105,6 +105,8 @@ export interface StatusResponse extends ResponseHeader {
   readonly otherDisks: readonly MemberDisk[];
   /** When this member last served a whole backup, or 0 if it has served none since it started. */
   readonly lastBackupServedAtMs: number;
+  /** Only for a member that runs a continuous backup. New in 0.8. */
+  readonly backup: ContinuousBackup | null;
 }
 export const StatusResponse: Codec<StatusResponse> = message(() => ({
   ...read.header(1, ResponseHeader), version: read.text(2), storageBytes: read.whole(3), leaderId: read.uint64(4),
@@ -121,24 +123,42 @@ export const StatusResponse: Codec<StatusResponse> = message(() => ({
   blockedTransfers: read.list(120, TEXT), reachableMembers: read.list(121, TEXT),
   unreachableMembers: read.list(122, TEXT), crlExpiresAtMs: read.whole(123),
   damagedReplicas: read.list(124, DamagedReplica), embedded: read.one(125, EmbeddedStatus),
-  disk: read.one(130, DiskStatus), otherDisks: read.list(131, MemberDisk), lastBackupServedAtMs: read.whole(132)
+  disk: read.one(130, DiskStatus), otherDisks: read.list(131, MemberDisk), lastBackupServedAtMs: read.whole(132),
+  backup: read.one(133, ContinuousBackup)
 }), (m) => {
-  write.whole(132, m.lastBackupServedAtMs); write.list(131, MemberDisk, m.otherDisks);
-  write.one(130, DiskStatus, m.disk); write.one(125, EmbeddedStatus, m.embedded);
-  write.list(124, DamagedReplica, m.damagedReplicas); write.whole(123, m.crlExpiresAtMs);
-  write.list(122, TEXT, m.unreachableMembers); write.list(121, TEXT, m.reachableMembers);
-  write.list(120, TEXT, m.blockedTransfers); write.list(119, UnwritableGroup, m.unwritableGroups);
-  write.list(118, CorruptReplica, m.corruptReplicas); write.whole(117, m.caCertificateExpiresAtMs);
-  write.whole(116, m.peerCertificateExpiresAtMs); write.whole(115, m.clientCertificateExpiresAtMs);
-  write.whole(114, m.keepHistoryRevisions); write.whole(113, m.keepHistoryMs); write.bool(112, m.isMostlyHistory);
-  write.whole(111, m.historyBytes); write.text(110, m.coterieVersion); write.bool(109, m.hasNoQuota);
-  write.whole(108, m.replicationFactor); write.whole(107, m.underReplicatedGroups); write.bool(106, m.isRecovering);
-  write.bool(105, m.isRestoring); write.whole(104, m.leaderlessGroups); write.whole(103, m.groups);
-  write.whole(102, m.answerBytes); write.whole(101, m.sessionBytes); write.whole(100, m.sessions);
-  write.one(13, Downgrade, m.downgrade); write.whole(12, m.storageBytesMax); write.text(11, m.storageVersion);
-  write.bool(10, m.learner); write.whole(9, m.storageBytesInUse); write.list(8, TEXT, m.errors);
-  write.whole(7, m.appliedSlot); write.whole(6, m.round); write.whole(5, m.chosenSlot); write.uint64(4, m.leaderId);
-  write.whole(3, m.storageBytes); write.text(2, m.version); write.header(1, ResponseHeader, m);
+  write.one(133, ContinuousBackup, m.backup); write.whole(132, m.lastBackupServedAtMs);
+  write.list(131, MemberDisk, m.otherDisks); write.one(130, DiskStatus, m.disk);
+  write.one(125, EmbeddedStatus, m.embedded); write.list(124, DamagedReplica, m.damagedReplicas);
+  write.whole(123, m.crlExpiresAtMs); write.list(122, TEXT, m.unreachableMembers);
+  write.list(121, TEXT, m.reachableMembers); write.list(120, TEXT, m.blockedTransfers);
+  write.list(119, UnwritableGroup, m.unwritableGroups); write.list(118, CorruptReplica, m.corruptReplicas);
+  write.whole(117, m.caCertificateExpiresAtMs); write.whole(116, m.peerCertificateExpiresAtMs);
+  write.whole(115, m.clientCertificateExpiresAtMs); write.whole(114, m.keepHistoryRevisions);
+  write.whole(113, m.keepHistoryMs); write.bool(112, m.isMostlyHistory); write.whole(111, m.historyBytes);
+  write.text(110, m.coterieVersion); write.bool(109, m.hasNoQuota); write.whole(108, m.replicationFactor);
+  write.whole(107, m.underReplicatedGroups); write.bool(106, m.isRecovering); write.bool(105, m.isRestoring);
+  write.whole(104, m.leaderlessGroups); write.whole(103, m.groups); write.whole(102, m.answerBytes);
+  write.whole(101, m.sessionBytes); write.whole(100, m.sessions); write.one(13, Downgrade, m.downgrade);
+  write.whole(12, m.storageBytesMax); write.text(11, m.storageVersion); write.bool(10, m.learner);
+  write.whole(9, m.storageBytesInUse); write.list(8, TEXT, m.errors); write.whole(7, m.appliedSlot);
+  write.whole(6, m.round); write.whole(5, m.chosenSlot); write.uint64(4, m.leaderId); write.whole(3, m.storageBytes);
+  write.text(2, m.version); write.header(1, ResponseHeader, m);
+});
+
+/** See `ContinuousBackupStatus`. A field that is 0 or empty is null there, except for the lag. */
+export interface ContinuousBackup {
+  readonly to: string;
+  readonly revision: number;
+  readonly lagMs: number;
+  readonly error: string;
+  readonly lastFullBackupAtMs: number;
+}
+export const ContinuousBackup: Codec<ContinuousBackup> = message(() => ({
+  to: read.text(1), revision: read.whole(2), lagMs: read.whole(3), error: read.text(4),
+  lastFullBackupAtMs: read.whole(5)
+}), (m) => {
+  write.whole(5, m.lastFullBackupAtMs); write.text(4, m.error); write.whole(3, m.lagMs); write.whole(2, m.revision);
+  write.text(1, m.to);
 });
 
 /** The fields of a status that only `open()` reports. */

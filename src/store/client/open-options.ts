@@ -3,11 +3,13 @@
 import { workingDirectory } from '../../runtimes/host/given-path.ts';
 import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { GivenTlsOptions } from '../../runtimes/host/tls/certificates.ts';
+import type { ContinuousBackupOptions } from '../api/backup-target.ts';
 import { monitoredNamespacesProblem } from '../api/namespace-prefix.ts';
 import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
 import type { SecurityOptions } from '../api/security/options.ts';
 import type { ConnectOptions } from './connect.ts';
 import { type ConsoleSettings, type OpenConsoleOptions, toConsoleSettings } from './console/open-option.ts';
+import type { GivenBackup } from './embedded/backup-option.ts';
 import { toDomainSettings } from './embedded/domain-options.ts';
 import { toRetentionPolicy } from './embedded/keep-history.ts';
 import { toMemoryBytes } from './embedded/memory-option.ts';
@@ -66,6 +68,12 @@ export interface OpenOptions
    */
   readonly keepHistory?: string | { readonly revisions: number } | { readonly seconds: number } | undefined;
   /**
+   * Backs the store up continuously, to a directory or an S3-compatible bucket. The owner of a shared directory and the
+   * leader of a cluster do so with their own options, so pass the same to all. No new store is created while the
+   * destination holds a backup. It cannot be combined with `:memory:`. Default: no backup.
+   */
+  readonly backup?: ContinuousBackupOptions | false | undefined;
+  /**
    * The memory from which the store sizes its caches and buffers: a size such as `'256MiB'`, or a number of bytes. At
    * least 64 MiB. It does not limit the process's heap. Default: 2 GiB, or half of the container's limit if that is less.
    */
@@ -111,6 +119,7 @@ const OPEN_OPTIONS: OptionNames<OpenOptions> = {
   domain: true,
   leaderDomain: true,
   keepHistory: true,
+  backup: true,
   memory: true,
   reads: true,
   electionTimeoutMs: true,
@@ -144,6 +153,8 @@ export interface OpenRequest {
   readonly listen: string | undefined;
   readonly access: ConnectOptions & SecurityOptions & GivenTlsOptions;
   readonly keepHistory: ReturnType<typeof toRetentionPolicy>;
+  /** Validated later, by code that is loaded only for it. */
+  readonly backup: GivenBackup | null;
   readonly memoryBytes: number;
   readonly hasDefaultMemory: boolean;
   readonly consensus: ReturnType<typeof toTimingSettings> & ReturnType<typeof toDomainSettings>;
@@ -166,6 +177,7 @@ export function parseOpenOptions(directory: string, options: OpenOptions): OpenR
     leaderDomain,
     signal,
     keepHistory,
+    backup = false,
     memory,
     reads,
     electionTimeoutMs,
@@ -180,6 +192,7 @@ export function parseOpenOptions(directory: string, options: OpenOptions): OpenR
     throw new InvalidArgumentError(`directory must be a path or ":memory:": got ${describe(directory)}`);
   }
   refuseOption('shared', sharedProblem(shared, directory, cluster !== undefined));
+  refuseOption('backup', backupProblem(backup, directory));
   refuseOption('allowedHosts', allowedHostsProblem(access.allowedHosts ?? []));
   refuseOption('monitoredNamespaces', monitoredNamespacesProblem(monitoredNamespaces));
   return {
@@ -190,6 +203,7 @@ export function parseOpenOptions(directory: string, options: OpenOptions): OpenR
     listen,
     access: { ...access, workingDirectory: workingDirectory() },
     keepHistory: toRetentionPolicy(keepHistory),
+    backup: backup ? { options: { ...backup }, env: { ...process.env }, workingDirectory: workingDirectory() } : null,
     console: toConsoleSettings(consoleOption, cluster !== undefined),
     metrics: toMetricsEndpoint(metrics),
     memoryBytes: toMemoryBytes(memory),
@@ -213,6 +227,14 @@ function sharedProblem(shared: unknown, directory: string, hasCluster: boolean):
   if (!shared) return null;
   if (hasCluster) return 'cannot be combined with "cluster": let the other processes connect() to its addresses';
   return directory === MEMORY ? 'needs a directory: a store in ":memory:" belongs to one process' : null;
+}
+
+function backupProblem(backup: unknown, directory: string): string | null {
+  if (backup === false) return null;
+  // Only the type is shown, because a URL may hold a secret.
+  if (typeof backup !== 'object' || backup === null)
+    return `must be false, or an object such as { to: 's3://BUCKET/PREFIX' }: got ${backup === null ? 'null' : typeof backup}`;
+  return directory === MEMORY ? 'needs a directory: a store in ":memory:" is a new one at each start' : null;
 }
 
 function warnOfIgnoredOptions(options: OpenOptions): void {

@@ -3,6 +3,7 @@ import { printable } from '../../kernel/text/printable.ts';
 import { type DataPath, dataPath } from '../../runtimes/host/directory/data-path.ts';
 import { type Endpoint, formatEndpoint, schemesOf } from '../../runtimes/host/net/endpoint.ts';
 import { WITHOUT_TLS } from '../api/security/options.ts';
+import type { BackupSettings } from '../backup/hosted-follower.ts';
 import { checkName, checkNewName } from '../machine/member-checks.ts';
 import { BackedStore } from './backed-store.ts';
 import type { Backend } from './backends/backend.ts';
@@ -39,7 +40,7 @@ const CLIENT_IGNORES_CONSOLE = `open() ignores "console" in a client: mount crea
  *
  * @throws InUseError if a process already has the directory open, unless both pass `shared`; the message names the process
  * @throws DirectoryError if the directory is not writable, belongs to another member, has an unsupported format, or is
- *   corrupt
+ *   corrupt, or if it is empty although the destination of `backup` holds a backup
  * @throws CertificateError if `ca`, `cert`, `key` or `crl` is invalid, or the certificate is not valid for a member
  * @throws MemberError if this instance cannot join the cluster, for example because its port is in use or its data
  *   belongs to another cluster
@@ -55,10 +56,7 @@ const CLIENT_IGNORES_CONSOLE = `open() ignores "console" in a client: mount crea
 export async function open(directory: string, options: OpenOptions = {}): Promise<Store> {
   const request = parseOpenOptions(directory, options);
   request.signal?.throwIfAborted();
-  if (simulatedConnect() && request.console.at !== null)
-    warnOnce('unknownOption', 'simulated console', 'open() ignores "console" in a simulation');
-  if (simulatedConnect() && request.metrics !== null)
-    warnOnce('unknownOption', 'simulated metrics', 'open() ignores "metrics" in a simulation');
+  if (simulatedConnect()) warnOfSimulatedOptions(request);
   if (options.cluster === undefined) return await openAlone(request);
   const cluster = parseCluster(options.cluster);
   const address = options.name === undefined ? undefined : cluster.members.get(options.name);
@@ -67,18 +65,39 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     : openInstance(request, cluster, address));
 }
 
+function warnOfSimulatedOptions({ console, metrics, backup }: OpenRequest): void {
+  for (const [option, value] of Object.entries({ console: console.at, metrics, backup })) {
+    if (value !== null) warnOnce('unknownOption', `simulated ${option}`, `open() ignores "${option}" in a simulation`);
+  }
+}
+
 /** Opens a store with a single member. */
 async function openAlone(request: OpenRequest): Promise<Store> {
   refuseName(checkName(request.name));
   const simulated = simulatedConnect();
   if (simulated) return simulated.open(simulatedSettings(request, null));
-  if (request.directory === MEMORY) return new BackedStore(await startEmbedded(request, null));
+  if (request.directory === MEMORY) return new BackedStore(await startEmbedded(request, null, null));
   const directory = findDirectory(request);
   await checkDirectory(directory, request.isShared ? 'shared' : 'plain');
-  return new BackedStore(await (request.isShared ? startShared : startEmbedded)(request, directory));
+  const backup = await parseBackup(request, directory);
+  if (backup !== null) {
+    const { checkNewStore } = await import('./embedded/backup-option.ts');
+    await checkNewStore(backup, { directory, name: request.name, isInstance: false }, request.signal);
+  }
+  return new BackedStore(await (request.isShared ? startShared : startEmbedded)(request, directory, backup));
 }
 
-async function startEmbedded(request: OpenRequest, directory: DataPath | null): Promise<Backend> {
+async function parseBackup({ backup }: OpenRequest, directory: DataPath): Promise<BackupSettings | null> {
+  if (backup === null) return null;
+  const { toBackupSettings } = await import('./embedded/backup-option.ts');
+  return await toBackupSettings(backup, directory);
+}
+
+async function startEmbedded(
+  request: OpenRequest,
+  directory: DataPath | null,
+  backup: BackupSettings | null,
+): Promise<Backend> {
   const { name, keepHistory, memoryBytes, monitoredNamespaces, consensus, timeoutMs, signal } = request;
   // A program that only connects never loads the code that runs a member.
   const { EmbeddedBackend, openFailure } = await import('./backends/embedded.ts');
@@ -92,18 +111,22 @@ async function startEmbedded(request: OpenRequest, directory: DataPath | null): 
     const { metricsListener } = await import('./embedded/metrics-listener.ts');
     listeners.push(metricsListener(request.metrics));
   }
-  const settings = { keepHistory, memoryBytes, monitoredNamespaces, timeoutMs, signal, ...consensus };
+  const settings = { keepHistory, memoryBytes, monitoredNamespaces, timeoutMs, signal, backup, ...consensus };
   return await EmbeddedBackend.start(directory, name, settings, listeners);
 }
 
-async function startShared(request: OpenRequest, directory: DataPath): Promise<Backend> {
+async function startShared(request: OpenRequest, directory: DataPath, backup: BackupSettings | null): Promise<Backend> {
   const { keepHistory, memoryBytes, hasDefaultMemory, monitoredNamespaces, consensus } = request;
   const settings = { keepHistory, memoryBytes, hasDefaultMemory, monitoredNamespaces, ...consensus };
   const { name, console, metrics, onConsole, signal, timeoutMs } = request;
   const { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory } = request.access;
   const access = { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory }; // an unknown option may not be cloneable
   const { openShared } = await import('./shared/open-shared.ts');
-  return await openShared({ directory, name, settings, console, metrics, access, onConsole }, signal, timeoutMs);
+  return await openShared(
+    { directory, name, settings, console, metrics, backup, access, onConsole },
+    signal,
+    timeoutMs,
+  );
 }
 
 /** For an instance whose name is not in `cluster`. */
@@ -118,6 +141,8 @@ async function openClient(request: OpenRequest, { members, tls }: Cluster, name:
   if (request.console.at !== null) warnOnce('unknownOption', 'console', CLIENT_IGNORES_CONSOLE);
   if (request.metrics !== null)
     warnOnce('unknownOption', 'metrics', 'open() ignores "metrics" in a client: scrape the members instead');
+  if (request.backup !== null)
+    warnOnce('unknownOption', 'backup', 'open() ignores "backup" in a client: pass it to the instances in "cluster"');
   return connectStore([...members.values()].map(formatEndpoint), {
     ...access,
     tls,
@@ -139,10 +164,12 @@ async function openInstance(request: OpenRequest, { members, tls }: Cluster, add
   await checkDirectory(directory, 'cluster');
   // The stricter rules for new names do not apply to an existing directory, which keeps its name.
   if (!(await hasData(directory))) refuseName(checkNewName(name));
+  const backup = await parseBackup(request, directory);
   signal?.throwIfAborted();
   const options = {
     ...instance,
     directory,
+    backup,
     cluster: members,
     listen: listen === undefined ? address : toEndpoint(listen),
   };

@@ -1,4 +1,5 @@
 import { formatBytes } from '../../../kernel/size.ts';
+import { printable } from '../../../kernel/text/printable.ts';
 import { checkCluster, isHealthy } from '../../../store/admin/findings.ts';
 import { clusterStatus, findDisk, isSharded, type MemberReport, spareVoters } from '../../../store/admin/status.ts';
 import { expiryDate, isQuarantinedMember } from '../../../store/api/calls/member-warnings.ts';
@@ -36,7 +37,7 @@ Example:
       ? 'every group has a leader and disk space (the roles above refer to the core group)'
       : `the cluster tolerates ${counted(Math.max(0, spareVoters(members)), 'failure')}`;
     const verdict = healthy ? `healthy: all members are reachable, and ${margin}\n` : '';
-    const text = `${table(members)}\n${verdict}${describeFindings(findings)}`;
+    const text = `${table(members)}\n${verdict}${describeBackups(members)}${describeFindings(findings)}`;
     await printResult(given, terminal, { healthy, members: members.map(toJson), findings }, text);
     return healthy ? EXIT.ok : EXIT.failed;
   },
@@ -77,6 +78,17 @@ function table(members: readonly MemberReport[]): string {
         ];
       }),
   ]);
+}
+
+/** A backup that fails is among the findings. */
+function describeBackups(members: readonly MemberReport[]): string {
+  const lines = members.flatMap(({ name, status }) => {
+    if (status?.backup === undefined || status.backup.error !== null) return [];
+    const { to, revision, lagMs } = status.backup;
+    const reached = revision === null ? 'has no full backup yet' : `has revision ${revision}`;
+    return `backup: ${name} writes to ${printable(to)}, which ${reached}, and is ${Math.round(lagMs / 1000)} s behind\n`;
+  });
+  return lines.join('');
 }
 
 function describeDisk(disk: MemberDisk | undefined): string {

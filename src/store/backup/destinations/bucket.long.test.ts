@@ -3,7 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import { wideTest } from '../../../../test/seeds.ts';
 import { S3Server, skipWithoutS3 } from '../../../../test/support/s3-server.ts';
-import { BackgroundBucket } from './background-bucket.ts';
+import { BackgroundDestination } from './background.ts';
 import { bucketSettings } from './bucket.fixture.ts';
 import { BucketDestination } from './bucket.ts';
 import { destinationSuite } from './destination.suite.ts';
@@ -25,12 +25,12 @@ describe('a bucket of SeaweedFS', { skip: skipWithoutS3() }, () => {
   });
 
   describe('in a thread', () => {
-    const opened: BackgroundBucket[] = [];
+    const opened: BackgroundDestination[] = [];
     after(() => {
       for (const bucket of opened) bucket.close();
     });
     destinationSuite(() => {
-      const bucket = new BackgroundBucket(newSettings());
+      const bucket = new BackgroundDestination(newSettings());
       opened.push(bucket);
       return () => bucket;
     });

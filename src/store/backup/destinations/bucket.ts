@@ -5,7 +5,7 @@
 import { getFips, hash } from 'node:crypto';
 import { AwsV4Signer } from 'aws4fetch';
 import { sleep } from '../../../runtimes/host/time.ts';
-import { BackupError } from '../../server/maintenance/backup-file.ts';
+import { BackupError } from '../../server/maintenance/backup-error.ts';
 import { describeFailure, describeRefusal, errorCodeOf, parseListing } from './bucket-responses.ts';
 import type { Destination } from './destination.ts';
 import { exchange, type HttpResponse } from './http.ts';

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { copyOwner, isError, isMissing, syncDirectory } from '../../../runtimes/host/disk.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { onAbort } from '../../api/calls/abort.ts';
-import { explainFileError } from '../../server/maintenance/backup-file.ts';
+import { explainFileError } from '../../server/maintenance/backup-error.ts';
 import type { Destination } from './destination.ts';
 import { renameUnlessExists } from './rename-unless-exists.ts';
 

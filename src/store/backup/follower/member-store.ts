@@ -17,7 +17,9 @@ export function followMember(member: Member): FollowedStore {
       const response = await member.call(READ_REVISION, { signal });
       if (response.type === 'refused') throw new Error(response.message);
       const authVersion = String(member.auth.state.revision);
-      return { clusterId: member.status().clusterId, revision: response.revision, authVersion };
+      const { clusterId } = member.status();
+      if (clusterId === 0n) throw new Error('the cluster has not chosen its id yet');
+      return { clusterId, revision: response.revision, authVersion };
     },
     watch: (startRevision, signal) => watch(member, startRevision, signal),
     async readLeaseTtl(id, signal) {

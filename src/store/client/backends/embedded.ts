@@ -10,6 +10,7 @@ import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import type { BackupSettings } from '../../backup/hosted-follower.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
@@ -40,6 +41,7 @@ export type MemberSettings = Pick<
 
 interface StartOptions extends MemberSettings, Pick<ServerOptions, 'signal'> {
   readonly timeoutMs?: number | undefined;
+  readonly backup?: BackupSettings | null;
 }
 
 const SHARING_ADVICE = 'To open one directory several times, pass { shared: true } to every open()';
@@ -81,7 +83,7 @@ export class EmbeddedBackend implements Backend {
   static async start(
     given: string | DataPath | null,
     name: string,
-    { timeoutMs, ...settings }: StartOptions = {},
+    { timeoutMs, backup, ...settings }: StartOptions = {},
     listeners: readonly ((parts: ServerParts) => Promise<Listener>)[] = [],
   ): Promise<EmbeddedBackend> {
     const directory = given === null ? undefined : dataPath(given);
@@ -89,6 +91,7 @@ export class EmbeddedBackend implements Backend {
     // package.
     if (directory !== undefined) loadLmdb();
     server ??= await import('../../server/index.ts');
+    const following = backup && { backup, ...(await import('../../backup/hosted-follower.ts')) };
     const failure: Failure = { error: null };
     const onFailed = (error: Error): void => {
       failure.error = error;
@@ -111,7 +114,10 @@ export class EmbeddedBackend implements Backend {
       await member.applyRetention(); // the process may exit before the first periodic check
       monitor.checkWarnings();
       const calls = listeners.length > 0 ? monitor.calls : undefined;
-      return new EmbeddedBackend(member, failure, { close, calls }, timeoutMs);
+      const follower = following && new following.HostedFollower(member, following.backup, warn);
+      follower?.follow();
+      const closeAll = follower ? () => follower.close().finally(close) : close;
+      return new EmbeddedBackend(member, failure, { close: closeAll, calls }, timeoutMs);
     } catch (error) {
       const failure = openFailure(error);
       throw failure instanceof InUseError
@@ -215,6 +221,7 @@ export function openFailure(error: unknown): unknown {
 const DIRECTORY_ERROR_CODES: Readonly<Record<DirectoryErrorCode, true>> = {
   directoryUnusable: true,
   directoryForeign: true,
+  directoryEmpty: true,
   directoryFormat: true,
   walCorrupt: true,
   walMissing: true,

@@ -7,6 +7,7 @@ import { printable } from '../../../kernel/text/printable.ts';
 import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
+import type { BackupSettings } from '../../backup/hosted-follower.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
 import { createMemberServer, servePlaceholder } from '../../server/etcd.ts';
 import { type MemberOptions, type Server, type ServerOptions, startServer } from '../../server/index.ts';
@@ -33,10 +34,11 @@ export interface InstanceOptions extends Pick<Instance, 'name' | 'cluster' | 'on
   readonly consensus?: Pick<MemberOptions, 'reads' | 'timing' | 'hashCheckIntervalMs' | 'domain' | 'leaderDomain'>;
   readonly console?: ConsoleSettings;
   readonly metrics?: Endpoint | null;
+  readonly backup?: BackupSettings | null;
   readonly monitoredNamespaces?: readonly string[];
   /** Receives the URL of the console's own port, if it has one. */
   readonly onConsole: (url: string) => void;
-  /** Receives warnings of possible data loss, of replicas or members that differ, of a full disk, and of history that fills the store. */
+  /** Receives warnings of possible data loss, of replicas or members that differ, of a full disk, of the backup, and of history that fills the store. */
   readonly onWarning: (message: string, code: string) => void;
 }
 
@@ -47,7 +49,7 @@ export async function startInstance(given: InstanceOptions): Promise<Server> {
   const options = { ...given, directory: dataPath(given.directory) };
   const advertised = options.cluster.get(options.name) ?? options.listen;
   const security = await checkedSecurity(options, advertised);
-  const runtime = await localRuntime(options, advertised, security);
+  const runtime = await withBackup(await localRuntime(options, advertised, security), options);
   const instance = await loadInstance(options, advertised);
   return openInstance(instance, runtime).catch((error) => {
     throw withInstanceAdvice(error, options.directory.name);
@@ -92,6 +94,24 @@ async function localRuntime(
         },
       }),
   };
+}
+
+/** Makes the member follow while it leads, and keeps it from founding a cluster beside an existing backup. */
+async function withBackup(
+  runtime: InstanceRuntime<Server>,
+  { backup, directory, onWarning }: ResolvedOptions,
+): Promise<InstanceRuntime<Server>> {
+  if (!backup) return runtime;
+  const { checkNewStore } = await import('./backup-option.ts');
+  const { HostedFollower } = await import('../../backup/hosted-follower.ts');
+  const startServer: typeof runtime.startServer = async (member) => {
+    if (member.joins === undefined) await checkNewStore(backup, { directory, name: member.name, isInstance: true });
+    const server = await runtime.startServer(member);
+    const follower = new HostedFollower(server.member, backup, (code, message) => onWarning(printable(message), code));
+    follower.followWhileLeading();
+    return { ...server, close: () => follower.close().finally(server.close) };
+  };
+  return { ...runtime, startServer };
 }
 
 async function prepareListeners(

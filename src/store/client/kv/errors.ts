@@ -112,6 +112,7 @@ export type JobErrorCode =
  *
  * - `directoryUnusable`: it cannot be created, read or written
  * - `directoryForeign`: it belongs to another member
+ * - `directoryEmpty`: it holds no store, and the destination of `backup` holds a backup or cannot be read
  * - `directoryFormat`: it was written by an incompatible version or by another program
  * - `walCorrupt`: the write-ahead log is corrupt; the message gives the file and position
  * - `walMissing`: the write-ahead log is missing
@@ -121,6 +122,7 @@ export type JobErrorCode =
 export type DirectoryErrorCode =
   | 'directoryUnusable'
   | 'directoryForeign'
+  | 'directoryEmpty'
   | 'directoryFormat'
   | 'walCorrupt'
   | 'walMissing'

@@ -21,6 +21,7 @@ import { toMemoryBytes } from '../embedded/memory-option.ts';
 import { rejectForCaller } from '../kv/caller-stack.ts';
 import { localClock } from '../kv/clock.ts';
 import { untilAborted } from '../kv/until-aborted.ts';
+import { warn } from '../kv/warnings.ts';
 import { findOtherUser, requireStore } from './directory-checks.ts';
 import type { Occasion } from './owner.ts';
 import { backoffMsSince, pause, REDIAL_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
@@ -51,7 +52,7 @@ export async function openForCommand(
 ): Promise<SharedBackend> {
   const settings = { memoryBytes: toMemoryBytes(undefined), hasDefaultMemory: true };
   const withoutPorts = { console: { mode: undefined, at: null }, metrics: null, access: {}, onConsole: () => {} };
-  const options = { directory: dataPath(directory), name: '', settings, ...withoutPorts };
+  const options = { directory: dataPath(directory), name: '', settings, backup: null, ...withoutPorts };
   return await attach(options, needsOwner ? null : 'command', signal);
 }
 
@@ -73,6 +74,7 @@ async function attach(
     await waitForOwner(directory, opened, occasion, signal);
     opened = new SharedBackend(directory, opened, isProgram, timeoutMs);
     await opened.connect(signal);
+    if (options.backup !== null) await warnUnlessOwnerFollows(opened, directory, signal);
     return opened;
   } catch (error) {
     await opened?.close();
@@ -80,6 +82,20 @@ async function attach(
   } finally {
     releaseProcess();
   }
+}
+
+/** A command is no cause for a warning, because it soon leaves the directory to this process or to another service. */
+async function warnUnlessOwnerFollows(
+  backend: SharedBackend,
+  directory: DataPath,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  if (backend.isOwner || findPrivateSocket(directory.path)?.isCommand) return;
+  const status = await backend.status(signal).catch(() => null); // the owner is changing
+  signal?.throwIfAborted();
+  if (status === null || status.backup !== undefined) return;
+  const problem = `"${directory.name}" is not backed up, because the process that runs its store has no "backup" option`;
+  warn('backupFailing', `${problem}: pass that option to every open()`);
 }
 
 /** Resolves once a process listens in the directory, which may be this one. */

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { enterNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
+import type { HostedFollower } from '../../backup/hosted-follower.ts';
 import type { Listener, ServerParts } from '../../server/index.ts';
 import { startSharedServer } from '../../server/shared-server.ts';
 import { serializeError } from '../backends/thread-errors.ts';
@@ -12,6 +13,7 @@ const { port, data: options } = enterNodeThread<OwnerThreadData>();
 const post = (message: OwnerMessage): void => port.postMessage(message);
 const NO_LISTENER: Listener = { close: async () => {} };
 let consoleUrl: string | null = null;
+let follower: HostedFollower | null = null;
 
 await run().catch((error) => post({ type: 'failed', failure: serializeError(error) }));
 process.exit(); // ends only this thread
@@ -31,7 +33,7 @@ async function run(): Promise<void> {
     signal: closing.signal,
     raisesFormat: occasion === 'open',
     isCommand: occasion === 'command',
-    listeners: [serveConsole, serveMetrics],
+    listeners: [follow, serveConsole, serveMetrics],
     onFailed: failed.resolve,
     onLog: (message, fields) => {
       if (isWarningEvent(fields?.event)) post({ type: 'warning', code: fields.event, message });
@@ -46,8 +48,21 @@ async function run(): Promise<void> {
     const failure = await Promise.race([failed.promise, closeRequested.then(() => null)]);
     if (failure !== null) throw failure;
   } finally {
+    await follower?.close();
     await close();
   }
+}
+
+/** As the first listener, it is closed last, when no process can write any more. */
+async function follow({ member }: ServerParts): Promise<Listener> {
+  if (options.backup === null) return NO_LISTENER;
+  const { HostedFollower } = await import('../../backup/hosted-follower.ts');
+  const hosted = new HostedFollower(member, options.backup, (code, message) =>
+    post({ type: 'warning', code, message }),
+  );
+  hosted.follow();
+  follower = hosted;
+  return { close: () => hosted.close().then(() => hosted.closeAgain()) };
 }
 
 async function serveConsole(parts: ServerParts): Promise<Listener> {

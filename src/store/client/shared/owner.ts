@@ -5,6 +5,7 @@ import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Thread } from '../../../runtimes/host/thread.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
+import type { BackupSettings } from '../../backup/hosted-follower.ts';
 import type { MemberSettings, Occasion } from '../backends/embedded.ts';
 import { deserializeError, type SerializedError } from '../backends/thread-errors.ts';
 import type { ConsoleSettings } from '../console/open-option.ts';
@@ -20,6 +21,7 @@ export interface OwnerOptions {
   readonly settings: MemberSettings;
   readonly console: ConsoleSettings;
   readonly metrics: Endpoint | null;
+  readonly backup: BackupSettings | null;
   readonly access: SecurityOptions;
 }
 

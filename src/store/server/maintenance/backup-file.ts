@@ -15,7 +15,6 @@ import { decode } from '../../../kernel/data/decode.ts';
 import { encode } from '../../../kernel/data/encode.ts';
 import { count, finite, record, type Schema, text, type UnknownFields } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
-import { isError } from '../../../kernel/realms.ts';
 import { FORMAT, FORMAT_0_2, FORMAT_0_4 } from '../../../runtimes/host/directory/format.ts';
 import { syncDirectory } from '../../../runtimes/host/disk.ts';
 import { type GivenPath, givenPath } from '../../../runtimes/host/given-path.ts';
@@ -24,6 +23,9 @@ import { rename } from '../../../runtimes/host/rename.ts';
 import type { Page } from '../../machine/portable-state.ts';
 import { pageV6 } from '../../sharding/formats/requests.ts';
 import type { Member } from '../api.ts';
+import { BackupError, explainFileError } from './backup-error.ts';
+
+export { BackupError, explainFileError };
 
 interface Head {
   readonly format: number;
@@ -50,16 +52,6 @@ export interface Backup extends Head {
 
 /** Receives the progress of one phase in bytes. `total` is null if it is unknown. */
 export type OnProgress = (phase: 'saving' | 'verifying' | 'loading', bytes: number, total: number | null) => void;
-
-export class BackupError extends Error {
-  override readonly name = 'BackupError';
-  readonly code: 'backupDamaged' | 'backupFormat' | 'backupUnusable' | 'directoryUsed' | 'destinationTaken';
-
-  constructor(code: BackupError['code'], message: string) {
-    super(message);
-    this.code = code;
-  }
-}
 
 const MAGIC = Buffer.from('coterie backup\n');
 const LENGTH_BYTES = 4;
@@ -336,10 +328,4 @@ async function decodeAt({ handle, what }: Source, at: number, length: number): P
       ? damaged(what, `the data at byte ${at} cannot be decoded (${error.message})`)
       : error;
   }
-}
-
-/** Wraps a file system error in a `BackupError` with advice. Returns any other error unchanged. */
-export function explainFileError(error: unknown, what: string, remedy: string): unknown {
-  if (!(isError(error) && 'syscall' in error)) return error;
-  return new BackupError('backupUnusable', `${what}: ${error.message.replace(/^\w+: |,.*/g, '')}. ${remedy}`);
 }

@@ -10,7 +10,7 @@ import { withLeaseId } from '../../api/calls/pending-calls.ts';
 import { until } from '../../api/calls/retry.ts';
 import type { StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../../api/kv_pb.ts';
-import type { DiskStatus, MemberStatus, Reachability } from '../../api/member-status.ts';
+import type { ContinuousBackupStatus, DiskStatus, MemberStatus, Reachability } from '../../api/member-status.ts';
 import { MEMORY_BYTES_DEFAULT } from '../../api/memory-setting.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
@@ -103,6 +103,8 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   /** A server replaces these two with what its monitor knows. */
   reachabilityOf: (peer: string) => Reachability = () => 'unknown';
   reportedDiskOf: (peer: string) => DiskStatus | undefined = () => undefined;
+  /** Whoever runs a continuous backup of this member replaces this. */
+  backupStatus: () => ContinuousBackupStatus | undefined = () => undefined;
   readonly #options: MemberOptions;
   readonly #context: MemberContext;
   readonly #disk: DataDisk | null;
@@ -343,6 +345,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
       history: this.#maintenance.history,
       replicas: this.#replicas,
       lastBackupServedAtMs: this.#lastBackupServedAtMs,
+      backup: this.backupStatus(),
       reachabilityOf: this.reachabilityOf,
       reportedDiskOf: this.reportedDiskOf,
     });

@@ -32,13 +32,14 @@ interface StatusSources {
   readonly history: HistoryUsage;
   readonly replicas: Pick<Replicas, 'damaged'>;
   readonly lastBackupServedAtMs: number | null;
+  readonly backup: MemberStatus['backup'];
   readonly reachabilityOf: (peer: NodeId) => Reachability;
   readonly reportedDiskOf: (peer: NodeId) => DiskStatus | undefined;
 }
 
 export function memberStatus(sources: StatusSources): MemberStatus {
   const { options, replica, keyspace, disk, diskSpace, responseBytes, history, replicas } = sources;
-  const { lastBackupServedAtMs, reachabilityOf } = sources;
+  const { lastBackupServedAtMs, backup, reachabilityOf } = sources;
   const { name, joins = '', quotaBytes = 0, keepHistory } = options;
   const { acceptor, learner, election, machine } = replica;
   const { membership } = learner;
@@ -86,6 +87,7 @@ export function memberStatus(sources: StatusSources): MemberStatus {
     version: VERSION,
     ...(keepHistory !== undefined && { keepHistory }),
     ...(lastBackupServedAtMs !== null && { lastBackupServedAtMs }),
+    ...(backup !== undefined && { backup }),
     // These read files, rows or all replicas, and are getters for the same reason as `storageBytes`.
     get certificates() {
       return certificatesOf(options, Boolean(membership.addresses.get(name)?.peer));

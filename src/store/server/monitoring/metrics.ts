@@ -2,6 +2,7 @@ import { printableLines } from '../../../kernel/text/printable.ts';
 import type { Histogram } from '../../../runtimes/host/histogram.ts';
 import { droppedLogLines } from '../../../runtimes/host/log.ts';
 import { refusalCounts } from '../../../runtimes/host/net/refusals.ts';
+import { renderBackupMetrics } from '../../api/backup-metrics.ts';
 import { electionService } from '../../api/election_pb.ts';
 import { healthService } from '../../api/health_pb.ts';
 import { kvService } from '../../api/kv_pb.ts';
@@ -52,7 +53,7 @@ export function renderMetrics(member: MemberStatus, monitor: Monitor, more: read
     processMetrics(),
     more,
   ];
-  return families.flat().map(formatFamily).join('');
+  return families.flat().map(formatFamily).join('') + (member.backup ? renderBackupMetrics(member.backup) : '');
 }
 
 function serverMetrics(member: MemberStatus, monitor: Monitor): Family[] {

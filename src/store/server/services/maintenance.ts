@@ -193,6 +193,12 @@ function embeddedStatus({ compactRevision = -1, removed = [], alarms = [] }: Mem
   return { compactRevision, removed, alarms: alarms.map(String) };
 }
 
+function backupStatus({ backup }: MemberStatus): StatusResponse['backup'] {
+  if (backup === undefined) return null;
+  const { to, revision, lagMs, error, lastFullBackupAtMs } = backup;
+  return { to, revision: revision ?? 0, lagMs, error: error ?? '', lastFullBackupAtMs: lastFullBackupAtMs ?? 0 };
+}
+
 function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): StatusResponse {
   const { revision, leaderId, chosenSlot, appliedSlot, leader, members } = status;
   // etcd's sizes are never 0. Tools divide by them, and expect them in JSON, which omits a 0.
@@ -236,6 +242,7 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
     disk: status.disk ?? null,
     otherDisks: (status.otherDisks ?? []).map((disk) => ({ ...disk, freeBytes: disk.freeBytes ?? -1 })),
     lastBackupServedAtMs: status.lastBackupServedAtMs ?? 0,
+    backup: backupStatus(status),
     coterieVersion: status.version ?? '',
     historyBytes: status.historyBytes ?? 0,
     isMostlyHistory: status.isMostlyHistory ?? false,

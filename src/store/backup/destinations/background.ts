@@ -1,32 +1,32 @@
 import { startThread, type Thread } from '../../../runtimes/host/thread.ts';
 import { onAbort } from '../../api/calls/abort.ts';
-import { BackupError } from '../../server/maintenance/backup-file.ts';
+import { BackupError } from '../../server/maintenance/backup-error.ts';
 import type { Destination } from './destination.ts';
-import type { BucketSettings } from './settings.ts';
+import type { DestinationSettings } from './settings.ts';
 
-export type BucketCall =
+export type DestinationCall =
   | { readonly method: 'create'; readonly path: string; readonly body: Uint8Array }
   | { readonly method: 'read' | 'list' | 'remove'; readonly path: string };
 
-export interface BucketCommand {
+export interface DestinationCommand {
   readonly id: number;
-  readonly call: BucketCall | 'cancel';
+  readonly call: DestinationCall | 'cancel';
 }
 
-export type BucketReply = { readonly id: number } & ({ readonly result: unknown } | { readonly failure: string });
+export type DestinationReply = { readonly id: number } & ({ readonly result: unknown } | { readonly failure: string });
 
 /**
- * A bucket whose requests keep no process alive. They run in a thread, because Node waits for a socket that is connecting
- * or has unsent data, even after `unref()`.
+ * A destination whose requests keep no process alive. They run in a thread, because Node waits for each call to a file
+ * system, and for a socket that is connecting or has unsent data, even after `unref()`.
  */
-export class BackgroundBucket implements Destination {
+export class BackgroundDestination implements Destination {
   readonly name: string;
-  readonly #settings: BucketSettings;
+  readonly #settings: DestinationSettings;
   readonly #pending = new Map<number, PromiseWithResolvers<unknown>>();
   #thread: Thread | null = null;
   #nextId = 1;
 
-  constructor(settings: BucketSettings) {
+  constructor(settings: DestinationSettings) {
     this.name = settings.name;
     this.#settings = settings;
   }
@@ -47,14 +47,15 @@ export class BackgroundBucket implements Destination {
     return this.#call({ method: 'remove', path }, signal);
   }
 
-  /** Ends the thread, without waiting for it: a lookup of a host name cannot be interrupted. */
+  /** Ends the thread, without waiting for it, because a hung call cannot be interrupted. A later request starts another. */
   close(): void {
     const worker = this.#thread?.worker;
+    this.#thread = null;
     void worker?.terminate();
     worker?.unref();
   }
 
-  async #call<Result>(call: BucketCall, signal: AbortSignal): Promise<Result> {
+  async #call<Result>(call: DestinationCall, signal: AbortSignal): Promise<Result> {
     signal.throwIfAborted();
     this.#thread ??= this.#start();
     const { port } = this.#thread;
@@ -62,11 +63,11 @@ export class BackgroundBucket implements Destination {
     const reply = Promise.withResolvers<unknown>();
     this.#pending.set(id, reply);
     const stopListening = onAbort(signal, () => {
-      port.postMessage({ id, call: 'cancel' } satisfies BucketCommand);
+      port.postMessage({ id, call: 'cancel' } satisfies DestinationCommand);
       reply.reject(signal.reason);
     });
     try {
-      port.postMessage({ id, call } satisfies BucketCommand);
+      port.postMessage({ id, call } satisfies DestinationCommand);
       return (await reply.promise) as Result;
     } finally {
       stopListening();
@@ -75,14 +76,15 @@ export class BackgroundBucket implements Destination {
   }
 
   #start(): Thread {
-    const onMessage = (reply: BucketReply): void => {
+    const onMessage = (reply: DestinationReply): void => {
       const waiting = this.#pending.get(reply.id);
       if ('failure' in reply) waiting?.reject(new BackupError('backupUnusable', reply.failure));
       else waiting?.resolve(reply.result);
     };
-    const thread = startThread('bucket', { name: 'backup bucket', data: this.#settings, onMessage });
+    const thread = startThread('destination', { name: 'backup destination', data: this.#settings, onMessage });
     thread.worker.unref();
     void thread.ended.then(({ message }) => {
+      if (this.#thread !== thread) return; // it was closed, and its callers have aborted their requests
       this.#thread = null;
       const error = new BackupError('backupUnusable', `cannot use ${this.name}: ${message}`);
       for (const { reject } of this.#pending.values()) reject(error);

@@ -1,0 +1,30 @@
+/** The thread of a `BackgroundDestination`. */
+import { workerData } from 'node:worker_threads';
+import { errorMessage } from '../../../kernel/realms.ts';
+import type { ThreadData } from '../../../runtimes/host/thread.ts';
+import type { DestinationCall, DestinationCommand, DestinationReply } from './background.ts';
+import { openDestination } from './open.ts';
+import type { DestinationSettings } from './settings.ts';
+
+const { port, data: settings }: ThreadData<DestinationSettings> = workerData;
+const destination = await openDestination(settings);
+const running = new Map<number, AbortController>();
+const post = (reply: DestinationReply): void => port.postMessage(reply);
+
+port.on('message', ({ id, call }: DestinationCommand) => {
+  if (call === 'cancel') return running.get(id)?.abort();
+  const controller = new AbortController();
+  running.set(id, controller);
+  void run(call, controller.signal)
+    .then(
+      (result) => post({ id, result }),
+      (error) => post({ id, failure: errorMessage(error) }),
+    )
+    .finally(() => running.delete(id));
+});
+
+function run(call: DestinationCall, signal: AbortSignal): Promise<unknown> {
+  return call.method === 'create'
+    ? destination.create(call.path, call.body, signal)
+    : destination[call.method](call.path, signal);
+}

@@ -1,0 +1,93 @@
+/** Runs the follower of a member that `open()` has started with the option `backup`. */
+import type { RunningMember } from '../server/index.ts';
+import { BackgroundDestination } from './destinations/background.ts';
+import type { DestinationSettings } from './destinations/settings.ts';
+import { Follower, type FollowerOptions } from './follower/follower.ts';
+import { followMember } from './follower/member-store.ts';
+import { systemClock } from './follower/timing.ts';
+
+/** Plain data, so that it can be passed to the member's thread. */
+export interface BackupSettings extends Pick<FollowerOptions, 'intervalMs' | 'keepMs'> {
+  readonly destination: DestinationSettings;
+}
+
+/** A former leader follows this long while there is no other, to upload what it has, and in case it is elected again. */
+const LEADERLESS_MS_MAX = 10_000;
+/** Short, because other processes may be waiting to take the directory over. */
+const LAST_UPLOAD_MS_MAX = 2_000;
+
+export class HostedFollower {
+  readonly #member: RunningMember;
+  readonly #options: FollowerOptions;
+  readonly #destination: BackgroundDestination;
+  #follower: Follower | null = null;
+  #cancelStop: (() => void) | null = null;
+  #closing: Promise<void> | null = null;
+  /** The revision up to which `close` has uploaded, or null unless it has succeeded. */
+  #closedAtRevision: number | null = null;
+
+  constructor(member: RunningMember, settings: BackupSettings, onWarning: FollowerOptions['onWarning']) {
+    this.#member = member;
+    this.#destination = new BackgroundDestination(settings.destination);
+    this.#options = { ...settings, store: followMember(member), destination: this.#destination, onWarning };
+    member.backupStatus = () => this.#follower?.status();
+  }
+
+  /** For the only member of a store. */
+  follow(): void {
+    this.#follower ??= new Follower(this.#options);
+  }
+
+  /** For an instance of a cluster. */
+  followWhileLeading(): void {
+    // The event arrives in the middle of the replica's step, when no request may be made.
+    this.#member.subscribe({ onCoreEvent: () => queueMicrotask(() => this.#followIfLeader()) });
+    this.#followIfLeader();
+  }
+
+  /** Uploads the remaining changes, within a time limit, and stops. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close().finally(() => this.#destination.close());
+    return this.#closing;
+  }
+
+  /**
+   * Uploads what other processes have written during `close`. Call it once the member takes no more requests. So they
+   * need not wait for a slow destination, and lose nothing if they are all closing too.
+   */
+  async closeAgain(): Promise<void> {
+    if (this.#closedAtRevision === null || this.#member.status().revision <= this.#closedAtRevision) return;
+    // The next owner, if there is one, uploads whatever this misses, so a failure deserves no warning.
+    await new Follower({ ...this.#options, onWarning: () => {} }).close(LAST_UPLOAD_MS_MAX);
+    this.#destination.close();
+  }
+
+  async #close(): Promise<void> {
+    const follower = this.#follower;
+    const isLeaderless = this.#cancelStop !== null;
+    this.#cancelStop?.();
+    if (follower === null) return;
+    // Without a leader, the follower would wait in vain to learn that nothing is left.
+    const hasNothingLeft = isLeaderless && (follower.status().revision ?? 0) >= this.#member.status().revision;
+    if (await follower.close(hasNothingLeft ? 0 : undefined)) this.#closedAtRevision = follower.status().revision;
+  }
+
+  #followIfLeader(): void {
+    if (this.#closing !== null) return;
+    const { leader } = this.#member.core.election;
+    if (leader === null) {
+      this.#cancelStop ??= systemClock.after(LEADERLESS_MS_MAX, () => this.#stop());
+      return;
+    }
+    this.#cancelStop?.();
+    this.#cancelStop = null;
+    if (leader === this.#member.name) this.follow();
+    else this.#stop();
+  }
+
+  /** The next leader continues from the store's history. */
+  #stop(): void {
+    void this.#follower?.close(0);
+    this.#follower = null;
+  }
+}

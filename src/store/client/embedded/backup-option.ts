@@ -1,0 +1,128 @@
+/** The `backup` option of `open()`, and the checks that run before a store starts with it. Imported only if it is set. */
+import { ANY_DURATION, readDuration } from '../../../kernel/duration.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
+import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
+import { readIdentityFile } from '../../../runtimes/host/directory/directory.ts';
+import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
+import type { ContinuousBackupOptions } from '../../api/backup-target.ts';
+import { openDestination } from '../../backup/destinations/open.ts';
+import { checkPlacement } from '../../backup/destinations/placement.ts';
+import { type DestinationSettings, type OptionSource, resolveDestination } from '../../backup/destinations/settings.ts';
+import type { BackupSettings } from '../../backup/hosted-follower.ts';
+import { isInUse } from '../../backup/ownership.ts';
+import { needsMigration } from '../../migrations/index.ts';
+import { describe } from '../kv/bytes.ts';
+import { DirectoryError, InvalidArgumentError } from '../kv/errors.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../kv/options/unknown-options.ts';
+import { warnOnce } from '../kv/warnings.ts';
+
+/** The option, with the environment as it was when `open()` was called. */
+export interface GivenBackup extends Pick<OptionSource, 'env' | 'workingDirectory'> {
+  readonly options: ContinuousBackupOptions;
+}
+
+const TEXT_OPTIONS = {
+  to: 'backup.to',
+  endpoint: 'backup.endpoint',
+  region: 'backup.region',
+  accessKeyId: 'backup.accessKeyId',
+  secretAccessKey: 'backup.secretAccessKey',
+  sessionToken: 'backup.sessionToken',
+} as const;
+const OPTIONS: OptionNames<ContinuousBackupOptions> = {
+  to: true,
+  keep: true,
+  intervalMs: true,
+  endpoint: true,
+  region: true,
+  accessKeyId: true,
+  secretAccessKey: true,
+  sessionToken: true,
+};
+const INTERVAL_MS_MAX = 3_600_000;
+
+/** Validates the option, and warns of a destination that would be lost with the store. Makes no request. */
+export async function toBackupSettings(given: GivenBackup, directory: DataPath): Promise<BackupSettings> {
+  const { options, ...environment } = given;
+  warnOfUnknownOptions('open: backup', options, OPTIONS);
+  for (const [option, name] of Object.entries(TEXT_OPTIONS)) {
+    const value: unknown = Reflect.get(options, option);
+    // Only the type is shown, because the value may hold a secret.
+    if (typeof value !== 'string' && (value !== undefined || option === 'to'))
+      throw new InvalidArgumentError(`${name} must be a string: got ${value === null ? 'null' : typeof value}`);
+  }
+  const settings = {
+    intervalMs: toIntervalMs(options.intervalMs),
+    keepMs: toKeepMs(options.keep),
+    destination: resolveDestination(options, { ...environment, names: TEXT_OPTIONS, ErrorClass: InvalidArgumentError }),
+  };
+  const warning = await checkPlacement(settings.destination, directory, InvalidArgumentError);
+  if (warning !== null) warnOnce('backupOnSameDisk', warning, warning);
+  return settings;
+}
+
+function toIntervalMs(given: number | undefined): number | undefined {
+  if (given === undefined || (Number.isInteger(given) && given >= 1 && given <= INTERVAL_MS_MAX)) return given;
+  const rule = `a whole number from 1 to ${INTERVAL_MS_MAX}`;
+  throw new InvalidArgumentError(`backup.intervalMs must be ${rule}: got ${describe(given)}`);
+}
+
+function toKeepMs(given: string | undefined): number | undefined {
+  if (given === undefined) return undefined;
+  if (typeof given === 'string') return readDuration(given, 'backup.keep', ANY_DURATION, InvalidArgumentError);
+  throw new InvalidArgumentError(`backup.keep must be a duration with a unit, such as '7d': got ${describe(given)}`);
+}
+
+interface NewStore {
+  readonly directory: DataPath;
+  readonly name: string;
+  readonly isInstance: boolean;
+}
+
+/**
+ * Refuses to create a store whose destination holds a backup, or may. Call it before anything is created, so that the
+ * next attempt is refused too.
+ * @throws DirectoryError  `directoryEmpty`
+ */
+export async function checkNewStore(
+  { destination: settings }: BackupSettings,
+  store: NewStore,
+  signal: AbortSignal = new AbortController().signal,
+): Promise<void> {
+  const { directory } = store;
+  if (await holdsStore(directory)) return;
+  const empty = `the data directory "${directory.name}" holds no store`;
+  let refusal: string;
+  try {
+    if (!(await isInUse(await openDestination(settings), signal))) return;
+    refusal = `${empty}, but ${settings.name} holds a backup, so no empty store is created. ${remedies(settings, store)}`;
+  } catch (error) {
+    signal.throwIfAborted();
+    refusal = `${empty}, and none is created while its destination may hold a backup: ${errorMessage(error)}`;
+  }
+  // Another process may have created a shared store meanwhile, and started that backup.
+  if (!(await holdsStore(directory))) throw new DirectoryError('directoryEmpty', refusal);
+}
+
+/** A store writes its identity before it starts a backup. If that cannot be read, opening the store reports why. */
+async function holdsStore(directory: DataPath): Promise<boolean> {
+  try {
+    return (await readIdentityFile(directory)) !== null || (await needsMigration(directory));
+  } catch {
+    return true;
+  }
+}
+
+function remedies(destination: DestinationSettings, { directory, name, isInstance }: NewStore): string {
+  const hasEndpoint = destination.kind === 'bucket' && !destination.url.includes('.amazonaws.com');
+  const lastFlags = [...(hasEndpoint ? flagWords('s3-endpoint', 'URL') : []), '--take-over'];
+  const command = (verb: string, flags: readonly string[]): string =>
+    `'coterie ${verb} ${shellLine(argumentWords([destination.name], [...flags, ...lastFlags]))}'`;
+  const data = flagWords('data', directory.name);
+  const restore = command('restore', name === 'a' ? data : [...data, ...flagWords('name', name)]);
+  const takeOver = command('backup', isInstance ? flagWords('endpoints', 'HOST:PORT') : data);
+  return (
+    `If its volume is not mounted, mount it. To restore the store, run ${restore}. ` +
+    `To start empty, use another destination, or start once without "backup" and run ${takeOver}`
+  );
+}
