@@ -28,6 +28,7 @@ import {
 } from './format.ts';
 
 const SEGMENTS_PER_FOLDER = 1_000;
+const PARALLEL_LISTINGS = 32;
 const CHAIN_NAME = /^chain-\d{6,}$/;
 const BACKUP_NAME = /^\d{10}-[0-9a-f]{8}$/;
 const NUMBER_NAME = /^\d{6,}$/;
@@ -104,12 +105,18 @@ export class ChainFolder {
     for (const folder of await this.#list('changes', NUMBER_NAME)) yield await this.#numbersIn(`changes/${folder}`);
   }
 
-  /** Returns the numbers of the segments from `first` to `last` that exist. Lists all their folders at once. */
+  /** Returns the numbers of the segments from `first` to `last` that exist. Lists several folders at once. */
   async listSegmentsBetween(first: number, last: number): Promise<number[]> {
     const [from, to] = [Math.floor(first / SEGMENTS_PER_FOLDER), Math.floor(last / SEGMENTS_PER_FOLDER)];
-    const folders = Array.from({ length: to - from + 1 }, (_, index) => `changes/${pad(from + index, 7)}`);
-    const numbers = await Promise.all(folders.map((folder) => this.#numbersIn(folder)));
-    return numbers.flat().filter((number) => number >= first && number <= last);
+    const unlisted = (await this.#list('changes', NUMBER_NAME)).filter(
+      (name) => Number(name) >= from && Number(name) <= to,
+    );
+    const listings: number[][] = [];
+    while (unlisted.length > 0) {
+      const folders = unlisted.splice(0, PARALLEL_LISTINGS);
+      listings.push(...(await Promise.all(folders.map((folder) => this.#numbersIn(`changes/${folder}`)))));
+    }
+    return listings.flat().filter((number) => number >= first && number <= last);
   }
 
   /** Returns the highest number of a segment, or null if there is none. */

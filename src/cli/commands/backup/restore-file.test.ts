@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { fromByteString as bytes } from '../../../store/api/byte-string.ts';
 import { COMPACTION } from '../../../store/machine/mvcc/compaction.ts';
+import { rowKey } from '../../../store/machine/mvcc/row.ts';
 import { compact, EVERYTHING, put, range, remove, txn } from '../../../store/machine/requests.ts';
 import { checkBackup, saveBackup, streamBackup } from '../../../store/server/maintenance/backup-file.ts';
 import { findOldestRevision } from '../../../store/server/maintenance/backup-history.ts';
@@ -101,7 +102,7 @@ test('the backup of a sharded store is refused at any revision, even if its rows
 
 const BEFORE_SHARDING = {
   'a deletion': [set('a'), set('b'), remove(bytes('a'))],
-  'only puts, one of which replaced the last write of a transaction': [together(set('a'), set('b')), set('b')],
+  'only puts': [set('a'), set('b')],
   'a compaction': [set('a'), set('a'), compact(3), set('b')],
 };
 for (const [name, requests] of Object.entries(BEFORE_SHARDING)) {
@@ -113,3 +114,9 @@ for (const [name, requests] of Object.entries(BEFORE_SHARDING)) {
     await assertRefused(await backUp(source, (key) => key === COMPACTION), 3, /has no history/);
   });
 }
+
+test('an unmarked backup that skips no revision has no history if it lacks a replaced version', async () => {
+  await using source = await serveMember();
+  await run(source, together(set('a'), set('b')), set('b'));
+  await assertRefused(await backUp(source, (key) => key === rowKey(2, 1)), 2, /has no history/);
+});

@@ -25,12 +25,15 @@ export async function readFileAt(
         "Only a continuous backup ('coterie backup DESTINATION --follow') has the earlier revisions of a sharded store",
     );
   }
-  const range = `the revisions from ${history.oldestRevision} to ${file.revision}`;
+  const range =
+    history.oldestRevision === file.revision
+      ? `only revision ${file.revision}`
+      : `the revisions from ${history.oldestRevision} to ${file.revision}`;
   if (revision > file.revision)
     throw new BackupError('backupUnusable', `revision ${revision} is after the backup: ${what} has ${range}`);
   if (revision < history.oldestRevision) {
     const found = `revision ${revision} was compacted before the backup: ${what} has ${range}`;
-    throw new BackupError('backupUnusable', `${found}. Restore one of those, or use an earlier backup`);
+    throw new BackupError('backupUnusable', `${found}. Use an earlier backup`);
   }
   let bytes = 0;
   for await (const record of history.records()) {
