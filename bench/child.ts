@@ -1,4 +1,5 @@
 /** Calls functions in a child process, so that the systems which a benchmark compares share no heap and no compiler. */
+import assert from 'node:assert/strict';
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 
@@ -15,6 +16,10 @@ export class Child<Calls extends Functions<Calls>> implements AsyncDisposable {
     this.#exited = once(this.#process, 'exit').then(([code, signal]) => ({
       error: new Error(`${module} ended with ${code ?? signal}`),
     }));
+  }
+
+  get pid(): number {
+    return this.#process.pid ?? assert.fail('the process could not be started');
   }
 
   /** Makes one call at a time. */

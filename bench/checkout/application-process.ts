@@ -1,6 +1,7 @@
 /** The process that places orders and runs their jobs. Each system has its own, so that they share no heap and no JIT. */
 import { connect, open } from '../../src/exports/coterie.ts';
 import { Random } from '../../src/exports/kernel.ts';
+import { ownCpuMicros } from '../../test/support/process-usage.ts';
 import { serveParent } from '../child.ts';
 import type { ApplicationCalls, Database, Replies, Request, Turn } from './application.ts';
 import { coterieShop, shopInNamespaces } from './coterie-shop.ts';
@@ -45,7 +46,7 @@ async function openShops(database: Database): Promise<Shop[]> {
     case 'postgres':
       return numbersBelow(CLIENTS).map(() => postgresShop(database.port, database.hasSeparateStatements));
     case 'embedded':
-      return [coterieShop(await open(database.directory))];
+      return [coterieShop(await open(database.directory, database.options))];
     case 'members':
       return numbersBelow(CLIENTS).map((index) => {
         const store = connect(inTurn(database.addresses, index), { timeoutMs: TIMEOUT_MS });
@@ -57,7 +58,7 @@ async function openShops(database: Database): Promise<Shop[]> {
 
 /** Places orders for `durationMs`. The turn ends when all of them are paid. */
 async function takeTurn(durationMs: number): Promise<Turn> {
-  const [startMs, placedBefore] = [performance.now(), placed];
+  const [startMs, placedBefore, cpuUsBefore] = [performance.now(), placed, ownCpuMicros()];
   const call = async (shop: Shop): Promise<void> => {
     do {
       if (placed - paid >= UNPAID_MAX) await nextPayment();
@@ -69,7 +70,7 @@ async function takeTurn(durationMs: number): Promise<Turn> {
   };
   await Promise.all(numbersBelow(CALLERS).map((caller) => call(inTurn(shops, caller))));
   while (paid < placed) await nextPayment();
-  return { orders: placed - placedBefore, elapsedMs: performance.now() - startMs };
+  return { orders: placed - placedBefore, elapsedMs: performance.now() - startMs, cpuUs: ownCpuMicros() - cpuUsBefore };
 }
 
 function nextPayment(): Promise<void> {

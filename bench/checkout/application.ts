@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { join } from 'node:path';
+import type { OpenOptions } from '../../src/exports/coterie.ts';
 import { Child } from '../child.ts';
 
 /** Time for a request, beyond the duration of a turn. */
@@ -7,7 +8,7 @@ const REPLY_MS_MAX = 120_000;
 
 export type Database =
   | { readonly type: 'postgres'; readonly port: number; readonly hasSeparateStatements: boolean }
-  | { readonly type: 'embedded'; readonly directory: string }
+  | { readonly type: 'embedded'; readonly directory: string; readonly options?: OpenOptions }
   | {
       readonly type: 'members';
       readonly addresses: readonly string[];
@@ -25,6 +26,8 @@ export interface Turn {
   readonly orders: number;
   /** Until the last order's job has run. */
   readonly elapsedMs: number;
+  /** Of the application's process, with all of its threads. */
+  readonly cpuUs: number;
 }
 
 export interface Replies {
@@ -46,6 +49,10 @@ export class Application implements AsyncDisposable {
   constructor(name: string, interrupted: AbortSignal) {
     this.name = name;
     this.#interrupted = interrupted;
+  }
+
+  get pid(): number {
+    return this.#child.pid;
   }
 
   async ask<Asked extends Request>(request: Asked): Promise<Replies[Asked['type']]> {

@@ -11,10 +11,14 @@ export function uncheckedSchema<T>(): StandardSchema<T, T> {
   return { '~standard': { version: 1, vendor: 'bench', validate: (value) => ({ value: value as T }) } };
 }
 
-export function coterieShop(store: Namespace, workOptions: WorkOptions = {}): Shop {
-  const orders = store.collection('orders/', uncheckedSchema<Order>(), {
+export function ordersIn(store: Namespace) {
+  return store.collection('orders/', uncheckedSchema<Order>(), {
     indexes: { byCustomer: { fields: ['customer', 'placedAt'] }, byState: { fields: ['state', 'placedAt'] } },
   });
+}
+
+export function coterieShop(store: Namespace, workOptions: WorkOptions = {}): Shop {
+  const orders = ordersIn(store);
   const payments = store.queue<{ readonly id: string }>('payments');
   return {
     async create(products) {

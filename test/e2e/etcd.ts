@@ -75,6 +75,13 @@ export class Etcd {
     return etcd;
   }
 
+  /** Ends the process like a crash, and starts it again on the same data after `whileDown`. */
+  async crash(whileDown: () => Promise<void>): Promise<void> {
+    await this.#process.kill();
+    await whileDown();
+    this.#process.spawn('etcd', this.#process.child.spawnargs.slice(1));
+  }
+
   /** Suspends the process until `during` has settled. */
   async pause<R>(during: () => Promise<R>): Promise<R> {
     this.#process.signal('SIGSTOP');
