@@ -4,12 +4,14 @@
  * `ChainFollower` appends the store's changes to a chain, and `FullBackups` adds a full backup now and then. Both retry
  * for good. This class starts and stops them, and reports their state.
  */
+import { errorMessage } from '../../../kernel/realms.ts';
 import { keepProcess } from '../../../runtimes/host/time.ts';
 import type { ContinuousBackupStatus } from '../../api/member-status.ts';
 import type { Destination } from '../destinations/destination.ts';
 import type { Chain } from '../layout.ts';
 import type { Tail } from './attach.ts';
 import { ChainFollower } from './chain-follower.ts';
+import type { Probe } from './change-buffer.ts';
 import { Failures, type FollowerContext } from './context.ts';
 import type { FollowedStore } from './followed-store.ts';
 import { FullBackups } from './full-backups.ts';
@@ -33,6 +35,8 @@ export interface FollowerOptions {
 
 const DEFAULT_INTERVAL_MS = 1_000;
 const DEFAULT_CLOSE_TIMEOUT_MS = 10_000;
+/** While all is well, the latest probe that the watch has reached is no older. */
+const PROBE_AGE_MS_MAX = 2 * PROBE_INTERVAL_MS;
 /** A single failure is usual, as in an election, and is not reported. */
 const FAILURES_TO_REPORT = 2;
 /** Added to the interval. */
@@ -107,41 +111,47 @@ export class Follower {
 
   async #close(timeoutMs: number): Promise<boolean> {
     const releaseProcess = keepProcess();
-    const cancelTimer: () => void = this.#context.clock.after(timeoutMs, () => this.#stop.abort());
-    const isComplete = timeoutMs > 0 && (await this.#finish(this.#stop.signal));
-    if (!isComplete && timeoutMs > 0) {
-      const why = this.#error(1) ?? `the upload did not finish within ${timeoutMs / 1000} s`;
-      this.#options.onWarning(
-        'backupFailing',
-        `the backup in ${this.#context.destination.name} lacks the last changes: ${why}`,
-      );
-    }
+    const isComplete = timeoutMs > 0 && (await this.#finishWithin(timeoutMs));
     this.#stop.abort();
-    cancelTimer();
     await this.#running;
     releaseProcess();
     return isComplete;
   }
 
-  async #finish(signal: AbortSignal): Promise<boolean> {
+  async #finishWithin(timeoutMs: number): Promise<boolean> {
+    const { clock, destination } = this.#context;
+    const { signal } = this.#stop;
+    const cancelTimer: () => void = clock.after(timeoutMs, () => this.#stop.abort());
+    let why = `the upload did not finish within ${timeoutMs / 1000} s`;
+    let probe: Probe | null = null;
+    try {
+      probe = await this.#chain.probe(signal);
+      await this.#finish(probe, signal);
+    } catch (error) {
+      if (!signal.aborted) why = errorMessage(error);
+    }
+    cancelTimer();
+    if (probe !== null && (this.status().revision ?? 0) >= probe.revision) return true;
+    const lacks = probe === null ? 'may lack' : 'lacks';
+    const message = `the backup in ${destination.name} ${lacks} the last changes: ${this.#error(1) ?? why}`;
+    this.#options.onWarning('backupFailing', message);
+    return false;
+  }
+
+  /**
+   * Waits until a restore reaches the probe. It also lets the follower record the time, take a full backup that is due,
+   * and prune, because a script may never run for longer. Those are not worth waiting for a retry.
+   */
+  async #finish(probe: Probe, signal: AbortSignal): Promise<void> {
     const chain = this.#chain;
     const fullBackups = this.#fullBackups;
-    const probe = await chain.probe(signal).catch((error) => void (signal.aborted || this.#segmentFailures.add(error)));
-    if (probe === undefined) return false;
-    const before = chain.tail;
-    const hasAll = (tail: Tail | null): boolean => tail !== null && tail.position.revision >= probe.revision;
-    // A last segment also records the time. That alone is not worth a retry, and neither is a later full backup.
-    const isFlushed = (tail: Tail | null): boolean =>
-      hasAll(tail) &&
-      ((tail !== before && (tail?.position.completeAtMs ?? 0) >= probe.atMs) || this.#segmentFailures.count > 0);
+    const isFlushed = (tail: Tail | null): boolean => {
+      if (tail === null || tail.position.revision < probe.revision) return false;
+      return tail.position.completeAtMs >= probe.atMs - PROBE_AGE_MS_MAX || this.#segmentFailures.count > 0;
+    };
     const isSettled = (): boolean => fullBackups.isIdle || (fullBackups.isRestorable && this.#error() !== null);
-    try {
-      await chain.flush(probe, (tail) => chain.isRefused || isFlushed(tail), signal);
-      await this.#context.changed.until(() => chain.isRefused || isSettled(), signal);
-    } catch {
-      // The time is up.
-    }
-    return !chain.isRefused && hasAll(chain.tail) && fullBackups.isRestorable;
+    await chain.flush(probe, (tail) => chain.isRefused || isFlushed(tail), signal);
+    await this.#context.changed.until(() => chain.isRefused || isSettled(), signal);
   }
 
   async #monitor(intervalMs: number, signal: AbortSignal): Promise<never> {
@@ -165,7 +175,7 @@ export class Follower {
     if (writer !== null && this.#fullBackups.isRestorable) {
       const { afterMs, isEmpty } = writer.backlog;
       this.#safeAtMs = afterMs;
-      if (isEmpty && nowMs - afterMs <= 2 * PROBE_INTERVAL_MS) return 0;
+      if (isEmpty && nowMs - afterMs <= PROBE_AGE_MS_MAX) return 0;
     }
     return Math.max(0, nowMs - this.#safeAtMs);
   }

@@ -69,6 +69,7 @@ export class SegmentWriter {
   /** Writes a segment, even an empty one, as soon as the watch has reached a revision that the store has reported. */
   flush(probe: Probe): void {
     this.#flushRevision = Math.max(this.#flushRevision ?? 0, probe.revision);
+    this.#buffer.probe = null; // the segment is to have the time of this probe
     this.#addProbe(probe);
   }
 
