@@ -17,7 +17,7 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { eventually, PATIENCE_MS } from '../support/until.ts';
 import { skipUnless, skipWithout, tool } from '../tools.ts';
 import { dashboardQueries } from './files.ts';
-import { Prometheus } from './prometheus.ts';
+import { DEFAULT_SCALE, Prometheus } from './prometheus.ts';
 
 const skip = skipWithout('prometheus', 'strace') || skipUnless(process.getuid?.() === 0, 'needs root, to mount a disk');
 const EVERY_SECOND = '* * * * * *';
@@ -140,7 +140,7 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
 
   it('a member keeps crashing', async (t) => {
     const [node] = (await startCluster(t, 1)).nodes;
-    await using prometheus = await Prometheus.start({ shop: [node.client] }, 4);
+    await using prometheus = await Prometheus.start({ shop: [node.client] }, { secondsPerMinute: 4, secondsMax: 120 });
     const crash = async () => {
       await node.kill();
       await node.start();
@@ -151,7 +151,10 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
 
   it('each leader stalls', async (t) => {
     const cluster = await startCluster(t, 3, ['--election-timeout=500ms']);
-    await using prometheus = await Prometheus.start({ shop: cluster.endpoints }, 3);
+    await using prometheus = await Prometheus.start(
+      { shop: cluster.endpoints },
+      { secondsPerMinute: 4, secondsMax: 60 },
+    );
     const stallLeader = async () => {
       const leader = await cluster.leader();
       leader.pause();
@@ -207,7 +210,10 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
 
   it('a certificate is about to expire', async (t) => {
     await using member = await startWithTls(t);
-    await using prometheus = await Prometheus.start({ shop: [member.metrics] }, 1);
+    await using prometheus = await Prometheus.start(
+      { shop: [member.metrics] },
+      { secondsPerMinute: 2, secondsMax: 20 },
+    );
     await prometheus.expectAlerts(
       { CoterieCertificateExpiring: { kind: 'client' } },
       { fail: () => member.issue(20), repair: () => member.issue(365) },
@@ -293,7 +299,7 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
       await a.stop();
       await a.start();
       await prometheus.untilData('ALERTS{alertname="CoterieNoRecentBackup"}');
-      assert(Date.now() / 1_000 - Number(value[1]) > prometheus.longestSeconds);
+      assert(Date.now() / 1_000 - Number(value[1]) > DEFAULT_SCALE.secondsMax);
     };
     await prometheus.expectAlerts({ CoterieNoRecentBackup: { job: 'shop' } }, { fail, repair: () => backUp(b) });
   });
@@ -380,11 +386,10 @@ wideSuite('healthy stores', { skip }, () => {
         secure: [secure.metrics],
         embedded: [embedded.metrics],
       },
-      10,
+      { secondsPerMinute: 10, secondsMax: Number.POSITIVE_INFINITY },
     );
-    const untilNothingIsPending = () => prometheus.untilData('absent(ALERTS)');
     await sleep(60_000);
-    await untilNothingIsPending();
+    await prometheus.untilQuiet();
     assert.deepEqual(await prometheus.everFired(), [], 'when idle');
 
     await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
@@ -410,7 +415,7 @@ wideSuite('healthy stores', { skip }, () => {
       return query.includes('coterie_certificate') ? 'secure' : 'shop';
     };
     for (const query of dashboardQueries('30s')) await prometheus.untilData(query.replaceAll('$job', jobOf(query)));
-    await untilNothingIsPending();
+    await prometheus.untilQuiet();
     assert.deepEqual(await prometheus.everFired(), [], 'in a rolling restart');
   });
 });

@@ -8,12 +8,19 @@ import { freePorts } from '../e2e/ports.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { eventually, until } from '../support/until.ts';
 import { tool } from '../tools.ts';
-import { RULES_FILE } from './files.ts';
+import { RULES_FILE, readRules } from './files.ts';
 
 const SCRAPE_INTERVAL = '1s';
-/** Hours and days become as long as this many minutes. */
-const MINUTES_MAX = 30;
 const MINUTES: Readonly<Record<string, number>> = { m: 1, h: 60, d: 1_440, ' * 60': 1, ' * 3600': 60 };
+
+interface Scale {
+  /** How long a minute of the rules takes. */
+  readonly secondsPerMinute: number;
+  /** Longer durations, such as hours and days, become this long. */
+  readonly secondsMax: number;
+}
+
+export const DEFAULT_SCALE: Scale = { secondsPerMinute: 2, secondsMax: 60 };
 
 interface Sample {
   readonly metric: Readonly<Record<string, string>>;
@@ -21,9 +28,9 @@ interface Sample {
 }
 
 /** Shortens the rules' windows, delays and thresholds in seconds. That of certificates, in days, stays. */
-function scaledRules(secondsPerMinute: number): string {
+function scaledRules({ secondsPerMinute, secondsMax }: Scale): string {
   return readFileSync(RULES_FILE, 'utf8').replaceAll(/\b(\d+)([mhd]| \* 60| \* 3600)\b/g, (_, count, unit) => {
-    const seconds = secondsPerMinute * Math.min(count * MINUTES[unit], MINUTES_MAX);
+    const seconds = Math.min(secondsPerMinute * count * MINUTES[unit], secondsMax);
     return unit.length === 1 ? `${seconds}s` : `${seconds}`;
   });
 }
@@ -31,32 +38,28 @@ function scaledRules(secondsPerMinute: number): string {
 export class Prometheus implements AsyncDisposable {
   /** The summary of each alert that a test has seen firing. */
   static readonly summaries: Map<string, string> = new Map();
-  /** What an hour or more of the rules has become. */
-  readonly longestSeconds: number;
   readonly #process = new Subprocess('prometheus');
   readonly #directory = mkdtempSync(join(tmpdir(), 'coterie-prometheus-'));
   readonly #address: string;
 
-  private constructor(address: string, secondsPerMinute: number) {
-    this.longestSeconds = secondsPerMinute * MINUTES_MAX;
+  private constructor(address: string) {
     this.#address = address;
   }
 
   /**
    * Resolves once every target has been scraped.
    * @param jobs  the addresses of each job's targets
-   * @param secondsPerMinute  how long a minute of the rules takes
    */
-  static async start(jobs: Readonly<Record<string, readonly string[]>>, secondsPerMinute = 2): Promise<Prometheus> {
+  static async start(jobs: Readonly<Record<string, readonly string[]>>, scale = DEFAULT_SCALE): Promise<Prometheus> {
     const [port] = await freePorts(1);
-    const prometheus = new Prometheus(`127.0.0.1:${port}`, secondsPerMinute);
+    const prometheus = new Prometheus(`127.0.0.1:${port}`);
     const directory = prometheus.#directory;
     const config = {
       global: { scrape_interval: SCRAPE_INTERVAL, evaluation_interval: SCRAPE_INTERVAL },
       rule_files: ['rules.yaml'],
       scrape_configs: Object.entries(jobs).map(([job, targets]) => ({ job_name: job, static_configs: [{ targets }] })),
     };
-    writeFileSync(join(directory, 'rules.yaml'), scaledRules(secondsPerMinute));
+    writeFileSync(join(directory, 'rules.yaml'), scaledRules(scale));
     writeFileSync(join(directory, 'prometheus.yaml'), stringify(config));
     prometheus.#process.spawn(tool('prometheus'), [
       `--config.file=${join(directory, 'prometheus.yaml')}`,
@@ -76,6 +79,11 @@ export class Prometheus implements AsyncDisposable {
   async untilData(expression: string): Promise<void> {
     const hasNumber = ({ value }: Sample): boolean => Number.isFinite(Number(value[1]));
     await eventually(async () => (await this.query(expression)).some(hasNumber), `data for ${expression}`);
+  }
+
+  /** Waits until no alert is pending or firing. */
+  untilQuiet(): Promise<void> {
+    return this.#untilClear(readRules().map(({ alert }) => alert));
   }
 
   /** Returns the names of all alerts that have fired since the start. */
