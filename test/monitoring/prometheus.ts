@@ -8,13 +8,12 @@ import { freePorts } from '../e2e/ports.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { eventually, until } from '../support/until.ts';
 import { tool } from '../tools.ts';
-import { RULES_FILE, readRules } from './files.ts';
+import { RULES_FILE } from './files.ts';
 
-const SCRAPE_INTERVAL = '1s';
 const MINUTES: Readonly<Record<string, number>> = { m: 1, h: 60, d: 1_440, ' * 60': 1, ' * 3600': 60 };
 
 interface Scale {
-  /** How long a minute of the rules takes. */
+  /** How long a minute of the rules takes. Targets are scraped twice in that time. */
   readonly secondsPerMinute: number;
   /** Longer durations, such as hours and days, become this long. */
   readonly secondsMax: number;
@@ -54,8 +53,9 @@ export class Prometheus implements AsyncDisposable {
     const [port] = await freePorts(1);
     const prometheus = new Prometheus(`127.0.0.1:${port}`);
     const directory = prometheus.#directory;
+    const interval = `${scale.secondsPerMinute / 2}s`;
     const config = {
-      global: { scrape_interval: SCRAPE_INTERVAL, evaluation_interval: SCRAPE_INTERVAL },
+      global: { scrape_interval: interval, evaluation_interval: interval },
       rule_files: ['rules.yaml'],
       scrape_configs: Object.entries(jobs).map(([job, targets]) => ({ job_name: job, static_configs: [{ targets }] })),
     };
@@ -81,9 +81,12 @@ export class Prometheus implements AsyncDisposable {
     await eventually(async () => (await this.query(expression)).some(hasNumber), `data for ${expression}`);
   }
 
-  /** Waits until no alert is pending or firing. */
-  untilQuiet(): Promise<void> {
-    return this.#untilClear(readRules().map(({ alert }) => alert));
+  /** Waits until none of these alerts is pending or firing. */
+  async untilClear(names: readonly string[]): Promise<void> {
+    await this.#untilAlerts(
+      `${names.join(', ')} must clear`,
+      (alerts) => !alerts.some(({ labels }) => names.includes(labels.alertname)) || undefined,
+    );
   }
 
   /** Returns the names of all alerts that have fired since the start. */
@@ -101,11 +104,11 @@ export class Prometheus implements AsyncDisposable {
     { fail, repair }: { readonly fail: () => unknown; readonly repair: () => unknown },
   ): Promise<void> {
     const names = Object.keys(alerts);
-    await this.#untilClear(names);
+    await this.untilClear(names);
     await fail();
     for (const [name, labels] of Object.entries(alerts)) await this.#untilFiring(name, labels);
     await repair();
-    await this.#untilClear(names);
+    await this.untilClear(names);
     const rules = (await this.#get('rules')).groups.flatMap((group) => group.rules);
     assert.deepEqual(
       rules.flatMap(({ lastError }) => lastError ?? []),
@@ -126,13 +129,6 @@ export class Prometheus implements AsyncDisposable {
     );
     assert.doesNotMatch(annotations.summary, /<error|<no value>| {2}| \./);
     Prometheus.summaries.set(name, annotations.summary);
-  }
-
-  async #untilClear(names: readonly string[]): Promise<void> {
-    await this.#untilAlerts(
-      `${names.join(', ')} must clear`,
-      (alerts) => !alerts.some(({ labels }) => names.includes(labels.alertname)) || undefined,
-    );
   }
 
   #untilAlerts(what: string, find: (alerts) => unknown) {
