@@ -29,6 +29,8 @@ export interface ContinuousBackupOptions {
   readonly sessionToken?: string | undefined;
 }
 
+export const INTERVAL_MS_MAX = 3_600_000;
+
 /** Where a continuous backup is kept. */
 export type DestinationOptions = Omit<ContinuousBackupOptions, 'keep' | 'intervalMs'>;
 

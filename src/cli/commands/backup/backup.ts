@@ -16,7 +16,8 @@ import {
 } from '../../../store/server/maintenance/backup-file.ts';
 import { verifyStream } from '../../../store/server/maintenance/backup-stream.ts';
 import type { Arguments } from '../../arguments.ts';
-import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
+import { type Command, CommandFailure, EXIT, type Flag, UsageError } from '../../command.ts';
+import { DESTINATION_FLAGS } from '../../flags/destination.ts';
 import { STORE_FLAGS, withTarget } from '../../flags/store-access.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
@@ -27,14 +28,27 @@ import { DAY_MS } from '../../values/duration.ts';
 /** Longest interval between periodic backups. Node's timers are limited to 2^31 ms, a little under 25 days. */
 const EVERY_DAYS_MAX = 24;
 
+const FOLLOW_FLAGS: Readonly<Record<string, Flag>> = {
+  'keep-for': {
+    value: 'TIME',
+    help: 'With --follow: delete what no restore to a moment within this time needs, such as 7d (default: keep all)',
+  },
+  interval: { value: 'TIME', help: 'With --follow: the least time between two uploads of changes (default: 1s)' },
+  metrics: { value: 'HOST:PORT', help: "With --follow: serve the backup's /metrics at this address, without TLS" },
+};
+
 export const backup: Command = {
   name: 'backup',
-  summary: 'Save a consistent backup of a store to a file or a pipe',
+  summary: 'Save a backup of a store to a file or a pipe, or back it up continuously',
   arguments: ['PATH'],
   flags: {
     every: { value: 'TIME', help: 'Repeat at this interval until interrupted, such as 15m or 1h' },
     keep: { value: 'N', help: 'After each backup, delete all but the newest N backups in PATH (default: keep all)' },
     from: { value: 'DIR', help: 'Like --data, but opens a stopped store without sharing it if it must, as for root' },
+    follow: { help: 'Back up every change to PATH until interrupted, for a restore to any moment' },
+    ...FOLLOW_FLAGS,
+    'take-over': { help: "Let this store back up continuously to PATH, although it holds another store's backup" },
+    ...DESTINATION_FLAGS,
     ...STORE_FLAGS,
   },
   notes: `
@@ -52,11 +66,27 @@ revisions, and deletes the .part files of killed backups after a day.
 With --every, the command exits if the first backup fails. Later failures are reported and retried within a
 minute. With --data, --every needs a service that runs with { shared: true }.
 
+With --follow, PATH is a directory or s3://BUCKET/PREFIX, and the store may also be etcd. A bucket needs
+$AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY. List several members in --endpoints, for failover. With --data, it
+needs a service that runs with { shared: true }. Each full backup passes through $TMPDIR. The command exits if it
+cannot start the backup, and reports and retries later failures. When interrupted, it uploads the remaining
+changes, and fails if that takes over ten seconds.
+
+A continuous backup belongs to one store. --take-over gives it to this one, deletes nothing, and does nothing if
+this store can already continue it. Do not leave the flag in a service's command line: a store that has lost its
+data would take the backup over.
+
 Example:
 
   $0 backup store.backup
 `,
   async run(given, terminal) {
+    if (given.has('follow') || given.has('take-over')) {
+      checkContinuousFlags(given);
+      const { backUpContinuously } = await import('./backup-follow.ts');
+      return await backUpContinuously(given, terminal);
+    }
+    refuseWithoutFollow(given, { ...FOLLOW_FLAGS, ...DESTINATION_FLAGS });
     checkTarget(given, terminal);
     if (given.has('from') && given.has('data'))
       throw new UsageError('--data cannot be combined with --from: give only one');
@@ -81,10 +111,27 @@ Example:
   },
 };
 
+function checkContinuousFlags(given: Arguments): void {
+  const mode = given.has('follow') ? '--follow' : '--take-over';
+  if (given.at(0) === '-') throw new UsageError(`${mode} needs a directory or s3://BUCKET/PREFIX, not standard output`);
+  if (!given.has('follow')) refuseWithoutFollow(given, FOLLOW_FLAGS);
+  for (const [flag, instead] of Object.entries({ every: 'interval', keep: 'keep-for', from: 'data' })) {
+    if (given.has(flag))
+      throw new UsageError(`--${flag} cannot be combined with ${mode}: a continuous backup has --${instead}`);
+  }
+}
+
+function refuseWithoutFollow(given: Arguments, flags: Readonly<Record<string, Flag>>): void {
+  const flag = Object.keys(flags).find((name) => given.has(name));
+  if (flag !== undefined) throw new UsageError(`--${flag} is for a continuous backup, and needs --follow`);
+}
+
 function checkTarget(given: Arguments, { isTty }: Terminal): void {
   const url = describeUrl(given.at(0));
-  if (url !== null)
-    throw new UsageError(`PATH must be a local path, not a URL: got ${url}. Use a pipe: ${UPLOAD_EXAMPLE}`);
+  if (url !== null) {
+    const remedy = `For a continuous backup to s3://BUCKET/PREFIX, add --follow. Use a pipe for one backup: ${UPLOAD_EXAMPLE}`;
+    throw new UsageError(`PATH must be a local path, not a URL: got ${url}. ${remedy}`);
+  }
   if (given.at(0) !== '-') return;
   const flag = ['keep', 'every'].find((name) => given.has(name));
   if (flag !== undefined)

@@ -1,5 +1,6 @@
-import { KeyValue } from '../../api/kv_pb.ts';
-import type { Event, WatchResponse } from '../../api/watch_pb.ts';
+import { KeyValue, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import { type Event, WatchCreate, type WatchResponse } from '../../api/watch_pb.ts';
+import { EVERYTHING } from '../../machine/requests.ts';
 import type { RestoreRecord } from '../../server/maintenance/restore-source.ts';
 
 /**
@@ -45,6 +46,15 @@ export interface Snapshot {
   /** The leases, the users, and the latest version of each key that exists. No history. They can be read once. */
   readonly records: AsyncIterable<RestoreRecord>;
   release(): Promise<void>;
+}
+
+/** Returns the revision without reading a key, so it needs no shard. */
+export const READ_REVISION: TxnRequest = TxnRequest.of({
+  failure: [RangeRequest.of({ key: EVERYTHING.key, keysOnly: true })],
+});
+
+export function watchAllFrom(startRevision: number): WatchCreate {
+  return WatchCreate.of({ ...EVERYTHING, startRevision, fragment: true });
 }
 
 /** Returns the change as a backup stores it. A deletion has only its key and revision. */

@@ -1,15 +1,10 @@
 /** Follows a store through a member in this thread. */
-import { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
-import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
-import { EVERYTHING } from '../../machine/requests.ts';
+import { WatchResponse } from '../../api/watch_pb.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
 import type { Member } from '../../server/api.ts';
 import { WatchGoal, watchParts } from '../../server/keyspace/watch-parts.ts';
 import { decodeRecord, type RestoreRecord } from '../../server/maintenance/restore-source.ts';
-import type { ChangeStream, FollowedStore, Snapshot } from './followed-store.ts';
-
-/** Returns the revision without reading a key, so it needs no shard. */
-const READ_REVISION = TxnRequest.of({ failure: [RangeRequest.of({ key: EVERYTHING.key, keysOnly: true })] });
+import { type ChangeStream, type FollowedStore, READ_REVISION, type Snapshot, watchAllFrom } from './followed-store.ts';
 
 export function followMember(member: Member): FollowedStore {
   return {
@@ -33,7 +28,7 @@ export function followMember(member: Member): FollowedStore {
 
 function watch(member: Member, startRevision: number, signal: AbortSignal): ChangeStream {
   const goal = new WatchGoal();
-  const request = WatchCreate.of({ ...EVERYTHING, startRevision, fragment: true });
+  const request = watchAllFrom(startRevision);
   return {
     requestProgress: (revision) => goal.raise(revision),
     async *[Symbol.asyncIterator]() {

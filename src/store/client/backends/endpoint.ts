@@ -17,6 +17,9 @@ export interface Call<Reply> {
 
 export type CallOutcome<Reply> = { readonly type: 'reply'; readonly reply: Reply } | CallFailure;
 
+/** Receives a function that asks the member for a progress notification on the watch's stream. */
+export type OnWatchOpen = (requestProgress: () => void) => void;
+
 /** A connection to one member's client address. */
 export interface Endpoint {
   readonly address: string;
@@ -43,6 +46,6 @@ export interface Endpoint {
     busyWaitMs?: number,
   ): Promise<CallOutcome<Reply>>;
   /** Streams watch responses, and throws when the stream breaks. */
-  watch(request: WatchCreate, signal: AbortSignal, token: string): AsyncIterable<WatchResponse>;
+  watch(request: WatchCreate, signal: AbortSignal, token: string, onOpen?: OnWatchOpen): AsyncIterable<WatchResponse>;
   close(): void;
 }

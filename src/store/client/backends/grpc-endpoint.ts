@@ -14,7 +14,7 @@ import { type WatchCreate, type WatchResponse, watchService } from '../../api/wa
 import { localClock } from '../kv/clock.ts';
 import { inBackground } from '../kv/traces.ts';
 import { toCallFailure } from './call-failure.ts';
-import type { Call, CallOutcome, Endpoint } from './endpoint.ts';
+import type { Call, CallOutcome, Endpoint, OnWatchOpen } from './endpoint.ts';
 import { describeProxyFailure, type HttpProxy, openTunnel, proxyFor } from './proxy.ts';
 import { PING_INTERVAL_MS, SilenceDetector } from './silence-detector.ts';
 
@@ -234,15 +234,23 @@ export class GrpcEndpoint implements Endpoint {
     return () => timer.cancel();
   }
 
-  watch(request: WatchCreate, signal: AbortSignal, token: string): AsyncGenerator<WatchResponse> {
-    return this.#stream(watchService.watch, request, signal, token);
+  watch(request: WatchCreate, signal: AbortSignal, token: string, onOpen?: OnWatchOpen): AsyncGenerator<WatchResponse> {
+    return this.#stream(watchService.watch, request, signal, token, (send) =>
+      onOpen?.(() => send({ type: 'progress' })),
+    );
   }
 
   async *snapshot(signal: AbortSignal, token: string): AsyncGenerator<Uint8Array> {
     for await (const { blob } of this.#stream(maintenanceService.snapshot, Empty.of(), signal, token)) yield blob;
   }
 
-  async *#stream<Q, S>(method: Method<Q, S>, request: Q, signal: AbortSignal, token: string): AsyncGenerator<S> {
+  async *#stream<Q, S>(
+    method: Method<Q, S>,
+    request: Q,
+    signal: AbortSignal,
+    token: string,
+    onOpen?: (send: (request: Q) => void) => void,
+  ): AsyncGenerator<S> {
     signal.throwIfAborted();
     const { path, response, streams } = method;
     // etcd's `hasleader` metadata asks the member to end the watch stream if it loses its leader, instead of staying
@@ -252,9 +260,14 @@ export class GrpcEndpoint implements Endpoint {
     const call = this.#client.makeBidiStreamRequest(path, identity, response.decode, metadata, {});
     const cancel = (): void => call.cancel();
     signal.addEventListener('abort', cancel, { once: true });
-    const { buffer, byteOffset, length } = method.request.encode(request);
-    call.write(Buffer.from(buffer, byteOffset, length));
+    const send = (message: Q): number => {
+      const { buffer, byteOffset, length } = method.request.encode(message);
+      call.write(Buffer.from(buffer, byteOffset, length));
+      return length;
+    };
+    const length = send(request);
     if (streams === 'serverStream') call.end();
+    onOpen?.(send);
     this.#silence.onCallStarted(length);
     try {
       yield* call;

@@ -4,7 +4,7 @@ import { errorMessage } from '../../../kernel/realms.ts';
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { readIdentityFile } from '../../../runtimes/host/directory/directory.ts';
 import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
-import type { ContinuousBackupOptions } from '../../api/backup-target.ts';
+import { type ContinuousBackupOptions, INTERVAL_MS_MAX } from '../../api/backup-target.ts';
 import { openDestination } from '../../backup/destinations/open.ts';
 import { checkPlacement } from '../../backup/destinations/placement.ts';
 import { type DestinationSettings, type OptionSource, resolveDestination } from '../../backup/destinations/settings.ts';
@@ -39,7 +39,6 @@ const OPTIONS: OptionNames<ContinuousBackupOptions> = {
   secretAccessKey: true,
   sessionToken: true,
 };
-const INTERVAL_MS_MAX = 3_600_000;
 
 /** Validates the option, and warns of a destination that would be lost with the store. Makes no request. */
 export async function toBackupSettings(given: GivenBackup, directory: DataPath): Promise<BackupSettings> {

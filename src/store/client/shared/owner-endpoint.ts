@@ -2,7 +2,7 @@ import { errorMessage } from '../../../kernel/realms.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import { until } from '../../api/calls/retry.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
-import type { Call, CallOutcome, Endpoint } from '../backends/endpoint.ts';
+import type { Call, CallOutcome, Endpoint, OnWatchOpen } from '../backends/endpoint.ts';
 import type { GrpcEndpoint } from '../backends/grpc-endpoint.ts';
 import { localClock } from '../kv/clock.ts';
 import { UnavailableError } from '../kv/errors.ts';
@@ -55,9 +55,14 @@ export class OwnerEndpoint implements Endpoint {
     }
   }
 
-  async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
+  async *watch(
+    request: WatchCreate,
+    signal: AbortSignal,
+    token: string,
+    onOpen?: OnWatchOpen,
+  ): AsyncGenerator<WatchResponse> {
     const { grpc } = await this.#require(signal);
-    yield* grpc.watch(request, signal, '');
+    yield* grpc.watch(request, signal, token, onOpen);
   }
 
   async *snapshot(signal: AbortSignal): AsyncGenerator<Uint8Array> {

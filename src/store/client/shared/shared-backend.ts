@@ -28,6 +28,8 @@ const BACKUP_ATTEMPTS_MAX = 5;
 export class SharedBackend implements Backend {
   readonly isStandalone = true;
   readonly clock: Clock = localClock;
+  /** The part of this backend that speaks gRPC. It does not deduplicate writes. */
+  readonly grpc: RemoteBackend;
   readonly #ownership: Ownership;
   readonly #link: OwnerLink;
   readonly #endpoint: OwnerEndpoint;
@@ -45,6 +47,7 @@ export class SharedBackend implements Backend {
     this.#timeoutMs = timeoutMs ?? TAKEOVER_MS_MAX;
     this.#link = link;
     this.#endpoint = new OwnerEndpoint(directory.name, link);
+    this.grpc = new RemoteBackend([directory.name], () => this.#endpoint, this.#timeoutMs, localClock, null, 'exempt');
     this.#native = new NativeBackend(
       {
         addresses: [directory.name],
@@ -52,7 +55,7 @@ export class SharedBackend implements Backend {
         redialMsMax: REDIAL_MS,
         transport: { ...socketTransport(null), afterInBackground: afterRealTime, dial: (_, to) => link.dial(to) },
       },
-      new RemoteBackend([directory.name], () => this.#endpoint, this.#timeoutMs, localClock, null, 'exempt'),
+      this.grpc,
       this.#timeoutMs,
     );
   }
@@ -96,6 +99,11 @@ export class SharedBackend implements Backend {
 
   backupParts(signal: AbortSignal): AsyncIterable<BackupPart> {
     return verifyBackup(this.#endpoint.snapshot(signal));
+  }
+
+  /** Reads a backup without verifying it. It fails if the owner changes. */
+  snapshot(signal: AbortSignal): AsyncIterable<Uint8Array> {
+    return this.#endpoint.snapshot(signal);
   }
 
   /** Passes a backup to `receive`, and a new one if the owner changes meanwhile. */

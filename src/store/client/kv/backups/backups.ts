@@ -70,7 +70,7 @@ export class Backups {
 function checkPath(path: string | URL): asserts path is string {
   const url = describeUrl(String(path));
   if (url !== null) {
-    const remedy = `To upload a backup, pass a writable stream, as in store.backup(stream), or use a pipe: ${UPLOAD_EXAMPLE}`;
+    const remedy = `For a continuous backup to a bucket, pass "backup" to open(). To upload one backup, pass a writable stream, as in store.backup(stream), or use a pipe: ${UPLOAD_EXAMPLE}`;
     throw new InvalidArgumentError(`path must be a local path, not a URL: got ${url}. ${remedy}`);
   }
   if (typeof path === 'string' && path !== '' && path !== '-' && !path.includes('\0')) return;

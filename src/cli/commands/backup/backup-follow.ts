@@ -1,0 +1,148 @@
+/** `backup --follow` and `backup --take-over`. */
+
+import { ANY_DURATION } from '../../../kernel/duration.ts';
+import { printable } from '../../../kernel/text/printable.ts';
+import { givenPath } from '../../../runtimes/host/given-path.ts';
+import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
+import { keepProcess, sleep } from '../../../runtimes/host/time.ts';
+import { serveBackupMetrics } from '../../../store/admin/follow/metrics-server.ts';
+import { RemoteMember } from '../../../store/admin/follow/remote-member.ts';
+import { RemoteStore } from '../../../store/admin/follow/remote-store.ts';
+import { INTERVAL_MS_MAX } from '../../../store/api/backup-target.ts';
+import type { Destination } from '../../../store/backup/destinations/destination.ts';
+import { openDestination } from '../../../store/backup/destinations/open.ts';
+import { checkPlacement } from '../../../store/backup/destinations/placement.ts';
+import { canFollow } from '../../../store/backup/follower/attach.ts';
+import type { FollowedStore } from '../../../store/backup/follower/followed-store.ts';
+import { Follower, type FollowerOptions } from '../../../store/backup/follower/follower.ts';
+import { storeIdOf, takeOver } from '../../../store/backup/ownership.ts';
+import type { Arguments } from '../../arguments.ts';
+import { CommandFailure, EXIT, UsageError } from '../../command.ts';
+import { parseDestination } from '../../flags/destination.ts';
+import { refuseHttps } from '../../flags/host-port.ts';
+import { parseListenAddress } from '../../flags/listen-address.ts';
+import { withTarget } from '../../flags/store-access.ts';
+import { printResult, printWarning } from '../../output/json.ts';
+import { ignoreHangupWithoutTerminal, type Terminal } from '../../terminal.ts';
+
+const START_POLL_MS = 50;
+
+interface Run {
+  readonly given: Arguments;
+  readonly terminal: Terminal;
+  readonly store: FollowedStore;
+  readonly destination: Destination;
+  /** Aborts when the user interrupts the command. */
+  readonly signal: AbortSignal;
+}
+
+interface FollowSettings extends Pick<FollowerOptions, 'intervalMs' | 'keepMs'> {
+  readonly metrics: Endpoint | null;
+}
+
+export async function backUpContinuously(given: Arguments, terminal: Terminal): Promise<number> {
+  const destinationSettings = parseDestination(given, terminal);
+  const data = given.has('data') ? givenPath(given.text('data') ?? '') : null;
+  const settings = given.has('follow') ? await parseFollowFlags(given) : null;
+  if (settings !== null) ignoreHangupWithoutTerminal();
+  const interrupted = new AbortController();
+  const { signal } = interrupted;
+  void terminal.interrupted().then(() => interrupted.abort(new CommandFailure('interrupted')));
+  const releaseProcess = keepProcess(); // a follower does not
+  try {
+    const warning = data && (await checkPlacement(destinationSettings, data, UsageError));
+    if (warning) printWarning(given, terminal, printable(warning));
+    const destination = await openDestination(destinationSettings);
+    return await withFollowedStore(given, terminal, signal, async (store) => {
+      const run = { given, terminal, store, destination, signal };
+      if (given.has('take-over')) await takeOverIfRefused(run);
+      return settings === null ? EXIT.ok : await follow(run, settings);
+    });
+  } finally {
+    releaseProcess();
+  }
+}
+
+async function parseFollowFlags(given: Arguments): Promise<FollowSettings> {
+  const metrics = given.text('metrics');
+  refuseHttps(metrics, '--metrics', 'that port never uses TLS; use http://');
+  return {
+    intervalMs: given.duration('interval', { minMs: 1, maxMs: INTERVAL_MS_MAX }),
+    keepMs: given.duration('keep-for', ANY_DURATION),
+    metrics: metrics === undefined ? null : await parseListenAddress(metrics, '--metrics'),
+  };
+}
+
+function withFollowedStore<T>(
+  given: Arguments,
+  terminal: Terminal,
+  signal: AbortSignal,
+  use: (store: FollowedStore) => Promise<T>,
+): Promise<T> {
+  const options = { needsOwner: given.has('follow'), signal };
+  return withTarget(given, terminal, options, {
+    directory: (backend) =>
+      use(new RemoteMember({ backend: backend.grpc, snapshot: (until) => backend.snapshot(until) })),
+    server: async (endpoints, access) => {
+      await using store = new RemoteStore(endpoints, access);
+      return await use(store);
+    },
+  });
+}
+
+async function takeOverIfRefused({ given, terminal, store, destination, signal }: Run): Promise<void> {
+  const tookOver = !(await canFollow(store, destination, signal));
+  if (tookOver) await takeOver(destination, storeIdOf((await store.readHead(signal)).clusterId), signal);
+  const name = printable(destination.name);
+  const text = tookOver
+    ? `${name} now belongs to this store, and the old store can no longer back up there. Nothing was deleted\n`
+    : `this store can already back up to ${name}, so nothing was changed\n`;
+  await printResult(given, terminal, { to: destination.name, tookOver }, text);
+}
+
+async function follow(run: Run, { metrics, ...options }: FollowSettings): Promise<number> {
+  const { given, terminal, store, destination, signal } = run;
+  const to = destination.name;
+  const print = (event: string, message: string, fields: object = {}): Promise<number> =>
+    printResult(given, terminal, { event, message, ...fields }, `${printable(message)}\n`);
+  let follower: Follower | null = null;
+  await using _server = metrics && (await serveBackupMetrics(metrics, () => follower?.status() ?? null));
+  let isStarting = true;
+  follower = new Follower({
+    ...options,
+    store,
+    destination,
+    onLog: (line) => void print('progress', line),
+    onWarning: (code, message) => {
+      const endsTheCommand = isStarting && code === 'backupFailing' && follower?.status().error !== null;
+      if (!endsTheCommand) printWarning(given, terminal, printable(message));
+    },
+  });
+  try {
+    const revision = await untilRestorable(follower, signal);
+    isStarting = false;
+    if (revision !== null) await print('following', `following: ${to} has revision ${revision}`, { to, revision });
+    await terminal.interrupted();
+    if (!(await follower.close())) return EXIT.failed; // the follower has said why
+    const last = follower.status().revision;
+    return await print('stopped', `stopped: ${to} has revision ${last}`, { to, revision: last });
+  } finally {
+    await follower.close(0);
+  }
+}
+
+/**
+ * Waits until the destination can restore the store, and returns its revision, or null after an interruption.
+ * @throws the first failure, which more likely comes from a wrong flag than from an outage
+ */
+async function untilRestorable(follower: Follower, signal: AbortSignal): Promise<number | null> {
+  const failed = new AbortController();
+  follower.started.catch((error) => failed.abort(error));
+  while (!signal.aborted) {
+    await sleep(START_POLL_MS, failed.signal);
+    const { revision, error } = follower.status();
+    if (error !== null) throw new CommandFailure(error);
+    if (revision !== null) return revision;
+  }
+  return null;
+}
