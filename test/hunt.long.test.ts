@@ -45,6 +45,7 @@ const LEFT_TO_THE_HUNT = [
   'test/e2e/studio-lab',
   'test/e2e/studio-lessons',
   'test/e2e/studio-pages',
+  'test/e2e/upgrade-from-0.2',
   'test/e2e/upgrade-from-0.3',
   'test/e2e/upgrade-from-0.4',
   'test/e2e/upgrade-from-0.5',

@@ -6,6 +6,7 @@ import { describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { type Printed, runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
+import { wideTest } from './seeds.ts';
 import { ROOT } from './support/paths.ts';
 import { temporaryDirectory } from './support/temporary-directory.ts';
 
@@ -73,7 +74,7 @@ describe('the comparison of the rules for a crash', () => {
     ]);
   }
 
-  test('computes for each rule what it costs and gives', async () => {
+  wideTest('computes for each rule what it costs and gives', {}, async () => {
     const { stdout, stderr } = await compare('--seeds', '2');
     assert.equal(stderr, '');
     const lines = stdout.trimEnd().split('\n');

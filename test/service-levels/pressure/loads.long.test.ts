@@ -47,7 +47,9 @@ const CASES = TOPOLOGIES.flatMap((topology) =>
   ),
 );
 
-function isUsual({ protocol, network, load }: (typeof CASES)[number]): boolean {
+function isUsual({ topology, protocol, network, load }: (typeof CASES)[number]): boolean {
+  // Each load meets one topology, and they alternate.
+  if (topology !== TOPOLOGIES[Object.keys(LOADS).indexOf(load) % 2]) return false;
   if (load === 'a 1 MB put a second') return true;
   if (network === 'two sites') return false;
   return protocol === 'native' || load.includes('all regions');
