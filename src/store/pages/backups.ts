@@ -20,7 +20,7 @@ export function backupProblems({ backup }: MemberStatus): Problem[] {
 
 function describeLoss({ revision, lagMs }: ContinuousBackupStatus): Content {
   if (revision === null) return 'There may be nothing to restore yet. ';
-  return lagMs > 0 && `A restore would lack the changes of the last ${formatDuration(lagMs, 0)}. `;
+  return lagMs > 0 && `A restore would lack the changes of the last ${formatLag(lagMs)}. `;
 }
 
 /** @param ifNone  is shown if the member knows of no backup. Null leaves the section out. */
@@ -42,7 +42,7 @@ function continuousFigures(backup: ContinuousBackupStatus, nowMs: number): Recor
   const { revision, lagMs, lastFullBackupAtMs } = backup;
   return {
     continuous: stateOf(backup),
-    lag: (revision !== null || lagMs > 0) && (lagMs === 0 ? 'none' : formatDuration(lagMs, 0)),
+    lag: (revision !== null || lagMs > 0) && (lagMs === 0 ? 'none' : formatLag(lagMs)),
     'up to revision': revision,
     'last full backup': lastFullBackupAtMs === null ? 'none yet' : age(lastFullBackupAtMs, nowMs),
   };
@@ -57,4 +57,9 @@ function stateOf({ error, lagMs, revision }: ContinuousBackupStatus): Content {
 function age(atMs: number, nowMs: number): Html {
   const ageMs = nowMs - atMs;
   return html`<span title="${formatTime(new Date(atMs))}">${ageMs < 1_000 ? 'just now' : `${formatDuration(ageMs, 0)} ago`}</span>`;
+}
+
+/** A lag below a second must not read as none. */
+function formatLag(lagMs: number): string {
+  return formatDuration(Math.max(1_000, lagMs), 0);
 }

@@ -62,6 +62,7 @@ test('both kinds of first page show a continuous backup, and list its problems a
     const backup = { ...BACKUP, lastFullBackupAtMs: Date.now() - 3 * 3_600_000 };
     await show({ backup }, RegExp(`${calm} .* running lag none up to revision 7 .* 3 h ago .* s3://bucket/shop`));
     await show({ backup: { ...BACKUP, revision: null } }, RegExp(`${calm} .* starting last full backup none yet`));
+    await show({ backup: { ...BACKUP, lagMs: 200 } }, RegExp(`${calm} .* running lag 1 s`));
     await show({ backup: { ...BACKUP, lagMs: 240_000 } }, RegExp(`${calm} .* running lag 4 min`));
     await show({ backup: { ...BACKUP, lagMs: 600_000 } }, /✕ The continuous backup is lagging .* last 10 min/);
     await show({ backup: { ...BACKUP, revision: null, lagMs: 600_000 } }, /is lagging There may be nothing to restore/);
