@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Namespace, StandardSchema, WorkOptions } from '../../src/exports/coterie.ts';
+import type { Collection, Namespace, StandardSchema, WorkOptions } from '../../src/exports/coterie.ts';
 import { inTurn, numbersBelow, type Order, type Shop, STOCK, type Totals } from './shop.ts';
 
 /** Puts the indexes, the orders, the queue and the stock into a shard each. */
@@ -11,10 +11,13 @@ export function uncheckedSchema<T>(): StandardSchema<T, T> {
   return { '~standard': { version: 1, vendor: 'bench', validate: (value) => ({ value: value as T }) } };
 }
 
-export function ordersIn(store: Namespace) {
-  return store.collection('orders/', uncheckedSchema<Order>(), {
-    indexes: { byCustomer: { fields: ['customer', 'placedAt'] }, byState: { fields: ['state', 'placedAt'] } },
-  });
+const INDEXES = {
+  byCustomer: { fields: ['customer', 'placedAt'] },
+  byState: { fields: ['state', 'placedAt'] },
+} as const;
+
+export function ordersIn(store: Namespace): Collection<Order, Order, typeof INDEXES> {
+  return store.collection('orders/', uncheckedSchema<Order>(), { indexes: INDEXES });
 }
 
 export function coterieShop(store: Namespace, workOptions: WorkOptions = {}): Shop {
