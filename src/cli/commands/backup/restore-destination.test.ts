@@ -68,6 +68,8 @@ test('members that are restored one by one form one cluster, although the old st
   const cluster = ['--cluster', 'a=127.0.0.1:1,b=127.0.0.1:2', '--json'];
   const member = (name, ...more) => restore(...cluster, '--name', name, '--data', join(directory, name), ...more);
   const [, at, revision] = /add --at (\d+) --revision (\d+) here/.exec((await member('a')).stderr);
+  const whole = await restore(...cluster.slice(0, 2), '--data', join(directory, 'all'));
+  assert.match(whole.stdout, /--take-over --endpoints HOST:PORT\n$/);
   const first = await member('a', '--revision', revision, '--take-over');
   assert.match(first.stderr, /restore the other members with --at 4"/);
   writer.segments += 1; // the takeover has written one

@@ -126,8 +126,9 @@ async function settleOwnership(
 
 function takeOverCommand({ given, plan }: RestoreRun): string {
   const [directory] = plan.directories.values();
-  const into = given.text('into');
-  const store = into === undefined ? flagWords('data', directory ?? '') : flagWords('endpoints', into);
+  // The directory of a cluster's member cannot be opened alone, and the client addresses are not known yet.
+  const endpoints = given.text('into') ?? (plan.members.size > 1 ? 'HOST:PORT' : undefined);
+  const store = endpoints === undefined ? flagWords('data', directory ?? '') : flagWords('endpoints', endpoints);
   const flags = ['--take-over', ...store, ...given.words(Object.keys(DESTINATION_FLAGS))];
   return shellLine(['backup', ...argumentWords([given.at(0)], flags)]);
 }
