@@ -57,7 +57,9 @@ export class RowSorter implements AsyncDisposable {
   }
 
   *#bufferedPages(): Generator<Page> {
-    const unread = [...this.#buffer].sort(([a], [b]) => (a < b ? -1 : 1)).values();
+    const buffer = this.#buffer;
+    const sorted = [...buffer.keys()].sort(); // faster than sorting the entries with a comparator
+    const unread = sorted.map((key) => [key, buffer.get(key) as Uint8Array] as const).values();
     for (;;) {
       const page = takePage(unread, PAGE_ROWS, PAGE_BYTES);
       if (page.length === 0) return;
