@@ -165,7 +165,8 @@ test('a URL, a terminal, and --keep or --every with "-" are refused', async () =
   const from = ['--from', path('missing')];
   for (const [typed, message] of [
     [['backup', 's3://user:secret@bucket/', ...from], /backup - \| aws s3 cp - /],
-    [['restore', 's3://bucket/name?secret'], /\| coterie restore -/],
+    [['restore', 'gs://bucket/name?secret'], /\| coterie restore -/],
+    [['restore', 's3://bucket/name?secret'], /must not contain credentials/],
     [['backup', '-', '--keep', '1', ...from], /--keep needs a directory/],
     [['backup', '-', '--every', '1h', ...from], /--every needs a directory/],
     [['backup', '-', ...from], /is a terminal/],
