@@ -16,20 +16,30 @@ const LEADERLESS_MS_MAX = 10_000;
 /** Short, because other processes may be waiting to take the directory over. */
 const LAST_UPLOAD_MS_MAX = 2_000;
 
+/** Follows a member that runs in the application's own thread. Returns a function that uploads the rest and stops. */
+export function followInBackground(
+  member: RunningMember,
+  settings: BackupSettings,
+  onWarning: FollowerOptions['onWarning'],
+): () => Promise<void> {
+  const destination = new BackgroundDestination(settings.destination);
+  const follower = new HostedFollower(member, { ...settings, destination, onWarning });
+  follower.follow();
+  return () => follower.close().finally(() => destination.close());
+}
+
 export class HostedFollower {
   readonly #member: RunningMember;
   readonly #options: FollowerOptions;
-  readonly #destination: BackgroundDestination;
   #follower: Follower | null = null;
   #cancelStop: (() => void) | null = null;
   #closing: Promise<void> | null = null;
   /** The revision up to which `close` has uploaded, or null unless it has succeeded. */
   #closedAtRevision: number | null = null;
 
-  constructor(member: RunningMember, settings: BackupSettings, onWarning: FollowerOptions['onWarning']) {
+  constructor(member: RunningMember, options: Omit<FollowerOptions, 'store'>) {
     this.#member = member;
-    this.#destination = new BackgroundDestination(settings.destination);
-    this.#options = { ...settings, store: followMember(member), destination: this.#destination, onWarning };
+    this.#options = { ...options, store: followMember(member) };
     member.backupStatus = () => this.#follower?.status();
   }
 
@@ -47,7 +57,7 @@ export class HostedFollower {
 
   /** Uploads the remaining changes, within a time limit, and stops. */
   close(): Promise<void> {
-    this.#closing ??= this.#close().finally(() => this.#destination.close());
+    this.#closing ??= this.#close();
     return this.#closing;
   }
 
@@ -59,7 +69,6 @@ export class HostedFollower {
     if (this.#closedAtRevision === null || this.#member.status().revision <= this.#closedAtRevision) return;
     // The next owner, if there is one, uploads whatever this misses, so a failure deserves no warning.
     await new Follower({ ...this.#options, onWarning: () => {} }).close(LAST_UPLOAD_MS_MAX);
-    this.#destination.close();
   }
 
   async #close(): Promise<void> {

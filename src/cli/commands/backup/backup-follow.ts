@@ -26,6 +26,7 @@ import { printResult, printWarning } from '../../output/json.ts';
 import { ignoreHangupWithoutTerminal, type Terminal } from '../../terminal.ts';
 
 const START_POLL_MS = 50;
+const RECOVERY_POLL_MS = 1_000;
 
 interface Run {
   readonly given: Arguments;
@@ -122,7 +123,7 @@ async function follow(run: Run, { metrics, ...options }: FollowSettings): Promis
     const revision = await untilRestorable(follower, signal);
     isStarting = false;
     if (revision !== null) await print('following', `following: ${to} has revision ${revision}`, { to, revision });
-    await terminal.interrupted();
+    await reportRecoveries(follower, signal, () => print('recovered', `the backup to ${to} works again`));
     if (!(await follower.close())) return EXIT.failed; // the follower has said why
     const last = follower.status().revision;
     return await print('stopped', `stopped: ${to} has revision ${last}`, { to, revision: last });
@@ -145,4 +146,14 @@ async function untilRestorable(follower: Follower, signal: AbortSignal): Promise
     if (revision !== null) return revision;
   }
   return null;
+}
+
+/** Resolves once the signal has aborted. */
+async function reportRecoveries(follower: Follower, signal: AbortSignal, report: () => unknown): Promise<void> {
+  for (let wasFailing = false; !signal.aborted; ) {
+    await sleep(RECOVERY_POLL_MS, signal).catch(() => {});
+    const isFailing = follower.status().error !== null;
+    if (wasFailing && !isFailing) report();
+    wasFailing = isFailing;
+  }
 }

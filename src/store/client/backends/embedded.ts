@@ -114,9 +114,8 @@ export class EmbeddedBackend implements Backend {
       await member.applyRetention(); // the process may exit before the first periodic check
       monitor.checkWarnings();
       const calls = listeners.length > 0 ? monitor.calls : undefined;
-      const follower = following && new following.HostedFollower(member, following.backup, warn);
-      follower?.follow();
-      const closeAll = follower ? () => follower.close().finally(close) : close;
+      const stopFollowing = following?.followInBackground(member, following.backup, warn);
+      const closeAll = stopFollowing ? () => stopFollowing().finally(close) : close;
       return new EmbeddedBackend(member, failure, { close: closeAll, calls }, timeoutMs);
     } catch (error) {
       const failure = openFailure(error);

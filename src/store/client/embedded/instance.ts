@@ -104,10 +104,16 @@ async function withBackup(
   if (!backup) return runtime;
   const { checkNewStore } = await import('./backup-option.ts');
   const { HostedFollower } = await import('../../backup/hosted-follower.ts');
+  const { openDestination } = await import('../../backup/destinations/open.ts');
+  const destination = await openDestination(backup.destination);
   const startServer: typeof runtime.startServer = async (member) => {
     if (member.joins === undefined) await checkNewStore(backup, { directory, name: member.name, isInstance: true });
     const server = await runtime.startServer(member);
-    const follower = new HostedFollower(server.member, backup, (code, message) => onWarning(printable(message), code));
+    const follower = new HostedFollower(server.member, {
+      ...backup,
+      destination,
+      onWarning: (code, message) => onWarning(printable(message), code),
+    });
     follower.followWhileLeading();
     return { ...server, close: () => follower.close().finally(server.close) };
   };

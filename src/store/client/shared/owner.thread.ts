@@ -57,9 +57,12 @@ async function run(): Promise<void> {
 async function follow({ member }: ServerParts): Promise<Listener> {
   if (options.backup === null) return NO_LISTENER;
   const { HostedFollower } = await import('../../backup/hosted-follower.ts');
-  const hosted = new HostedFollower(member, options.backup, (code, message) =>
-    post({ type: 'warning', code, message }),
-  );
+  const { openDestination } = await import('../../backup/destinations/open.ts');
+  const hosted = new HostedFollower(member, {
+    ...options.backup,
+    destination: await openDestination(options.backup.destination),
+    onWarning: (code, message) => post({ type: 'warning', code, message }),
+  });
   hosted.follow();
   follower = hosted;
   return { close: () => hosted.close().then(() => hosted.closeAgain()) };
