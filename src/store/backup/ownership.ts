@@ -1,6 +1,6 @@
 /** Which store a destination belongs to: that of its newest chain. */
 import type { Destination } from './destinations/destination.ts';
-import { encodeObject, isDamage, orDamaged, segmentV1 } from './format.ts';
+import { encodeObject, isDamage, orDamaged, type Position, segmentV1 } from './format.ts';
 import { type Chain, ChainFolder, listChains } from './layout.ts';
 
 /** Returns the id under which chains know the store with this cluster id. */
@@ -19,15 +19,29 @@ export async function isInUse(destination: Destination, signal: AbortSignal): Pr
 /**
  * Gives the destination to a store, by starting an empty chain for it. Nothing is deleted: the earlier chains can be
  * restored until the new owner's retention has passed.
+ * @param position  where the chain starts. Without it, the chain goes to the first follower whose store has the id
  */
-export async function takeOver(destination: Destination, storeId: string, signal: AbortSignal): Promise<void> {
+export async function takeOver(
+  destination: Destination,
+  storeId: string,
+  signal: AbortSignal,
+  position: Position | null = null,
+): Promise<void> {
   for (;;) {
     const earlier = await listChains(destination, signal);
     const folder = new ChainFolder(destination, (earlier.at(-1)?.number ?? 0) + 1, signal);
-    if ((await folder.create({ storeId, cause: 'takeover', startedAtMs: Date.now() })) === null) continue;
+    const chain = await folder.create({ storeId, cause: 'takeover', startedAtMs: Date.now() });
+    if (chain === null) continue;
+    if (position !== null && !(await createEmptySegment(chain, 1, chain.start.startedAtMs, position))) continue;
     await interruptFollowers(earlier);
     return;
   }
+}
+
+/** When a follower last wrote to the chain. */
+export async function lastActiveAtMs(chain: Chain): Promise<number> {
+  const last = await orDamaged(chain.readLastSegment());
+  return last === null || last === 'damaged' ? chain.start.startedAtMs : last.writtenAtMs;
 }
 
 /** Takes the next segment number of each chain that may be followed. Its follower then looks for the owner again. */
@@ -45,14 +59,20 @@ async function interruptFollowers(folders: readonly ChainFolder[]): Promise<void
 }
 
 async function appendEmptySegment(chain: Chain): Promise<void> {
-  const { folder } = chain;
-  let last = await chain.readLastSegment();
-  while (last !== null) {
+  for (let last = await chain.readLastSegment(); last !== null; last = await chain.readLastSegment()) {
     // The times stay, because they say when the chain's own follower was last active.
-    const number = last.number + 1;
-    const empty = { ...last, number, previousRevision: last.position.revision, commits: [], leases: [] };
-    const object = await encodeObject(segmentV1, empty);
-    if (await folder.destination.create(folder.segmentPath(number), object, folder.signal)) return;
-    last = await chain.readLastSegment();
+    if (await createEmptySegment(chain, last.number + 1, last.writtenAtMs, last.position)) return;
   }
+}
+
+/** Returns false if the number is taken. */
+async function createEmptySegment(
+  { folder, start: { chainId } }: Chain,
+  number: number,
+  writtenAtMs: number,
+  position: Position,
+): Promise<boolean> {
+  const previousRevision = position.revision;
+  const segment = { chainId, number, writtenAtMs, previousRevision, position, commits: [], leases: [] };
+  return folder.destination.create(folder.segmentPath(number), await encodeObject(segmentV1, segment), folder.signal);
 }

@@ -46,7 +46,14 @@ const LAGGING_CHECKS_TO_WARN = 5;
 /** For each topic. */
 const WARNING_INTERVAL_MS = 600_000;
 
-type Topic = 'failure' | 'lag' | 'gap';
+const WARNING_CODES = {
+  failure: 'backupFailing',
+  damage: 'backupFailing',
+  lag: 'backupLagging',
+  gap: 'backupLagging',
+} as const;
+
+type Topic = keyof typeof WARNING_CODES;
 
 export class Follower {
   /** Settles with the first attempt to find or start the store's chain. The follower goes on in either case. */
@@ -80,6 +87,8 @@ export class Follower {
     this.#fullBackups = new FullBackups(this.#context, this.#chain, {
       keepMs,
       ...this.#fullFailures,
+      onDamage: (problem) =>
+        this.#warn('damage', `${problem}, so a new full backup is taken. 'coterie restore --check' shows what is lost`),
       onTaken: ({ revision, keys, bytes }) =>
         options.onLog?.(`saved a full backup of revision ${revision}: ${keys} keys, ${bytes} bytes`),
     });
@@ -209,6 +218,6 @@ export class Follower {
     const nowMs = this.#context.clock.elapsedMs();
     if (nowMs - (this.#warnedAtMs.get(topic) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
     this.#warnedAtMs.set(topic, nowMs);
-    this.#options.onWarning(topic === 'failure' ? 'backupFailing' : 'backupLagging', message);
+    this.#options.onWarning(WARNING_CODES[topic], message);
   }
 }

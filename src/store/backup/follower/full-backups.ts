@@ -1,6 +1,5 @@
 /** Takes a chain's full backups when they are due, and prunes the destination. Segments are written meanwhile. */
-import { encodeObject, type Manifest, manifestV1, orDamaged } from '../format.ts';
-import type { Chain } from '../layout.ts';
+import { encodeObject, isDamage, type Manifest, manifestV1 } from '../format.ts';
 import type { Tail } from './attach.ts';
 import type { ChainFollower } from './chain-follower.ts';
 import type { Failures, FollowerContext } from './context.ts';
@@ -10,7 +9,7 @@ import { backoffMs } from './timing.ts';
 
 /** Bounds the number of segments that a restore reads. */
 const FULL_BACKUP_INTERVAL_MS = 24 * 3_600_000;
-/** The follower checks this often that its newest full backup still exists, and prunes. */
+/** The follower checks this often that the objects for a restore of the latest moment still exist, and prunes. */
 const CHECK_INTERVAL_MS = 3_600_000;
 /** Each attempt may read the whole store, so the backoff is longer than for segments. */
 const RETRY_MS_MAX = 60_000;
@@ -18,6 +17,8 @@ const RETRY_MS_MAX = 60_000;
 export interface FullBackupOptions {
   readonly keepMs: number | undefined;
   readonly onTaken: (manifest: Manifest) => void;
+  /** Called if a full backup is due because an object is missing or damaged. */
+  readonly onDamage: (problem: string) => void;
   readonly attempts: Failures;
   /** The failures of the object that is being uploaded, within one attempt. */
   readonly uploads: Failures;
@@ -70,10 +71,16 @@ export class FullBackups {
   }
 
   async #check(tail: Tail, signal: AbortSignal): Promise<void> {
-    this.newest = await readNewestManifest(tail.chain);
+    try {
+      this.newest = await readNewestManifest(tail);
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      this.newest = null;
+      this.#options.onDamage(error.message);
+    }
     if (this.#isDue()) await this.#take(tail, signal);
     if (this.#options.keepMs !== undefined && this.#follower.writer !== null)
-      await prune(tail.chain, this.#context.clock.wallMs() - this.#options.keepMs);
+      await prune(tail.chain, this.#context.clock.wallMs(), this.#options.keepMs);
   }
 
   /** Users and roles are not in a watch, so only a full backup can record a change to them. */
@@ -100,11 +107,25 @@ export class FullBackups {
   }
 }
 
-/** Returns null if there is none, or if it is damaged or lacks a part. Another full backup is then due. */
-async function readNewestManifest(chain: Chain): Promise<Manifest | null> {
-  const backup = (await chain.folder.listManifests()).at(-1);
+/**
+ * Returns null if the chain has no full backup.
+ * @throws BackupError  if the manifest is damaged, or one of its parts or a segment after it is missing
+ */
+async function readNewestManifest({ chain, segment }: Tail): Promise<Manifest | null> {
+  const { folder } = chain;
+  const backup = (await folder.listManifests()).at(-1);
   if (backup === undefined) return null;
-  const manifest = await orDamaged(chain.readManifest(backup));
-  if (manifest === 'damaged') return null;
-  return (await chain.folder.listParts(backup)).length === manifest.parts ? manifest : null;
+  const manifest = await chain.readManifest(backup);
+  const { parts, firstSegment } = manifest;
+  const missingPart = firstMissing(await folder.listParts(backup), 1, parts);
+  if (missingPart !== null) throw folder.missing(folder.partPath(backup, missingPart));
+  const missingSegment = firstMissing(await folder.listSegmentsBetween(firstSegment, segment), firstSegment, segment);
+  if (missingSegment !== null) throw folder.missing(folder.segmentPath(missingSegment));
+  return manifest;
+}
+
+/** @param found  in order, and none below `first` */
+function firstMissing(found: readonly number[], first: number, last: number): number | null {
+  for (let number = first; number <= last; number += 1) if (found[number - first] !== number) return number;
+  return null;
 }

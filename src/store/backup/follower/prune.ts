@@ -7,27 +7,34 @@
  */
 import { type Manifest, orDamaged } from '../format.ts';
 import { type Chain, type ChainFolder, firstSegmentOf, listChains } from '../layout.ts';
+import { lastActiveAtMs } from '../ownership.ts';
 import { inBatches } from './context.ts';
 
 /** @param own  the chain that the caller follows */
-export async function prune(own: Chain, oldestMs: number): Promise<void> {
+export async function prune(own: Chain, nowMs: number, keepMs: number): Promise<void> {
   const { destination, signal, number } = own.folder;
   const folders = await listChains(destination, signal);
   if (!(await isOwner(own, folders))) return;
+  const oldestMs = nowMs - keepMs;
   let isBoundFound = false;
+  let later: Chain | null = null;
   for (const folder of folders.filter((other) => other.number <= number).reverse()) {
     const chain = await orDamaged(folder.open());
     if (chain === null || chain === 'damaged') continue;
+    const activeAtMs = later === null ? nowMs : await lastActiveAtMs(chain);
+    // A chain that goes on beside a later one is that of a copy, or of the original, which has its own retention.
+    if (later !== null && activeAtMs >= oldestMs && activeAtMs > later.start.startedAtMs) return;
     if (!isBoundFound) {
-      const bound = await findBound(chain, oldestMs);
+      const bound = await findBound(chain, oldestMs, nowMs);
       isBoundFound = bound !== null;
       if (bound !== null) await removeBefore(folder, bound.firstSegment);
-    } else if (!(await wasActiveSince(chain, oldestMs))) {
+    } else if (activeAtMs < oldestMs) {
       await removeBefore(folder, Number.POSITIVE_INFINITY);
       await destination.remove(folder.startPath, signal);
     }
     // The earlier chains may be all that the other side of the fork has.
     if (chain.start.cause === 'fork') return;
+    later = chain;
   }
 }
 
@@ -41,19 +48,22 @@ async function isOwner(own: Chain, folders: readonly ChainFolder[]): Promise<boo
   return found !== 'damaged' && found?.start.chainId === own.start.chainId;
 }
 
-/** Returns the newest full backup up to `oldestMs` that has keys and all of its parts. */
-async function findBound(chain: Chain, oldestMs: number): Promise<Manifest | null> {
-  for (const backup of (await chain.folder.listManifests()).reverse()) {
+/**
+ * Returns the newest full backup up to `oldestMs` that has keys and all of its parts. One that follows a backup within the
+ * retention only looks old, because the clock was wrong.
+ */
+async function findBound(chain: Chain, oldestMs: number, nowMs: number): Promise<Manifest | null> {
+  const old: Manifest[] = [];
+  for (const backup of await chain.folder.listManifests()) {
     const manifest = await orDamaged(chain.readManifest(backup));
-    if (manifest === 'damaged' || manifest.takenAtMs > oldestMs || manifest.keys === 0) continue;
-    if ((await chain.folder.listParts(backup)).length === manifest.parts) return manifest;
+    if (manifest === 'damaged' || manifest.takenAtMs > nowMs) continue;
+    if (manifest.takenAtMs > oldestMs) break;
+    if (manifest.keys > 0) old.push(manifest);
+  }
+  for (const manifest of old.reverse()) {
+    if ((await chain.folder.listParts(manifest.backup)).length === manifest.parts) return manifest;
   }
   return null;
-}
-
-async function wasActiveSince(chain: Chain, timeMs: number): Promise<boolean> {
-  const last = await orDamaged(chain.readLastSegment());
-  return (last === null || last === 'damaged' ? chain.start.startedAtMs : last.writtenAtMs) >= timeMs;
 }
 
 /** Deletes the segments below a number, and the full backups that need them. */
