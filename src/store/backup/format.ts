@@ -77,8 +77,8 @@ export interface Position {
   /** The chain has every change that was committed before this time. */
   readonly completeAtMs: number;
   /**
-   * Of the last few revisions with changes, in order. A young chain also has that of the revision at which it starts,
-   * unless that was compacted.
+   * Of the last few revisions with changes, in order. In a young chain the first may be of a revision without changes,
+   * and there is none if the revision at which the chain starts was compacted.
    */
   readonly fingerprints: readonly Fingerprint[];
 }

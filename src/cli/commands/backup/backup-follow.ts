@@ -12,10 +12,9 @@ import { INTERVAL_MS_MAX } from '../../../store/api/backup-target.ts';
 import type { Destination } from '../../../store/backup/destinations/destination.ts';
 import { openDestination } from '../../../store/backup/destinations/open.ts';
 import { checkPlacement } from '../../../store/backup/destinations/placement.ts';
-import { canFollow } from '../../../store/backup/follower/attach.ts';
 import type { FollowedStore } from '../../../store/backup/follower/followed-store.ts';
 import { Follower, type FollowerOptions } from '../../../store/backup/follower/follower.ts';
-import { storeIdOf, takeOver } from '../../../store/backup/ownership.ts';
+import { takeOverUnlessOwner } from '../../../store/backup/follower/take-over.ts';
 import type { Arguments } from '../../arguments.ts';
 import { CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { parseDestination } from '../../flags/destination.ts';
@@ -56,7 +55,7 @@ export async function backUpContinuously(given: Arguments, terminal: Terminal): 
     const destination = await openDestination(destinationSettings);
     return await withFollowedStore(given, terminal, signal, async (store) => {
       const run = { given, terminal, store, destination, signal };
-      if (given.has('take-over')) await takeOverIfRefused(run);
+      if (given.has('take-over')) await takeOver(run);
       return settings === null ? EXIT.ok : await follow(run, settings);
     });
   } finally {
@@ -91,9 +90,8 @@ function withFollowedStore<T>(
   });
 }
 
-async function takeOverIfRefused({ given, terminal, store, destination, signal }: Run): Promise<void> {
-  const tookOver = !(await canFollow(store, destination, signal));
-  if (tookOver) await takeOver(destination, storeIdOf((await store.readHead(signal)).clusterId), signal);
+async function takeOver({ given, terminal, store, destination, signal }: Run): Promise<void> {
+  const tookOver = await takeOverUnlessOwner(store, destination, signal);
   const name = printable(destination.name);
   const text = tookOver
     ? `${name} now belongs to this store, and the old store can no longer back up there. Nothing was deleted\n`

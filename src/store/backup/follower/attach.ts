@@ -13,10 +13,7 @@ import { BackupError } from '../../server/maintenance/backup-file.ts';
 import type { Destination } from '../destinations/destination.ts';
 import { type ChainStart, orDamaged, type Position } from '../format.ts';
 import { type Chain, ChainFolder, listChains } from '../layout.ts';
-import { storeIdOf } from '../ownership.ts';
-import { compareHistory, readFingerprints } from './fingerprint.ts';
-import type { FollowedStore } from './followed-store.ts';
-import type { FollowerClock } from './timing.ts';
+import { compareHistory, type HistorySource, readFingerprints } from './fingerprint.ts';
 
 /** The end of a chain. */
 export interface Tail {
@@ -39,24 +36,24 @@ type Plan =
   | { readonly type: 'fill'; readonly chain: Chain }
   | { readonly type: 'start'; readonly cause: ChainStart['cause']; readonly number: number };
 
-export interface Search {
-  readonly store: FollowedStore;
+export interface Search extends HistorySource {
   readonly destination: Destination;
   readonly storeId: string;
   /** The end of the chain as this follower last knew it, or null if it has just started. */
   readonly own: Tail | null;
-  readonly signal: AbortSignal;
+  /** The ids of the chains that were found to differ. The search adds to them, so that a compaction ends no refusal. */
+  readonly differing: Set<string>;
 }
 
 /** @throws BackupError  `destinationTaken` if the destination belongs to another store */
-export async function attach(search: Search, clock: FollowerClock): Promise<Attachment> {
-  const { destination, storeId, signal } = search;
+export async function attach(search: Search): Promise<Attachment> {
+  const { destination, storeId, clock, signal } = search;
   for (;;) {
     const folders = await listChains(destination, signal);
     const newestChain = folders.at(-1)?.number ?? 0;
     const plan = await choosePlan(search, folders);
     if (plan.type === 'continue') return { ...plan.tail, newestChain, isNew: false };
-    const position = await readStartPosition(search, clock);
+    const position = await readStartPosition(search);
     if (plan.type === 'fill') return { chain: plan.chain, segment: 0, position, newestChain, isNew: false };
     const folder = new ChainFolder(destination, plan.number, signal);
     const chain = await folder.create({ storeId, cause: plan.cause, startedAtMs: clock.wallMs() });
@@ -66,10 +63,9 @@ export async function attach(search: Search, clock: FollowerClock): Promise<Atta
 }
 
 /** Whether a follower of this store would be accepted at the destination. Writes nothing. */
-export async function canFollow(store: FollowedStore, destination: Destination, signal: AbortSignal): Promise<boolean> {
-  const storeId = storeIdOf((await store.readHead(signal)).clusterId);
+export async function canFollow(search: Search): Promise<boolean> {
   try {
-    await choosePlan({ store, destination, storeId, own: null, signal }, await listChains(destination, signal));
+    await choosePlan(search, await listChains(search.destination, search.signal));
     return true;
   } catch (error) {
     if (isRefusal(error)) return false;
@@ -108,11 +104,7 @@ async function choosePlan(search: Search, folders: readonly ChainFolder[]): Prom
     isOwnCurrent ||= isOwn(search, chain);
     later = chain;
   }
-  if (
-    search.own !== null &&
-    isOwnCurrent &&
-    (await compareHistory(search.store, search.own.position, search.signal)) !== 'different'
-  )
+  if (search.own !== null && isOwnCurrent && (await compareHistory(search, search.own.position)) !== 'different')
     return { type: 'start', cause: 'fork', number };
   throw refusal(
     search,
@@ -125,7 +117,7 @@ function isOwn({ own }: Search, chain: Chain): boolean {
 }
 
 /** Skips empty folders. `chain` is null if its start is missing or damaged. */
-async function* openNewestFirst(
+export async function* openNewestFirst(
   folders: readonly ChainFolder[],
 ): AsyncGenerator<{ readonly folder: ChainFolder; readonly chain: Chain | null }, undefined> {
   for (const folder of folders.toReversed()) {
@@ -138,16 +130,25 @@ async function compare(search: Search, chain: Chain): Promise<Plan | 'unknown' |
   const last = await orDamaged(chain.readLastSegment());
   if (last === 'damaged') return 'unknown';
   if (last === null) return (await chain.folder.listManifests()).length === 0 ? { type: 'fill', chain } : 'unknown';
-  const verdict = await compareHistory(search.store, last.position, search.signal);
-  if (verdict !== 'identical') return verdict;
+  const { chainId } = chain.start;
+  const verdict = await compareHistory(search, last.position);
+  if (verdict === 'unknown') return search.differing.has(chainId) ? 'different' : 'unknown';
+  if (verdict === 'different') {
+    search.differing.add(chainId);
+    return verdict;
+  }
+  search.differing.delete(chainId);
   return { type: 'continue', tail: { chain, segment: last.number, position: last.position } };
 }
 
-async function readStartPosition({ store, signal }: Search, clock: FollowerClock): Promise<Position> {
+/** @param revisions  how many of the last revisions get a fingerprint, unless some of them are compacted */
+export async function readStartPosition(source: HistorySource, revisions = 1): Promise<Position> {
+  const { store, clock, signal } = source;
   const completeAtMs = clock.wallMs();
   const { revision } = await store.readHead(signal);
-  const found = await readFingerprints(store, revision, revision, signal);
-  return { revision, completeAtMs, fingerprints: Array.isArray(found) ? found : [] };
+  const found = await readFingerprints(source, Math.max(1, revision + 1 - revisions), revision);
+  if (Array.isArray(found)) return { revision, completeAtMs, fingerprints: found };
+  return revisions > 1 ? readStartPosition(source) : { revision, completeAtMs, fingerprints: [] };
 }
 
 function refusal({ destination }: Search, why: string): BackupError {

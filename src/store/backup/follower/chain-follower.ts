@@ -30,6 +30,7 @@ export class ChainFollower {
   readonly #context: FollowerContext;
   readonly #options: ChainFollowerOptions;
   readonly #started = Promise.withResolvers<void>();
+  readonly #differing = new Set<string>();
   /** Writers in a row that have ended without an upload. */
   #attempts = 0;
 
@@ -75,12 +76,12 @@ export class ChainFollower {
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
-    const { store, destination, clock, changed } = this.#context;
+    const { changed } = this.#context;
     const { intervalMs, failures, onNewChain } = this.#options;
     // First of all, because it may show that nothing has changed since the last follower stopped.
     const probe = await this.probe(signal);
-    const search = { store, destination, storeId: storeIdOf(probe.clusterId), own: this.tail, signal };
-    const attachment = await attach(search, clock);
+    const storeId = storeIdOf(probe.clusterId);
+    const attachment = await attach({ ...this.#context, storeId, own: this.tail, differing: this.#differing, signal });
     if (attachment.isNew) onNewChain(attachment.chain, this.tail);
     this.#started.resolve();
     this.isRefused = false;

@@ -3,11 +3,18 @@ import { hash } from 'node:crypto';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { EMPTY_REVISION } from '../../machine/mvcc/versions.ts';
 import type { Fingerprint, Position } from '../format.ts';
-import { changeOf, type FollowedStore, reachedBy } from './followed-store.ts';
+import { changeOf, type FollowedStore, reachedBy, WATCH_SILENCE_MS_MAX } from './followed-store.ts';
+import type { FollowerClock } from './timing.ts';
 
 const DIGEST_BYTES = 8;
 /** The last revision alone would not do: a store and its copy may both end with the same heartbeat. */
 export const FINGERPRINTS_MAX = 16;
+
+export interface HistorySource {
+  readonly store: FollowedStore;
+  readonly clock: FollowerClock;
+  readonly signal: AbortSignal;
+}
 
 /** Collects the fingerprint of one revision. It hashes only on demand, because few fingerprints are ever stored. */
 export class RevisionDigest {
@@ -44,19 +51,23 @@ export class RevisionDigest {
  * must have reached. If there are too many for a position, returns only one too many.
  */
 export async function readFingerprints(
-  store: FollowedStore,
+  { store, clock, signal }: HistorySource,
   first: number,
   last: number,
-  signal: AbortSignal,
 ): Promise<Fingerprint[] | { readonly compactRevision: number }> {
   const earlier: Fingerprint[] = [];
   let digest = new RevisionDigest(first);
   if (last <= EMPTY_REVISION) return [digest.fingerprint()];
   const done = new AbortController();
+  const startTimer = (): (() => void) =>
+    clock.after(WATCH_SILENCE_MS_MAX, () => done.abort(new Error(`the store does not send revision ${last}`)));
+  let cancelTimer = startTimer();
   try {
     const stream = store.watch(first, AbortSignal.any([signal, done.signal]));
     stream.requestProgress(last);
     for await (const response of stream) {
+      cancelTimer();
+      cancelTimer = startTimer();
       if (response.compactRevision > 0) return { compactRevision: response.compactRevision };
       for (const kv of response.events.map(changeOf)) {
         if (kv.modRevision > last || earlier.length === FINGERPRINTS_MAX) return [...earlier, digest.fingerprint()];
@@ -69,7 +80,9 @@ export async function readFingerprints(
       const current = digest.fingerprint();
       if (reachedBy(response) >= last) return [...earlier, current];
     }
+    done.signal.throwIfAborted();
   } finally {
+    cancelTimer();
     done.abort();
   }
   signal.throwIfAborted();
@@ -78,16 +91,15 @@ export async function readFingerprints(
 
 /** Compares the end of a chain with as much of the store's history as is not compacted. */
 export async function compareHistory(
-  store: FollowedStore,
+  source: HistorySource,
   { revision, fingerprints }: Position,
-  signal: AbortSignal,
 ): Promise<'identical' | 'different' | 'unknown'> {
   // Read only now, because another follower of this store may have uploaded until a moment ago.
-  if ((await store.readHead(signal)).revision < revision) return 'different';
+  if ((await source.store.readHead(source.signal)).revision < revision) return 'different';
   let expected = fingerprints;
   while (expected[0] !== undefined) {
     const first = expected[0].revision;
-    const found = await readFingerprints(store, first, revision, signal);
+    const found = await readFingerprints(source, first, revision);
     if (Array.isArray(found)) return describe(found) === describe(expected) ? 'identical' : 'different';
     expected = expected.filter((one) => one.revision > first && one.revision >= found.compactRevision);
   }

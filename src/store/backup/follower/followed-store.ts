@@ -41,6 +41,9 @@ export interface ChangeStream extends AsyncIterable<WatchResponse> {
   requestProgress(revision: number): void;
 }
 
+/** A watch that is behind the store and has been silent for this long is opened again. */
+export const WATCH_SILENCE_MS_MAX = 30_000;
+
 export interface Snapshot {
   readonly revision: number;
   /** The leases, the users, and the latest version of each key that exists. No history. They can be read once. */

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { test } from 'node:test';
 import { eventually } from '../../../../test/support/until.ts';
+import { connectDestination, restoreInto } from '../../admin/restore/restore-into.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
+import { KeyValue } from '../../api/kv_pb.ts';
 import { compact, put, remove, txn } from '../../machine/requests.ts';
 import { enableSharding, serveMember } from '../../server/served.fixture.ts';
 import { MemoryDestination } from '../destinations/memory.fixture.ts';
@@ -275,4 +278,49 @@ test('a follower starts again if its destination is emptied or its last segment 
   for (const path of destination.objects.keys()) if (path.startsWith('chain-000001')) destination.objects.delete(path);
   await follow().close();
   await assertChainEquals(await chain(1), member);
+});
+
+test('a segment that goes missing is noticed within an hour, and a full backup replaces it', async (t) => {
+  const { member, destination, clock, follow, chain } = await setUp(t);
+  await using follower = follow();
+  await follower.reaches(1);
+  await follower.reaches(await write(member, 'a'));
+  const { folder } = await chain();
+  const lost = await folder.lastSegment();
+  await follower.reaches(await write(member, 'b'));
+  destination.objects.delete(folder.segmentPath(lost));
+  clock.advance(3_600_000);
+  await follower.warns(new RegExp(`^backupFailing: ${folder.segmentPath(lost)} in memory is missing`));
+  await eventually(async () => (await readManifests(await chain())).at(-1).firstSegment > lost);
+});
+
+test('a restore into the followed store, whose keys no watch shows, starts a new chain', async (t) => {
+  const { served, member, destination, follow } = await setUp(t);
+  await enableSharding([served], ['t']);
+  const follower = follow();
+  await follower.reaches(1);
+  async function* records() {
+    yield { type: 'key', kv: KeyValue.of({ key: bytes('a'), createRevision: 2, modRevision: 2, version: 1 }), sub: 0 };
+  }
+  await using target = connectDestination([served.address], {});
+  await restoreInto({ id: 'backup', records }, target, { revision: 10, onProgress: () => {} });
+  await follower.reaches(await write(member, 'b'));
+  await follower.close();
+  await assertChainEquals((await openChains(destination)).at(-1), member);
+});
+
+test('a comparison with the history that gets no response is given up, and tried again', async (t) => {
+  const { member, clock, follow } = await setUp(t);
+  const revision = await write(member, 'a');
+  const store = followMember(member);
+  let watches = 0;
+  const silent = (signal) => ({
+    requestProgress: () => {},
+    [Symbol.asyncIterator]: () => ({ next: () => once(signal, 'abort').then(() => ({ done: true })) }),
+  });
+  const watch = (start, signal) => (watches++ === 0 ? silent(signal) : store.watch(start, signal));
+  await using follower = follow({ store: { ...store, watch } });
+  await eventually(() => watches > 0);
+  clock.advance(30_000);
+  await follower.reaches(revision);
 });

@@ -2,11 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually } from '../../../../test/support/until.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
-import { remove } from '../../machine/requests.ts';
+import { compact, remove } from '../../machine/requests.ts';
 import { serveMember } from '../../server/served.fixture.ts';
 import { MemoryDestination } from '../destinations/memory.fixture.ts';
 import { isInUse, storeIdOf, takeOver } from '../ownership.ts';
-import { canFollow } from './attach.ts';
 import {
   assertChainEquals,
   call,
@@ -18,6 +17,7 @@ import {
   write,
 } from './follower.fixture.ts';
 import { followMember } from './member-store.ts';
+import { takeOverUnlessOwner } from './take-over.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -50,9 +50,8 @@ test('another store is refused until a takeover, which stops the former owner at
   await assert.rejects(second.started, { code: 'destinationTaken' });
   await second.warns(/belongs to the store with the id 1, and this store has the id 2.*--take-over/);
   assert.deepEqual(paths(), before);
-  assert.equal(await canFollow(other.store, destination, NO_SIGNAL), false);
 
-  await takeOver(destination, storeIdOf(2n), NO_SIGNAL);
+  assert.equal(await takeOverUnlessOwner(other.store, destination, NO_SIGNAL), true);
   await write(original.member, 'lost');
   await first.warns(/belongs to the store with the id 2/);
   assert.equal(await first.close(), false);
@@ -82,7 +81,7 @@ for (const [name, keys] of [
     assert.equal(await follower.close(), false);
     await assert.rejects(follower.started, { code: 'destinationTaken', message: /is a copy or an older state/ });
     assert.deepEqual(paths(), before);
-    assert.equal(await canFollow(original.store, destination, NO_SIGNAL), true);
+    assert.equal(await takeOverUnlessOwner(original.store, destination, NO_SIGNAL), false);
   });
 }
 
@@ -110,6 +109,10 @@ test('a running store forks if a copy continues its chain, and each then keeps t
   );
   await assertChainEquals(chains[0], copy.member);
   await assertChainEquals(chains[1], original.member);
+
+  assert.equal(await takeOverUnlessOwner(original.store, destination, NO_SIGNAL), true);
+  assert.deepEqual([await copy.follow().close(), await original.follow().close()], [false, true]);
+  assert.equal(await takeOverUnlessOwner(original.store, destination, NO_SIGNAL), false);
 });
 
 test('a running follower does not fork if it is its store that has lost changes', async (t) => {
@@ -179,4 +182,64 @@ test('a full backup that has lost a part is taken again, and nothing is pruned i
   await follow({ keepMs: HOUR_MS }).close();
   const [chain] = await openChains(destination);
   await eventually(async () => (await readManifests(chain)).length === 3);
+});
+
+test('a refused copy stays refused once its history is compacted', async (t) => {
+  const { destination, clock, storeWith, paths } = setUp(t);
+  await (await storeWith(1n, 'a')).follow().close();
+  const copy = await storeWith(1n, 'x');
+  await using follower = copy.follow();
+  await follower.warns(/is a copy/);
+  const before = paths();
+  await call(copy.member, compact(await write(copy.member, 'y')));
+  let attempts = 0;
+  destination.before = (_method, path) => {
+    if (path === '') attempts += 1;
+  };
+  await eventually(() => {
+    clock.advance(10_000);
+    return attempts >= 3;
+  });
+  assert.deepEqual(paths(), before);
+});
+
+test('a copy that could not be recognized prunes nothing of a chain that goes on', async (t) => {
+  const { clock, storeWith, paths } = setUp(t);
+  const [original, copy] = [await storeWith(1n, 'a'), await storeWith(1n, 'x', 'y')];
+  await call(copy.member, compact(3));
+  for (let day = 0; day < 2; day += 1) {
+    await original.follow().close();
+    clock.advance(DAY_MS);
+  }
+  await copy.follow().close();
+  clock.advance(60_000);
+  await original.follow().close();
+  const before = paths();
+  await copy.follow({ keepMs: HOUR_MS }).close();
+  assert.deepEqual(
+    before.filter((path) => !paths().includes(path)),
+    [],
+  );
+});
+
+test('a full backup from a clock that was set back deletes nothing within the retention', async (t) => {
+  const { destination, clock, storeWith } = setUp(t);
+  const { member, follow } = await storeWith(1n, 'a');
+  for (const stepMs of [0, -1_000 * DAY_MS, 1_000 * DAY_MS]) {
+    clock.advance(stepMs);
+    await write(member, 'a');
+    await follow({ keepMs: 7 * DAY_MS }).close();
+  }
+  assert.equal((await readManifests((await openChains(destination))[0])).length, 3);
+});
+
+test('a takeover by a copy is not taken for its own by the original, which has the same id', async (t) => {
+  const { destination, storeWith } = setUp(t);
+  const [original, copy] = [await storeWith(1n, 'a'), await storeWith(1n, 'x')];
+  await original.follow().close();
+  assert.equal(await takeOverUnlessOwner(original.store, destination, NO_SIGNAL), false);
+  assert.equal(await takeOverUnlessOwner(copy.store, destination, NO_SIGNAL), true);
+  assert.equal(await original.follow().close(), false);
+  assert.equal(await copy.follow().close(), true);
+  await assertChainEquals((await openChains(destination))[1], copy.member);
 });

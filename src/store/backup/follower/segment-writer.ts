@@ -13,14 +13,12 @@ import { storeIdOf } from '../ownership.ts';
 import type { Attachment, Tail } from './attach.ts';
 import { ChangeBuffer, type Probe } from './change-buffer.ts';
 import { type Failures, type FollowerContext, inBatches, upload } from './context.ts';
-import { type ChangeStream, changeOf, reachedBy, type StoreHead } from './followed-store.ts';
+import { type ChangeStream, changeOf, reachedBy, type StoreHead, WATCH_SILENCE_MS_MAX } from './followed-store.ts';
 
 export const PROBE_INTERVAL_MS = 1_000;
 /** An idle follower records its position this often. Otherwise lost segments would look like idleness. */
 const IDLE_INTERVAL_MS = 60_000;
 const OWNER_CHECK_INTERVAL_MS = 60_000;
-/** A watch that is behind the store and has been silent for this long is opened again. */
-const WATCH_SILENCE_MS_MAX = 30_000;
 const KNOWN_LEASES_MAX = 100_000;
 
 export interface WriterOptions {

@@ -1,0 +1,44 @@
+/** Gives a destination to a running store. Unlike a restored store, that may share its id with a copy. */
+import type { Destination } from '../destinations/destination.ts';
+import { type Chain, listChains } from '../layout.ts';
+import { lastActiveAtMs, storeIdOf, takeOver } from '../ownership.ts';
+import { canFollow, openNewestFirst, readStartPosition } from './attach.ts';
+import { FINGERPRINTS_MAX } from './fingerprint.ts';
+import type { FollowedStore } from './followed-store.ts';
+import { systemClock } from './timing.ts';
+
+/** Returns false, and writes nothing, if the destination belongs to this store alone. */
+export async function takeOverUnlessOwner(
+  store: FollowedStore,
+  destination: Destination,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const storeId = storeIdOf((await store.readHead(signal)).clusterId);
+  const search = { store, destination, storeId, own: null, differing: new Set<string>(), clock: systemClock, signal };
+  const chains = await openSinceTakeover(destination, signal);
+  if ((await canFollow(search)) && !(await hasSeveralWriters(chains))) return false;
+  // Only the fingerprints of a position keep another store with this id out of the new chain.
+  const isIdShared = chains.some(({ start }) => start.storeId === storeId);
+  await takeOver(destination, storeId, signal, isIdShared ? await readStartPosition(search, FINGERPRINTS_MAX) : null);
+  return true;
+}
+
+/** Returns the chain of the last takeover and those after it, the newest first. */
+async function openSinceTakeover(destination: Destination, signal: AbortSignal): Promise<Chain[]> {
+  const chains: Chain[] = [];
+  for await (const { chain } of openNewestFirst(await listChains(destination, signal))) {
+    if (chain !== null) chains.push(chain);
+    if (chain?.start.cause === 'takeover') break;
+  }
+  return chains;
+}
+
+/** Whether a store and its copy each have a chain, so that a restore asks which one is meant. */
+async function hasSeveralWriters(newestFirst: readonly Chain[]): Promise<boolean> {
+  for (const [index, { start }] of newestFirst.entries()) {
+    const earlier = newestFirst[index + 1];
+    if (earlier === undefined) break;
+    if (start.cause === 'fork' || (await lastActiveAtMs(earlier)) > start.startedAtMs) return true;
+  }
+  return false;
+}
