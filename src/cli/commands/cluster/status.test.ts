@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import type { StoreStatus } from '../../../exports/coterie.ts';
+import { dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { checkCluster } from '../../../store/admin/findings.ts';
 import type { MemberReport } from '../../../store/admin/status.ts';
 import { put } from '../../../store/machine/requests.ts';
@@ -61,6 +62,13 @@ test('a voter that is low on disk space is no spare', () => {
   const leader = { otherDisks: [{ member: 'b', freeBytes: null, isLow: true }] };
   assert.match(described(leader, {}, {}), /^note: b is low on disk space/);
   assert.equal(described(leader, { disk: { ...low.disk, isLow: false } }, {}), '');
+});
+
+test('the free disk follows the columns of earlier releases, which scripts find by position', async (t) => {
+  await using served = await serveMember({ directory: dataPath(temporaryDirectory(t)) });
+  await served.member.call(put(Buffer.of(1), Buffer.of(1)));
+  const { stdout } = await runRecorded(['status', '--endpoints', served.address]);
+  assert.match(stdout, /^MEMBER .* SIZE +VERSION +FREE DISK\na .* MB +\d+\.\d+\.\S+ +[\d.]+ .B\n/);
 });
 
 test('status names the shards that cannot take a write, and the nodes that cause it', () => {

@@ -43,6 +43,7 @@ Example:
   },
 };
 
+/** A new column goes last, because scripts find the others by position. */
 function table(members: readonly MemberReport[]): string {
   const hasCertificates = members.some(({ status }) => status?.certificates?.length);
   const hasDisks = members.some((member) => findDisk(member, members) !== undefined);
@@ -55,9 +56,9 @@ function table(members: readonly MemberReport[]): string {
       'ROUND',
       'REVISION',
       'SIZE',
-      ...(hasDisks ? ['FREE DISK'] : []),
       'VERSION',
       ...(hasCertificates ? ['CERTIFICATES EXPIRE'] : []),
+      ...(hasDisks ? ['FREE DISK'] : []),
     ],
     ...members
       .toSorted((a, b) => a.name.localeCompare(b.name))
@@ -72,9 +73,9 @@ function table(members: readonly MemberReport[]): string {
           round,
           revision,
           formatBytes(storageBytes, 'MB'),
-          ...(hasDisks ? [describeDisk(findDisk(member, members))] : []),
           version ?? `etcd ${etcdVersion}`,
-          ...(expiry === '' ? [] : [expiry]),
+          ...(hasCertificates ? [expiry] : []),
+          ...(hasDisks ? [describeDisk(findDisk(member, members))] : []),
         ];
       }),
   ]);
