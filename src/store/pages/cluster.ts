@@ -7,6 +7,7 @@ import { formatBytes } from '../../kernel/size.ts';
 import {
   CERTIFICATE_NAMES,
   CORRUPTION_ADVICE,
+  coreNeedsLowDisk,
   DAMAGE_ADVICE,
   describeCorruption,
   describeDamage,
@@ -148,11 +149,17 @@ function findProblems(cluster: Cluster): Problem[] {
       html`Writes are rejected. Delete keys and compact, free disk space, or raise the quota. Then check <code>coterie alarm list</code>.`,
     );
   const down = members.filter((member) => reachabilityOf(member, cluster) === 'unreachable');
-  const isLeaderUp = leader !== null && !down.some(({ name }) => name === leader);
+  const lacksDisk = down.length > 0 && coreNeedsLowDisk(status);
+  if (lacksDisk && !isFull)
+    add(
+      'Too few members have disk space',
+      `Writes need ${quorum}, and stop once the disk of one of them is completely full. Free some space, or start another member.`,
+    );
+  const isAvailable = leader !== null && !lacksDisk && !down.some(({ name }) => name === leader);
   if (down.length > 0)
     add(
       `${namesOf(down)} ${down.length === 1 ? 'is' : 'are'} unreachable`,
-      html`${isLeaderUp && `${leader} is the leader. The store stays available while ${quorum} are up. `}Restart ${namesOf(down)}, or see <code>coterie member replace --help</code>.`,
+      html`${isAvailable && `${leader} is the leader. The store stays available while ${quorum} are up. `}Restart ${namesOf(down)}, or see <code>coterie member replace --help</code>.`,
       down.length === 1 ? down[0]?.name : undefined,
     );
   const lowDisks = members.flatMap(({ name }) => diskOf(status, name) ?? []).filter(({ isLow }) => isLow);

@@ -40,6 +40,27 @@ export function diskOf({ name, disk, otherDisks }: MemberStatus, member: string)
   return otherDisks?.find((other) => other.member === member);
 }
 
+/**
+ * Whether a majority of a group's voters is up only if those that are low on space count. The leader does not refuse
+ * writes for that, because it assumes that a voter that is down has space. They stall once the disk is completely full.
+ */
+export function needsLowDisk(voters: readonly { readonly isUp: boolean; readonly isLow: boolean }[]): boolean {
+  const isMajority = ({ length }: readonly unknown[]): boolean => 2 * length > voters.length;
+  const up = voters.filter(({ isUp }) => isUp);
+  return isMajority(up) && !isMajority(up.filter(({ isLow }) => !isLow));
+}
+
+/** Applies `needsLowDisk` to an unsharded store, or to the core of a sharded one. */
+export function coreNeedsLowDisk(status: MemberStatus): boolean {
+  const voters = status.members.filter(({ learner }) => !learner);
+  return needsLowDisk(
+    voters.map(({ name, reachability }) => ({
+      isUp: reachability !== 'unreachable',
+      isLow: diskOf(status, name)?.isLow ?? false,
+    })),
+  );
+}
+
 /** Returns a text such as `a (12.0 MB free), b are low on disk space`. */
 export function describeLowDisks(disks: readonly MemberDisk[]): string {
   const names = disks.map(({ member, freeBytes }) =>

@@ -85,3 +85,15 @@ test('the overview names the other problems of a store without speaking of membe
   ] as const)
     assert.doesNotMatch((await show(fields, expected)).text, /leader|member|peer/i);
 });
+
+test('the cluster page does not promise availability while the majority needs a full disk', async (t) => {
+  await using served = await serveMember();
+  await using store = connect(served.address, LONG_TIMEOUT);
+  await store.put('key', 'value');
+  const showsWith = await withStatus(t, store);
+  const [self] = served.member.status().members;
+  const members = [self, { ...self, name: 'b' }, { ...self, name: 'c', reachability: 'unreachable' }];
+  const page = await showsWith({ members, disk: LOW_DISK }, /✕ Too few members have disk space .* c is unreachable/);
+  assert.doesNotMatch(page.text, /stays available/);
+  await showsWith({ members }, /✕ c is unreachable .* stays available/);
+});

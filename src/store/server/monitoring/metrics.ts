@@ -3,6 +3,7 @@ import type { Histogram } from '../../../runtimes/host/histogram.ts';
 import { droppedLogLines } from '../../../runtimes/host/log.ts';
 import { refusalCounts } from '../../../runtimes/host/net/refusals.ts';
 import { renderBackupMetrics } from '../../api/backup-metrics.ts';
+import { coreNeedsLowDisk, needsLowDisk } from '../../api/calls/member-warnings.ts';
 import { electionService } from '../../api/election_pb.ts';
 import { healthService } from '../../api/health_pb.ts';
 import { kvService } from '../../api/kv_pb.ts';
@@ -11,7 +12,7 @@ import { maintenanceService } from '../../api/maintenance_pb.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import { status } from '../../api/status-codes.ts';
 import { watchService } from '../../api/watch_pb.ts';
-import { findFullGroups } from '../../sharding/placement/disk-budget.ts';
+import { findFullGroups, isLowOnSpace } from '../../sharding/placement/disk-budget.ts';
 import type { CallCounts } from '../services/call-counts.ts';
 import { ETCD_API_VERSION } from '../services/maintenance.ts';
 import type { Monitor } from './monitor.ts';
@@ -174,11 +175,10 @@ function diskMetrics({ disk }: MemberStatus): Family[] {
   ];
 }
 
-function quotaMetrics(member: MemberStatus, { sources }: Monitor): Family[] {
-  const { storageBytesInUse, quotaBytes = 0, alarms = [], unwritableGroups = [] } = member;
+function quotaMetrics(member: MemberStatus, monitor: Monitor): Family[] {
+  const { storageBytesInUse, quotaBytes = 0, alarms = [] } = member;
   // Only a write raises the alarm, so an idle store can exceed its quota without one.
   const isOverQuota = alarms.length > 0 || (quotaBytes > 0 && storageBytesInUse > quotaBytes);
-  const lacksDisk = sources.replica().isFull || unwritableGroups.some(({ isFull }) => isFull);
   return [
     [
       'coterie_quota_used_bytes',
@@ -188,13 +188,24 @@ function quotaMetrics(member: MemberStatus, { sources }: Monitor): Family[] {
     ['coterie_quota_bytes', 'Storage quota in bytes, if one is set.', quotaBytes > 0 ? quotaBytes : []],
     [
       'coterie_store_full',
-      'Whether writes that need space are refused (1) or not (0), by cause: the quota, or the disks.',
+      'Whether writes that need space fail or are about to (1) or not (0), by cause: the quota, or the disks.',
       [
         [{ cause: 'quota' }, Number(isOverQuota)],
-        [{ cause: 'disk' }, Number(lacksDisk)],
+        [{ cause: 'disk' }, Number(lacksDisk(member, monitor))],
       ],
     ],
   ];
+}
+
+/** Whether any group has no running majority with disk space. */
+function lacksDisk(member: MemberStatus, { sources }: Monitor): boolean {
+  const isRefused = sources.replica().isFull || member.unwritableGroups?.some(({ isFull }) => isFull);
+  if (isRefused || coreNeedsLowDisk(member)) return true;
+  const { nodes = [], groups = [] } = sources.stats.overview ?? {};
+  const voters = new Map(nodes.map((view) => [view.node, { isUp: view.health === 'live', isLow: isLowOnSpace(view) }]));
+  return groups.some(({ replicas }) =>
+    needsLowDisk(replicas.map((node) => voters.get(node) ?? { isUp: false, isLow: false })),
+  );
 }
 
 function backupMetrics({ lastBackupServedAtMs = 0 }: MemberStatus): Family[] {

@@ -6,6 +6,7 @@ import { eventually } from '../../../../test/support/until.ts';
 import { connect } from '../../../exports/coterie.ts';
 import { maintenanceService } from '../../api/maintenance_pb.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
+import { renderMetrics } from './metrics.ts';
 import { scrape, scrapeUntil } from './scrape.fixture.ts';
 
 const LAST_BACKUP = 'coterie_backup_last_served_timestamp_seconds';
@@ -27,6 +28,50 @@ for (const partitions of [0, 2]) {
     await assert.rejects(store.put('more', 'value'), { code: 'noSpace' });
   });
 }
+
+test('the store is full once its majority needs a member that is low on space', async (t) => {
+  await using served = await serveMember();
+  const { member, monitor } = served;
+  const isFull = (fields = {}) =>
+    renderMetrics({ ...member.status(), ...fields }, monitor).includes('coterie_store_full{cause="disk"} 1');
+  const inCore = (states: string[]) =>
+    isFull({
+      members: states.map((state, at) => ({
+        ...member.status().members[0],
+        name: `n${at}`,
+        learner: state === 'learner',
+        reachability: state === 'down' ? 'unreachable' : 'reachable',
+      })),
+      otherDisks: states.map((state, at) => ({ member: `n${at}`, freeBytes: 1, isLow: state === 'low' })),
+    });
+  const inShard = (states: string[]) => {
+    const nodes = states.map((state, at) => ({
+      node: `n${at}`,
+      health: state === 'down' ? 'silent' : 'live',
+      isLowOnSpace: state === 'low',
+    }));
+    const replicas = nodes.filter((_, at) => states[at] !== 'learner').map(({ node }) => node);
+    const stats = Object.create(monitor.sources.stats, {
+      overview: { value: { nodes, groups: [{ group: 2, replicas, move: null, leases: 0 }], splits: [] } },
+      stats: { value: () => ({ keys: 0 }) },
+      leaderless: { value: new Set() },
+    });
+    const replaced = t.mock.property(monitor, 'sources', { ...monitor.sources, stats });
+    const result = isFull();
+    replaced.mock.restore();
+    return result;
+  };
+  for (const [states, expected] of [
+    ['up low down', true],
+    ['up low down learner', true],
+    ['up up low down down', true],
+    ['up up low', false],
+    ['up up down', false],
+    ['up up up low down', false],
+    ['low down down', false],
+  ] as const)
+    assert.deepEqual([inCore(states.split(' ')), inShard(states.split(' '))], [expected, expected], states);
+});
 
 test('a snapshot counts as a backup only if its caller reads it to the end', async (t) => {
   await using served = await serveMember();
