@@ -14,7 +14,7 @@ import { wideSuite } from '../seeds.ts';
 import { MAIN } from '../support/paths.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { eventually, PATIENCE_MS } from '../support/until.ts';
+import { eventually, PATIENCE_MS, until } from '../support/until.ts';
 import { skipUnless, skipWithout, tool } from '../tools.ts';
 import { dashboardQueries, readRules } from './files.ts';
 import { DEFAULT_SCALE, Prometheus } from './prometheus.ts';
@@ -23,8 +23,12 @@ const skip = skipWithout('prometheus', 'strace') || skipUnless(process.getuid?.(
 const EVERY_SECOND = '* * * * * *';
 const MEGABYTE = 1_000_000;
 
+/** Runs a command, again if a busy machine has kept it from connecting. */
 async function succeed(...words: string[]): Promise<void> {
-  const { code, stderr } = await runRecorded(words);
+  const { code, stderr } = await eventually(async () => {
+    const result = await runRecorded(words);
+    return !result.stderr.includes('no member could take the request') && result;
+  });
   assert.equal(code, 0, stderr);
 }
 
@@ -53,10 +57,10 @@ function keepDoing(action: () => Promise<unknown>, pauseMs = 200): AsyncDisposab
 }
 
 /** Returns a failure that lasts while an action is repeated. */
-function whileDoing(t: TestContext, action: () => Promise<unknown>, pauseMs?: number) {
+function whileDoing(action: () => Promise<unknown>, pauseMs?: number) {
   const stack = new AsyncDisposableStack();
-  t.after(() => stack.disposeAsync());
-  return { fail: () => stack.use(keepDoing(action, pauseMs)), repair: () => stack.disposeAsync() };
+  const repair = () => stack.disposeAsync();
+  return { fail: () => stack.use(keepDoing(action, pauseMs)), repair, [Symbol.asyncDispose]: repair };
 }
 
 /** Starts a member whose data is on a disk in memory of its own. */
@@ -91,8 +95,13 @@ async function openEmbedded(directory: string, options = {}): Promise<{ store: S
   return { store: await open(directory, { metrics: port, ...options }), metrics: `127.0.0.1:${port}` };
 }
 
-function follow(follower: Subprocess, { endpoints }: TestCluster, destination: string, metrics: string): Subprocess {
-  return follower.fork(MAIN, ['backup', destination, '--follow', `--endpoints=${endpoints}`, `--metrics=${metrics}`]);
+/** Starts `backup --follow`. It exits if its first attempt fails, as on a busy machine, so this acts as a supervisor. */
+async function follow(follower: Subprocess, { endpoints }: TestCluster, to: string, metrics: string): Promise<void> {
+  const words = [MAIN, 'backup', to, '--follow', `--endpoints=${endpoints}`, `--metrics=${metrics}`];
+  await until(
+    () => follower.spawn(process.execPath, words).line(/^following/).catch(() => undefined),
+    () => follower.complaints,
+  );
 }
 
 /** Returns a failure of a backup's destination: a file takes the place of its directory. */
@@ -150,13 +159,14 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
 
   it('a member keeps crashing', async (t) => {
     const [node] = (await startCluster(t, 1)).nodes;
-    await using prometheus = await Prometheus.start({ shop: [node.client] }, { secondsPerMinute: 4, secondsMax: 120 });
-    const crash = async () => {
+    await using prometheus = await Prometheus.start({ shop: [node.client] }, { secondsPerMinute: 8, secondsMax: 200 });
+    await using crashes = whileDoing(async () => {
       await node.kill();
+      const killedAtSeconds = Date.now() / 1_000;
       await node.start();
-      await sleep(2_000);
-    };
-    await prometheus.expectAlerts({ CoterieMemberRestarting: { instance: node.client } }, whileDoing(t, crash));
+      await prometheus.untilData(`process_start_time_seconds > ${killedAtSeconds - 1}`);
+    });
+    await prometheus.expectAlerts({ CoterieMemberRestarting: { instance: node.client } }, crashes);
   });
 
   it('each leader stalls', async (t) => {
@@ -170,7 +180,8 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
       leader.pause();
       await cluster.leader([leader]).finally(() => leader.resume());
     };
-    await prometheus.expectAlerts({ CoterieFrequentElections: { job: 'shop' } }, whileDoing(t, stallLeader, 3_000));
+    await using stalls = whileDoing(stallLeader, 3_000);
+    await prometheus.expectAlerts({ CoterieFrequentElections: { job: 'shop' } }, stalls);
   });
 
   it('a link holds messages back', async (t) => {
@@ -183,7 +194,8 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
       cluster.rejoin(a);
       await sleep(20);
     };
-    await prometheus.expectAlerts({ CoterieSlowNetwork: { instance: a.client } }, whileDoing(t, delay));
+    await using delays = whileDoing(delay);
+    await prometheus.expectAlerts({ CoterieSlowNetwork: { instance: a.client } }, delays);
   });
 
   it('a shard dies without traffic', async (t) => {
@@ -192,7 +204,8 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     await succeed('shards', 'grow', '--at', 'm', endpoints);
     await succeed('shards', 'set', '--replicas', '1', '--moves', '0', endpoints);
     await succeed('shards', 'move', '2', 'c', endpoints);
-    await using prometheus = await Prometheus.start({ shop: cluster.endpoints });
+    // While a shard is down, a scrape waits seconds for its queues and crons.
+    await using prometheus = await Prometheus.start({ shop: cluster.endpoints }, { secondsPerMinute: 10, secondsMax: 300 });
     const holder = cluster.node('c');
     await prometheus.expectAlerts(
       { CoterieShardDown: { job: 'shop' } },
@@ -284,7 +297,7 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     await prometheus.expectAlerts({ CoterieQuotaAlmostFull: {} }, { fail: () => fill(8.5), repair: compact });
     assert(!(await prometheus.everFired()).includes('CoterieWritesRefused'));
 
-    const writes = whileDoing(t, write, 50);
+    await using writes = whileDoing(write, 50);
     const repair = async () => {
       await writes.repair();
       await compact();
@@ -320,9 +333,9 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     await using _writes = keepDoing(() => store.put('key', 'value'));
     const [destination, metrics] = [join(temporaryDirectory(t), 'backup'), await freeAddress()];
     mkdirSync(destination);
-    await using follower = follow(new Subprocess('follower'), cluster, destination, metrics);
+    await using follower = new Subprocess('follower');
+    await follow(follower, cluster, destination, metrics);
     await using prometheus = await Prometheus.start({ shop: [...cluster.endpoints, metrics] });
-    await prometheus.untilData('coterie_continuous_backup_last_full_timestamp_seconds > 0');
     await prometheus.expectAlerts(
       { CoterieContinuousBackupFailing: { job: 'shop' }, CoterieContinuousBackupLagging: { job: 'shop' } },
       brokenDestination(destination),
@@ -387,7 +400,8 @@ wideSuite('healthy stores', { skip }, () => {
     const embedded = await openEmbedded(join(directory, 'embedded'));
     await using _embedded = embedded.store;
     const metrics = await freeAddress();
-    await using _follower = follow(new Subprocess('follower'), cluster, join(directory, 'backup'), metrics);
+    await using follower = new Subprocess('follower');
+    await follow(follower, cluster, join(directory, 'backup'), metrics);
     // Six minutes pass in each real one. That leaves a restart 50 seconds, and an election 10.
     await using prometheus = await Prometheus.start(
       {

@@ -66,8 +66,13 @@ export class Prometheus implements AsyncDisposable {
       `--storage.tsdb.path=${join(directory, 'data')}`,
       `--web.listen-address=${prometheus.#address}`,
     ]);
-    await prometheus.#process.complaint(/Server is ready to receive web requests/);
-    await prometheus.untilData(`count(up == 1) == ${Object.values(jobs).flat().length}`);
+    try {
+      await prometheus.#process.complaint(/Server is ready to receive web requests/);
+      await prometheus.untilData(`count(up == 1) == ${Object.values(jobs).flat().length}`);
+    } catch (error) {
+      await prometheus[Symbol.asyncDispose]();
+      throw error;
+    }
     return prometheus;
   }
 

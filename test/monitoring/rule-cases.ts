@@ -88,8 +88,11 @@ export const CASES: Readonly<Record<string, Case>> = {
     series: member('a', { process_start_time_seconds: '0+60x6 360x40' }),
     firing: { '4m': [], '6m': ['CoterieMemberRestarting'], '35m': [] },
   },
-  'the leader keeps changing': {
-    series: member('a', { [LEADER_CHANGES]: '1+1x10 11x30', process_start_time_seconds: '0x40' }),
+  'the leader keeps changing, and a member that stalls misses scrapes': {
+    series: {
+      ...member('a', { [LEADER_CHANGES]: '1+1x10 11x30', process_start_time_seconds: '-2000x40' }),
+      ...member('b', { process_start_time_seconds: '-1000x5 stale -1000x30' }),
+    },
     firing: { '5m': [], '12m': ['CoterieFrequentElections'], '25m': [] },
   },
   'a rolling restart replaces the pods, and changes the leader twice at each step': {
@@ -98,7 +101,7 @@ export const CASES: Readonly<Record<string, Case>> = {
         up: '1x5 0x2 1x30',
         etcd_server_has_leader: '1x8 0 1x30',
         [LEADER_CHANGES]: '1x2 3+2x4 11x30',
-        process_start_time_seconds: '0x40',
+        process_start_time_seconds: '-2000x40',
       }),
       ...member('new-1', { process_start_time_seconds: '_x3 180x40' }),
       ...member('new-2', { process_start_time_seconds: '_x7 420x40' }),

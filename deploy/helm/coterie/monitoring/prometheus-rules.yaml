@@ -73,10 +73,10 @@ groups:
             increase(etcd_server_leader_changes_seen_total[15m])
             and on (cluster, namespace, job, instance) coterie_build_info
           ) >= 4
-          unless
-          changes(max by (cluster, namespace, job) (
-            process_start_time_seconds and on (cluster, namespace, job, instance) coterie_build_info
-          )[15m:1m]) > 0
+          unless on (cluster, namespace, job) (
+            time() - last_over_time(process_start_time_seconds[15m]) < 15 * 60
+            and on (cluster, namespace, job, instance) last_over_time(coterie_build_info[15m])
+          )
         for: 5m
         labels:
           severity: warning
