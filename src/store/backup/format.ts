@@ -229,7 +229,7 @@ export function isDamage(error: unknown): error is BackupError {
   return error instanceof BackupError && error.code === 'backupDamaged';
 }
 
-/** Resolves with `damaged` if an object that the read needs is missing or damaged. */
-export function orDamaged<T>(read: Promise<T>): Promise<T | 'damaged'> {
-  return read.catch((error) => (isDamage(error) ? 'damaged' : Promise.reject(error)));
+/** Resolves with the error, instead of rejecting, if an object that the read needs is missing or damaged. */
+export function orDamage<T>(read: Promise<T>): Promise<T | BackupError> {
+  return read.catch((error) => (isDamage(error) ? error : Promise.reject(error)));
 }

@@ -1,6 +1,6 @@
 /** Which store a destination belongs to: that of its newest chain. */
 import type { Destination } from './destinations/destination.ts';
-import { encodeObject, isDamage, orDamaged, type Position, segmentV1 } from './format.ts';
+import { encodeObject, isDamage, orDamage, type Position, segmentV1 } from './format.ts';
 import { type Chain, ChainFolder, listChains } from './layout.ts';
 
 /** Returns the id under which chains know the store with this cluster id. */
@@ -11,7 +11,7 @@ export function storeIdOf(clusterId: bigint): string {
 /** Whether any store has written to the destination. */
 export async function isInUse(destination: Destination, signal: AbortSignal): Promise<boolean> {
   for (const folder of (await listChains(destination, signal)).reverse()) {
-    if ((await orDamaged(folder.open())) !== null) return true;
+    if ((await orDamage(folder.open())) !== null) return true;
   }
   return false;
 }
@@ -40,8 +40,8 @@ export async function takeOver(
 
 /** When a follower last wrote to the chain. */
 export async function lastActiveAtMs(chain: Chain): Promise<number> {
-  const last = await orDamaged(chain.readLastSegment());
-  return last === null || last === 'damaged' ? chain.start.startedAtMs : last.writtenAtMs;
+  const last = await orDamage(chain.readLastSegment());
+  return last === null || isDamage(last) ? chain.start.startedAtMs : last.writtenAtMs;
 }
 
 /** Takes the next segment number of each chain that may be followed. Its follower then looks for the owner again. */

@@ -11,7 +11,7 @@
  */
 import { BackupError } from '../../server/maintenance/backup-file.ts';
 import type { Destination } from '../destinations/destination.ts';
-import { type ChainStart, orDamaged, type Position } from '../format.ts';
+import { type ChainStart, isDamage, orDamage, type Position } from '../format.ts';
 import { type Chain, ChainFolder, listChains } from '../layout.ts';
 import { compareHistory, type HistorySource, readFingerprints } from './fingerprint.ts';
 
@@ -121,14 +121,14 @@ export async function* openNewestFirst(
   folders: readonly ChainFolder[],
 ): AsyncGenerator<{ readonly folder: ChainFolder; readonly chain: Chain | null }, undefined> {
   for (const folder of folders.toReversed()) {
-    const chain = await orDamaged(folder.open());
-    if (chain !== null) yield { folder, chain: chain === 'damaged' ? null : chain };
+    const chain = await orDamage(folder.open());
+    if (chain !== null) yield { folder, chain: isDamage(chain) ? null : chain };
   }
 }
 
 async function compare(search: Search, chain: Chain): Promise<Plan | 'unknown' | 'different'> {
-  const last = await orDamaged(chain.readLastSegment());
-  if (last === 'damaged') return 'unknown';
+  const last = await orDamage(chain.readLastSegment());
+  if (isDamage(last)) return 'unknown';
   if (last === null) return (await chain.folder.listManifests()).length === 0 ? { type: 'fill', chain } : 'unknown';
   const { chainId } = chain.start;
   const verdict = await compareHistory(search, last.position);

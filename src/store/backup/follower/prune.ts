@@ -5,7 +5,7 @@
  *
  * Manifests are deleted first, and a chain's start last. So what an interruption leaves is never taken for damage.
  */
-import { type Manifest, orDamaged } from '../format.ts';
+import { isDamage, type Manifest, orDamage } from '../format.ts';
 import { type Chain, type ChainFolder, firstSegmentOf, listChains } from '../layout.ts';
 import { lastActiveAtMs } from '../ownership.ts';
 import { inBatches } from './context.ts';
@@ -19,8 +19,8 @@ export async function prune(own: Chain, nowMs: number, keepMs: number): Promise<
   let isBoundFound = false;
   let later: Chain | null = null;
   for (const folder of folders.filter((other) => other.number <= number).reverse()) {
-    const chain = await orDamaged(folder.open());
-    if (chain === null || chain === 'damaged') continue;
+    const chain = await orDamage(folder.open());
+    if (chain === null || isDamage(chain)) continue;
     const activeAtMs = later === null ? nowMs : await lastActiveAtMs(chain);
     // A chain that goes on beside a later one is that of a copy, or of the original, which has its own retention.
     if (later !== null && activeAtMs >= oldestMs && activeAtMs > later.start.startedAtMs) return;
@@ -41,11 +41,11 @@ export async function prune(own: Chain, nowMs: number, keepMs: number): Promise<
 /** A follower may not have noticed a takeover yet, or that its chain is gone. */
 async function isOwner(own: Chain, folders: readonly ChainFolder[]): Promise<boolean> {
   for (const folder of folders.filter(({ number }) => number > own.folder.number)) {
-    const later = await orDamaged(folder.open());
-    if (later === 'damaged' || later?.start.cause === 'takeover') return false;
+    const later = await orDamage(folder.open());
+    if (isDamage(later) || later?.start.cause === 'takeover') return false;
   }
-  const found = await orDamaged(own.folder.open());
-  return found !== 'damaged' && found?.start.chainId === own.start.chainId;
+  const found = await orDamage(own.folder.open());
+  return !isDamage(found) && found?.start.chainId === own.start.chainId;
 }
 
 /**
@@ -55,8 +55,8 @@ async function isOwner(own: Chain, folders: readonly ChainFolder[]): Promise<boo
 async function findBound(chain: Chain, oldestMs: number, nowMs: number): Promise<Manifest | null> {
   const old: Manifest[] = [];
   for (const backup of await chain.folder.listManifests()) {
-    const manifest = await orDamaged(chain.readManifest(backup));
-    if (manifest === 'damaged' || manifest.takenAtMs > nowMs) continue;
+    const manifest = await orDamage(chain.readManifest(backup));
+    if (isDamage(manifest) || manifest.takenAtMs > nowMs) continue;
     if (manifest.takenAtMs > oldestMs) break;
     if (manifest.keys > 0) old.push(manifest);
   }

@@ -7,7 +7,7 @@
  *
  * After any other failure the writer ends, and the follower looks for the end of the chain again.
  */
-import { encodeObject, type LeaseTtl, orDamaged, type Segment, segmentV1 } from '../format.ts';
+import { encodeObject, isDamage, type LeaseTtl, orDamage, type Segment, segmentV1 } from '../format.ts';
 import { listChains } from '../layout.ts';
 import { storeIdOf } from '../ownership.ts';
 import type { Attachment, Tail } from './attach.ts';
@@ -158,9 +158,9 @@ export class SegmentWriter {
     const { chain, newestChain } = this.#attachment;
     try {
       if ((await listChains(destination, signal)).at(-1)?.number !== newestChain) return false;
-      const found = await orDamaged(chain.folder.open());
+      const found = await orDamage(chain.folder.open());
       this.#checkedAtMs = clock.elapsedMs();
-      return found !== 'damaged' && found?.start.chainId === chain.start.chainId;
+      return !isDamage(found) && found?.start.chainId === chain.start.chainId;
     } catch {
       return true; // the upload fails too, and keeps the buffered changes. The check is repeated after it
     }

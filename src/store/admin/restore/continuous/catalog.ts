@@ -1,7 +1,7 @@
 /** Reads what a destination holds, with a few requests for each chain: its start, its manifests and its last segment. */
 import { DOWNLOAD_EXAMPLE, describeUrl } from '../../../api/backup-target.ts';
 import type { Destination } from '../../../backup/destinations/destination.ts';
-import { isDamage, type Manifest, type Segment } from '../../../backup/format.ts';
+import { isDamage, type Manifest, orDamage, type Segment } from '../../../backup/format.ts';
 import { type Chain, type ChainFolder, firstSegmentOf, listChains } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
 import type { Moment } from './moment.ts';
@@ -93,11 +93,6 @@ async function readTail(chain: Chain, lastSegment: number): Promise<Segment | nu
     if (!isDamage(segment)) return segment;
   }
   return null;
-}
-
-/** Returns the error of a missing or damaged object, instead of throwing it. */
-export function orDamage<T>(reading: Promise<T>): Promise<T | BackupError> {
-  return reading.catch((error) => (isDamage(error) ? error : Promise.reject(error)));
 }
 
 export function momentOfBackup({ number }: ChainEntry, { revision, takenAtMs }: Manifest): Moment {

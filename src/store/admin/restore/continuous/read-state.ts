@@ -6,11 +6,11 @@
  *
  * A damaged full backup is replaced by an older one, which needs more segments. A damaged segment is never skipped.
  */
-import { isDamage, type Manifest } from '../../../backup/format.ts';
+import { isDamage, type Manifest, orDamage } from '../../../backup/format.ts';
 import { firstSegmentOf } from '../../../backup/layout.ts';
 import type { RestoreSource } from '../../../server/maintenance/restore-source.ts';
 import { LatestVersions } from '../latest-versions.ts';
-import { type Catalog, type ChainEntry, hasSeveralChains, orDamage } from './catalog.ts';
+import { type Catalog, type ChainEntry, hasSeveralChains } from './catalog.ts';
 import { backupsBefore, chooseChain, onlyChain } from './choose-chain.ts';
 import { readParts } from './full-backup.ts';
 import { formatTime, type Moment, type Nearest, type Target, unreachable } from './moment.ts';

@@ -1,7 +1,7 @@
 /** Surveys all chains of a destination, for `restore --list` and `restore --check`. */
 import type { Destination } from '../../../backup/destinations/destination.ts';
-import { isDamage } from '../../../backup/format.ts';
-import { type Catalog, type ChainEntry, orDamage, readCatalog } from './catalog.ts';
+import { isDamage, orDamage } from '../../../backup/format.ts';
+import { type Catalog, type ChainEntry, readCatalog } from './catalog.ts';
 import { onlyChain } from './choose-chain.ts';
 import { type ChainSurvey, surveyChain } from './survey.ts';
 

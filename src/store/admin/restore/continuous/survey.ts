@@ -1,8 +1,8 @@
 /** Finds out what a chain can restore, where its gaps are, and how much changed in each minute. */
 import { KeyValue } from '../../../api/kv_pb.ts';
-import { type Commit, isDamage, type Manifest, type Segment } from '../../../backup/format.ts';
+import { type Commit, isDamage, type Manifest, orDamage, type Segment } from '../../../backup/format.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
-import { type ChainEntry, momentOfBackup, orDamage } from './catalog.ts';
+import { type ChainEntry, momentOfBackup } from './catalog.ts';
 import { readParts, requireParts } from './full-backup.ts';
 import type { Moment } from './moment.ts';
 import { readAhead } from './read-ahead.ts';
