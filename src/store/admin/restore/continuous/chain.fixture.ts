@@ -7,6 +7,7 @@ import {
   type LeaseTtl,
   type Manifest,
   manifestV1,
+  type Position,
   partV1,
   segmentV1,
 } from '../../../backup/format.ts';
@@ -15,6 +16,11 @@ import type { Users } from '../../../machine/auth/users.ts';
 
 /** Values by key. Null deletes the key. */
 type Changes = Readonly<Record<string, string | null>>;
+
+interface FullBackupOptions {
+  readonly keysPerPart?: number;
+  readonly authVersion?: string;
+}
 
 export const START_MS: number = Date.UTC(2026, 2, 1, 14);
 const signal = new AbortController().signal;
@@ -72,7 +78,7 @@ export class ChainWriter {
   }
 
   /** Uploads a segment. By default the follower has every change up to now. */
-  async upload({ revision = this.revision, completeAtMs = this.nowMs } = {}): Promise<void> {
+  async upload({ revision = this.revision, completeAtMs = this.nowMs }: Partial<Position> = {}): Promise<void> {
     this.segments += 1;
     this.completeAtMs = completeAtMs;
     const segment = {
@@ -98,7 +104,7 @@ export class ChainWriter {
   }
 
   /** Takes a full backup now, with the segment that it needs. */
-  async backUp({ keysPerPart = 2, authVersion = '1' } = {}): Promise<Manifest> {
+  async backUp({ keysPerPart = 2, authVersion = '1' }: FullBackupOptions = {}): Promise<Manifest> {
     const { chainId } = this.chain.start;
     const { folder } = this.chain;
     const firstSegment = this.segments + 1;
