@@ -118,6 +118,18 @@ test('--list shows the changes of each minute, and --check fails once a segment 
   assert(!existsSync(data));
 });
 
+test('--check fails if only an earlier chain can be restored', async (t) => {
+  const { path, writer, restore } = await damagedShop(t);
+  const { destination } = writer.chain.folder;
+  const next = await ChainWriter.start(destination, { cause: 'gap', revision: 9, startedAtMs: writer.nowMs });
+  const { backup } = await next.backUp();
+  assert.equal((await restore('--check')).code, 0);
+  await rm(join(path, next.chain.folder.manifestPath(backup)));
+  const { code, stderr } = await restore('--check');
+  assert.match(stderr, /latest moment cannot be restored: chain 2, the newest, has no complete full backup/);
+  assert.equal(code, 1);
+});
+
 test('wrong flags and sources are refused, and change nothing', async (t) => {
   const { directory, path } = await damagedShop(t);
   const data = ['--data', join(directory, 'data')];

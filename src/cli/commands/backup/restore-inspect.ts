@@ -1,5 +1,6 @@
 /** `restore --list` and `restore --check` for a continuous backup. */
 import { counted } from '../../../kernel/text/counted.ts';
+import { newestChain } from '../../../store/admin/restore/continuous/choose-chain.ts';
 import {
   type DestinationSurvey,
   type Scope,
@@ -54,9 +55,14 @@ function findFailure(survey: DestinationSurvey): BackupError | null {
   const [first, ...others] = problemsOf(survey);
   if (first !== undefined)
     return new BackupError('backupDamaged', others.length === 0 ? first : `${first}, and ${others.length} more`);
-  if (survey.chains.some(({ range }) => range !== null)) return null;
+  const { catalog } = survey;
+  const newest = newestChain(catalog);
+  if (newest === undefined || catalog.chains.every(({ backups }) => backups.length === 0))
+    return new BackupError('backupUnusable', `${catalog.name} has no complete full backup, so nothing can be restored`);
+  if (newest.backups.length > 0) return null;
+  const why = `chain ${newest.number}, the newest, has no complete full backup`;
   return new BackupError(
     'backupUnusable',
-    `${survey.catalog.name} has no complete full backup, so nothing can be restored`,
+    `the latest moment cannot be restored: ${why}. Check that its follower runs`,
   );
 }

@@ -2,7 +2,7 @@
 import { DOWNLOAD_EXAMPLE, describeUrl } from '../../../api/backup-target.ts';
 import type { Destination } from '../../../backup/destinations/destination.ts';
 import { isDamage, type Manifest, orDamage, type Segment } from '../../../backup/format.ts';
-import { type Chain, type ChainFolder, firstSegmentOf, listChains } from '../../../backup/layout.ts';
+import { type Chain, ChainFolder, firstSegmentOf, listChains } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
 import type { Moment } from './moment.ts';
 import { readAhead } from './read-ahead.ts';
@@ -21,7 +21,7 @@ export interface ChainEntry {
   readonly head: { readonly revision: number; readonly timeMs: number };
 }
 
-/** A chain whose start is missing or damaged. Nothing in it can be verified. */
+/** A chain whose start is missing or damaged, so that nothing in it can be verified. It may be missing altogether. */
 export interface UnreadableChain {
   readonly number: number;
   readonly error: BackupError;
@@ -41,15 +41,33 @@ const TAIL_SEGMENTS_MAX = 100;
 export async function readCatalog(destination: Destination, signal: AbortSignal): Promise<Catalog> {
   const chains: ChainEntry[] = [];
   const unreadable: UnreadableChain[] = [];
-  for await (const found of readAhead(await listChains(destination, signal), readChain)) {
+  const folders = await listChains(destination, signal);
+  for await (const found of readAhead(folders, readChain)) {
     if (found === null) continue;
     if ('error' in found) unreadable.push(found);
     else chains.push(found);
   }
+  unreadable.push(...findMissingChains(folders, chains));
   if (chains.length + unreadable.length > 0) return { name: destination.name, chains, unreadable };
   const forFile = describeUrl(destination.name) === null ? 'give its path' : `use a pipe: ${DOWNLOAD_EXAMPLE}`;
   const remedy = `Give the destination that the store backs up to. To restore a backup file, ${forFile}`;
   throw new BackupError('backupUnusable', `${destination.name} holds no continuous backup. ${remedy}`);
+}
+
+/**
+ * Chains are numbered without gaps. Pruning deletes one together with the full backups of those before it, unless they
+ * went on beside a later chain.
+ */
+function findMissingChains(folders: readonly ChainFolder[], chains: readonly ChainEntry[]): UnreadableChain[] {
+  return chains.flatMap((entry, index) => {
+    const next = chains[index + 1];
+    if (next === undefined || entry.backups.length === 0 || outlasts(entry, next)) return [];
+    const number = entry.number + 1;
+    if (folders.some((folder) => folder.number === number)) return [];
+    const { destination, signal } = entry.chain.folder;
+    const folder = new ChainFolder(destination, number, signal);
+    return [{ number, error: folder.missing(folder.startPath) }];
+  });
 }
 
 async function readChain(folder: ChainFolder): Promise<ChainEntry | UnreadableChain | null> {
@@ -93,6 +111,22 @@ async function readTail(chain: Chain, lastSegment: number): Promise<Segment | nu
     if (!isDamage(segment)) return segment;
   }
   return null;
+}
+
+/** Pruning deletes a manifest before anything that it needs. What went missing afterwards may be no damage. */
+export async function wasPruned({ chain, backups }: ChainEntry): Promise<boolean> {
+  const remaining = await chain.folder.listManifests();
+  return backups.some(({ backup }) => !remaining.includes(backup));
+}
+
+/** When the chain's follower last saw its store. */
+export function endMs({ tail, backups }: ChainEntry): number {
+  return Math.max(tail?.writtenAtMs ?? 0, backups.at(-1)?.takenAtMs ?? 0);
+}
+
+/** Whether a chain that can be restored went on after a later one had started. */
+export function outlasts(earlier: ChainEntry, later: ChainEntry): boolean {
+  return earlier.number < later.number && earlier.backups.length > 0 && endMs(earlier) > later.chain.start.startedAtMs;
 }
 
 export function momentOfBackup({ number }: ChainEntry, { revision, takenAtMs }: Manifest): Moment {

@@ -1,7 +1,7 @@
 /** Decides which chain a restore means. It never guesses between chains that may hold different data. */
 import type { Manifest } from '../../../backup/format.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
-import type { Catalog, ChainEntry } from './catalog.ts';
+import { type Catalog, type ChainEntry, endMs, outlasts } from './catalog.ts';
 import { compareToTarget, describeTarget, formatTime, LAG_MS_MAX, type Target } from './moment.ts';
 
 export type Choice =
@@ -27,14 +27,34 @@ export function chooseChain(catalog: Catalog, target: Target): Choice {
 }
 
 /** Returns the full backups from which a target can be reached, the best first. */
-export function backupsBefore({ backups }: ChainEntry, target: Target): Manifest[] {
+export function backupsBefore(entry: ChainEntry, target: Target): Manifest[] {
+  const backups = target.type === 'time' ? datedBackups(entry) : entry.backups;
   const isBefore = ({ revision, takenAtMs }: Manifest): boolean =>
     compareToTarget({ revision, timeMs: takenAtMs }, target) <= 0;
   return backups.filter(isBefore).reverse();
 }
 
-function chooseLatest({ chains, unreadable }: Catalog): Choice {
-  const newest = chains.findLast((entry) => !isEmptyTakeover(entry));
+/**
+ * Leaves out the full backups that look older than an earlier one, because the clock was set back. A time after the
+ * end of the chain shows that the clock was ahead instead, and does not count against later backups.
+ */
+function datedBackups(entry: ChainEntry): Manifest[] {
+  const dated: Manifest[] = [];
+  for (const backup of entry.backups) {
+    const isInOrder = backup.takenAtMs >= (dated.at(-1)?.takenAtMs ?? 0);
+    if (isInOrder && backup.takenAtMs <= endMs(entry)) dated.push(backup);
+  }
+  return dated;
+}
+
+/** Returns the chain that has the latest moment, if any has. */
+export function newestChain({ chains }: Catalog): ChainEntry | undefined {
+  return chains.findLast((entry) => !isEmptyTakeover(entry));
+}
+
+function chooseLatest(catalog: Catalog): Choice {
+  const { chains, unreadable } = catalog;
+  const newest = newestChain(catalog);
   const lost = unreadable.find(({ number }) => number > (newest?.number ?? 0));
   if (lost !== undefined) return { type: 'none', why: lost.error.message };
   if (newest === undefined) return { type: 'none', why: 'no store has uploaded anything yet' };
@@ -56,16 +76,16 @@ function chooseLatest({ chains, unreadable }: Catalog): Choice {
   return { type: 'chosen', entry: newest, warnings };
 }
 
-function isEmptyTakeover({ chain, lastSegment }: ChainEntry): boolean {
-  return chain.start.cause === 'takeover' && lastSegment === 0;
+/** The takeover itself may have written a segment, which has the time of the chain's start. */
+function isEmptyTakeover({ chain: { start }, backups, lastSegment, tail }: ChainEntry): boolean {
+  if (start.cause !== 'takeover' || backups.length > 0) return false;
+  return lastSegment === 0 || (tail?.number === lastSegment && tail.writtenAtMs === start.startedAtMs);
 }
 
 /** Returns the chains that may hold the owner's latest state, if several stores or copies have written. */
 function findRivals(chains: readonly ChainEntry[]): ChainEntry[] {
   const takeover = chains.findLast(({ chain }) => chain.start.cause === 'takeover');
   const current = chains.filter(({ number }) => number >= (takeover?.number ?? 0));
-  const outlasts = (earlier: ChainEntry, later: ChainEntry): boolean =>
-    earlier.number < later.number && earlier.backups.length > 0 && endMs(earlier) > later.chain.start.startedAtMs;
   const isForked = current.some(
     (later) =>
       current.some((earlier) => outlasts(earlier, later)) ||
@@ -114,11 +134,6 @@ function isSucceeded(entry: ChainEntry, started: readonly ChainEntry[], target: 
   const startsLater = ({ number, backups: [oldest] }: ChainEntry): boolean =>
     number > entry.number && oldest !== undefined && oldest.takenAtMs >= endMs(entry);
   return target.type === 'time' && started.some(startsLater);
-}
-
-/** When the chain's follower last saw its store. */
-function endMs({ tail, backups }: ChainEntry): number {
-  return Math.max(tail?.writtenAtMs ?? 0, backups.at(-1)?.takenAtMs ?? 0);
 }
 
 function ambiguous(entries: readonly ChainEntry[], target: Target): BackupError {

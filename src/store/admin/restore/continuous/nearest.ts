@@ -9,20 +9,20 @@ import { sizeOfSegment, Timeline } from './timeline.ts';
 /** The last segments of each chain are read. The others are only listed, so that an error does not take minutes. */
 const SEGMENTS_READ = 200;
 
-/**
- * Chooses among the full backups, the ends of the chains and of their gaps, and the moments in `known`.
- * @param known  moments that a replay has found
- */
-export async function findNearest(
-  chains: readonly ChainEntry[],
-  target: Target,
-  known: Partial<Nearest> = {},
-): Promise<Nearest> {
-  const moments = known.after ? [known.after] : [];
+/** What a failed replay has found out about its chain. */
+export interface Attempt extends Partial<Nearest> {
+  readonly chain: number;
+}
+
+/** Chooses among the full backups, the ends of the chains and of their gaps, and the moments of the attempt. */
+export async function findNearest(chains: readonly ChainEntry[], target: Target, attempt?: Attempt): Promise<Nearest> {
+  const moments = attempt?.after ? [attempt.after] : [];
   for (const entry of chains) {
     const options = { readsFromSegment: entry.lastSegment + 1 - SEGMENTS_READ, readsParts: false, onObject() {} };
     const { backups, range, gaps } = await surveyChain(entry, options);
     moments.push(...backups.map((backup) => momentOfBackup(entry, backup)));
+    // The survey may not have read the damaged segment that stopped the replay. Only a full backup leads past that.
+    if (entry.number === attempt?.chain) continue;
     moments.push(...gaps.flatMap(({ from, to }) => (to === null ? [from] : [from, to])), ...(range ? [range.to] : []));
   }
   const timeOf = ({ chain, timeMs }: Moment): number =>
@@ -32,7 +32,7 @@ export async function findNearest(
   );
   const isLater = (moment: Moment): boolean => compareToTarget({ ...moment, timeMs: timeOf(moment) }, target) > 0;
   return {
-    before: known.before ?? sorted.findLast((moment) => !isLater(moment)) ?? null,
+    before: attempt?.before ?? sorted.findLast((moment) => !isLater(moment)) ?? null,
     after: sorted.find(isLater) ?? null,
   };
 }

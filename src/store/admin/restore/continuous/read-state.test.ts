@@ -183,6 +183,15 @@ describe('times', () => {
   });
 });
 
+test('a full backup that looks old, because the clock was set back, does not make a restore late', async () => {
+  const { destination, writer } = await twoBackups();
+  writer.nowMs = 1_000;
+  await writer.backUp();
+  writer.nowMs = START_MS + 10_000;
+  await writer.upload();
+  assert.deepEqual((await restore(destination, atSecond(5))).values, { n: '6', b: '' });
+});
+
 describe('damage', () => {
   const HARMS = {
     missing: (destination, path) => destination.objects.delete(path),
@@ -241,6 +250,34 @@ describe('damage', () => {
     for (const target of [LATEST, atRevision(2)]) await refusal(destination, target, /full\/.* is damaged/);
   });
 
+  test('a missing manifest is reported, because the users may have changed with it', async () => {
+    const { destination, folder, second } = await twoBackups();
+    destination.objects.delete(folder.manifestPath(second.backup));
+    assert.match((await restore(destination, LATEST)).warnings, /full\/.* is missing.* Check the users/);
+    assert.equal((await restore(destination, atRevision(2))).warnings, '');
+  });
+
+  test('the end of a long chain is not suggested after a damaged segment', async () => {
+    const { destination, writer, folder } = await twoBackups();
+    await writer.follow(...Array.from({ length: 210 }, () => ({ n: '' })));
+    corrupt(destination, folder.segmentPath(8)); // revision 7
+    assert.deepEqual(await refusal(destination, atRevision(9), /8 in memory is damaged/), { earlier: 6 });
+  });
+
+  test('a restore that pruning overtakes says so, and does not report a loss', async () => {
+    const { destination, writer, folder, first, second } = await twoBackups();
+    const selection = await selectChain(await readCatalog(destination, signal), LATEST);
+    await writer.backUp();
+    for (const { backup } of [first, second]) {
+      destination.objects.delete(folder.manifestPath(backup));
+      destination.objects.delete(folder.partPath(backup, 1));
+    }
+    await assert.rejects(
+      withState(selection, () => {}, assert.fail),
+      /was pruned during the restore: run the command again/,
+    );
+  });
+
   test('intact segments that do not continue each other are refused', async () => {
     const { destination, writer } = await twoBackups();
     writer.commits = [{ ...writer.commit({ n: '9' }), offset: 3 }];
@@ -286,6 +323,19 @@ describe('several chains', () => {
     await assert.rejects(restore(destination, LATEST, 3), /no chain 3: its chains are 1, 2/);
   });
 
+  test('a chain that is missing altogether is not skipped, unless it was pruned', async () => {
+    const { destination } = await twoBackups();
+    await (await nextChain(destination, 60, { cause: 'gap', revision: 19 })).backUp();
+    await takeOver(destination, 'b2', signal);
+    const remove = (prefix) => {
+      for (const path of destination.objects.keys()) if (path.startsWith(prefix)) destination.objects.delete(path);
+    };
+    remove('chain-000002/');
+    assert.deepEqual(await refusal(destination, LATEST, /chain-000002\/start in memory is missing/), { earlier: 8 });
+    remove('chain-000001/full/');
+    assert.deepEqual((await readCatalog(destination, signal)).unreadable, []);
+  });
+
   test('a chain that starts just after another ends has the later times', async () => {
     const { destination } = await twoBackups();
     await (await nextChain(destination, 8, { cause: 'gap', revision: 19 })).backUp();
@@ -317,6 +367,8 @@ describe('several chains', () => {
     const { moment, warnings } = await restore(destination, LATEST);
     assert.equal(moment.revision, 8);
     assert.match(warnings, /store b2 has taken the destination over in chain 2/);
+    await takeOver(destination, 'b2', signal, { revision: 3, completeAtMs: START_MS, fingerprints: [] });
+    assert.match((await restore(destination, LATEST)).warnings, /in chain 3, .* the end of chain 1/);
   });
 });
 

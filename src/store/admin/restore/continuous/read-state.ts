@@ -8,9 +8,10 @@
  */
 import { isDamage, type Manifest, orDamage } from '../../../backup/format.ts';
 import { firstSegmentOf } from '../../../backup/layout.ts';
+import { BackupError } from '../../../server/maintenance/backup-error.ts';
 import type { RestoreSource } from '../../../server/maintenance/restore-source.ts';
 import { LatestVersions } from '../latest-versions.ts';
-import { type Catalog, type ChainEntry, hasSeveralChains } from './catalog.ts';
+import { type Catalog, type ChainEntry, hasSeveralChains, wasPruned } from './catalog.ts';
 import { backupsBefore, chooseChain, onlyChain } from './choose-chain.ts';
 import { readParts } from './full-backup.ts';
 import { formatTime, type Moment, type Nearest, type Target, unreachable } from './moment.ts';
@@ -80,7 +81,7 @@ export async function withState<T>(
       throw await explain(selection, damaged, [replayed.why], { before: replayed.before, after });
     }
     const source = await versions.finish(entry.chain.start.chainId, (bytes) => onProgress('sorting', bytes, null));
-    const warnings = describeDetours(entry, base, lastSegment, damaged);
+    const warnings = await describeDetours(entry, base, lastSegment, damaged);
     return await use({ source, moment: replayed.moment, warnings });
   }
   throw await explain(selection, damaged, [], {});
@@ -100,15 +101,15 @@ async function loadBackup(
   }
 }
 
-/** Describes the damaged full backups that would have been used instead of `base`. */
-function describeDetours(
-  { damagedBackups }: ChainEntry,
+/** Describes the damaged and unfinished full backups that would have been used instead of `base`. */
+async function describeDetours(
+  entry: ChainEntry,
   base: Manifest,
   lastSegment: number,
   damaged: readonly DamagedBackup[],
-): string[] {
+): Promise<string[]> {
   const instead = `The keys are exact, because the full backup of ${formatTime(base.takenAtMs)} was used instead`;
-  const manifests = damagedBackups.filter(({ name }) => {
+  const manifests = [...entry.damagedBackups, ...(await findUnfinished(entry, base))].filter(({ name }) => {
     const firstSegment = firstSegmentOf(name);
     return firstSegment >= base.firstSegment && firstSegment <= lastSegment;
   });
@@ -123,14 +124,33 @@ function describeDetours(
   ];
 }
 
+/** Returns the later full backups that have parts, but no manifest. Nothing shows whether they ever had one. */
+async function findUnfinished(entry: ChainEntry, base: Manifest): Promise<ChainEntry['damagedBackups']> {
+  const { folder } = entry.chain;
+  const known = [...entry.backups.map(({ backup }) => backup), ...entry.damagedBackups.map(({ name }) => name)];
+  return (await folder.listBackupsWithParts())
+    .filter((name) => firstSegmentOf(name) > base.firstSegment && !known.includes(name))
+    .map((name) => {
+      const { code, message } = folder.missing(folder.manifestPath(name));
+      return { name, error: new BackupError(code, `${message}, or that full backup was not finished`) };
+    });
+}
+
 async function explain(
   { entry, chains, target, namesChains }: Selection,
   damaged: readonly DamagedBackup[],
   reasons: readonly string[],
   known: Partial<Nearest>,
 ): Promise<Error> {
+  if (await wasPruned(entry)) {
+    const found = `chain ${entry.number} of ${entry.chain.folder.destination.name} was pruned during the restore`;
+    return new BackupError('backupUnusable', `${found}: run the command again`);
+  }
   const intact = { ...entry, backups: entry.backups.filter((one) => !damaged.some(({ backup }) => backup === one)) };
-  const nearest = await findNearest(chains.with(chains.indexOf(entry), intact), target, known);
+  const nearest = await findNearest(chains.with(chains.indexOf(entry), intact), target, {
+    chain: entry.number,
+    ...known,
+  });
   const why = [...damaged.slice(0, 1).map(({ problem }) => problem), ...reasons].join(', and ');
   return unreachable(target, why, nearest, namesChains);
 }

@@ -1,7 +1,7 @@
 /** Surveys all chains of a destination, for `restore --list` and `restore --check`. */
 import type { Destination } from '../../../backup/destinations/destination.ts';
 import { isDamage, orDamage } from '../../../backup/format.ts';
-import { type Catalog, type ChainEntry, readCatalog } from './catalog.ts';
+import { type Catalog, type ChainEntry, readCatalog, wasPruned } from './catalog.ts';
 import { onlyChain } from './choose-chain.ts';
 import { type ChainSurvey, surveyChain } from './survey.ts';
 
@@ -32,8 +32,9 @@ export async function surveyDestination(destination: Destination, options: Optio
   for (;;) {
     const catalog = onlyChain(await readCatalog(destination, options.signal), options.chain);
     const chains = await surveyChains(catalog, options);
-    const wasPruned = await Promise.all(chains.filter(({ problems }) => problems.length > 0).map(hasLostBackup));
-    if (!wasPruned.includes(true)) return { catalog, chains: addGapsBetween(chains) };
+    const damaged = chains.filter(({ problems }) => problems.length > 0);
+    const pruned = await Promise.all(damaged.map(({ entry }) => wasPruned(entry)));
+    if (!pruned.includes(true)) return { catalog, chains: addGapsBetween(chains) };
   }
 }
 
@@ -74,10 +75,4 @@ async function findSegment({ chain, backups: [oldest], lastSegment }: ChainEntry
     else low = middle + 1;
   }
   return low;
-}
-
-/** Pruning deletes a manifest before anything that it needs. What went missing afterwards may be no damage. */
-async function hasLostBackup({ entry: { chain, backups } }: ChainSurvey): Promise<boolean> {
-  const remaining = await chain.folder.listManifests();
-  return backups.some(({ backup }) => !remaining.includes(backup));
 }
