@@ -23,6 +23,7 @@ const TICK_MS = 5;
 /** Time stands still until `advance`. Short delays pass by themselves, so probes and retries go on. */
 export class TestClock implements FollowerClock {
   #nowMs = Date.UTC(2027, 2, 1);
+  readonly #pendingDelaysMs = new Map<unknown, number>();
 
   wallMs(): number {
     return this.#nowMs;
@@ -36,14 +37,24 @@ export class TestClock implements FollowerClock {
     this.#nowMs += ms;
   }
 
+  /** Waits for a timer with this delay. One that started after `advance` would not be due. */
+  async untilTimerOf(delayMs: number): Promise<void> {
+    await eventually(() => this.#pendingDelaysMs.values().some((ms) => ms === delayMs), `a timer of ${delayMs} ms`);
+  }
+
   after(delayMs: number, call: () => void): () => void {
     const dueMs = this.#nowMs + delayMs;
     const timer = setInterval(() => {
       if (delayMs > SHORT_DELAY_MS && this.#nowMs < dueMs) return;
-      clearInterval(timer);
+      cancel();
       call();
     }, TICK_MS);
-    return () => clearInterval(timer);
+    const cancel = (): void => {
+      clearInterval(timer);
+      this.#pendingDelaysMs.delete(timer);
+    };
+    this.#pendingDelaysMs.set(timer, delayMs);
+    return cancel;
   }
 }
 

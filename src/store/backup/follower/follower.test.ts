@@ -220,6 +220,7 @@ test('an idle follower records its position once a minute, and has no lag', asyn
   await using follower = follow();
   await follower.reaches(2);
   const before = await (await chain()).folder.lastSegment();
+  await clock.untilTimerOf(60_000);
   for (const stepMs of [59_000, 1_000]) {
     assert.equal(await (await chain()).folder.lastSegment(), before);
     clock.advance(stepMs);
@@ -257,7 +258,9 @@ test('a compacted history starts a new chain, but a compaction of uploaded chang
 
   await write(member, 'c');
   await call(member, compact(await write(member, 'd')));
-  await follow().close();
+  const late = follow();
+  await late.close();
+  assert.match(late.warnings.join(), /^backupLagging: the backup has a gap, because the history was compacted/);
   assert.equal((await chain(1)).start.cause, 'gap');
   await assertChainEquals(await chain(1), member);
 });
@@ -268,6 +271,7 @@ test('a follower starts again if its destination is emptied or its last segment 
   await follower.reaches(await write(member, 'a'));
   destination.objects.clear();
   await follower.reaches(await write(member, 'b'));
+  await clock.untilTimerOf(60_000);
   clock.advance(60_000);
   await follower.warns(/has a gap/);
   await follower.close();
@@ -289,6 +293,7 @@ test('a segment that goes missing is noticed within an hour, and a full backup r
   const lost = await folder.lastSegment();
   await follower.reaches(await write(member, 'b'));
   destination.objects.delete(folder.segmentPath(lost));
+  await clock.untilTimerOf(3_600_000);
   clock.advance(3_600_000);
   await follower.warns(new RegExp(`^backupFailing: ${folder.segmentPath(lost)} in memory is missing`));
   await eventually(async () => (await readManifests(await chain())).at(-1).firstSegment > lost);

@@ -201,10 +201,10 @@ export class Follower {
     if (start.cause === 'fork') {
       const remedy = 'Give the copy another destination. Until a takeover, a restore asks which chain is meant';
       onWarning('backupFailing', `a copy of this store writes to its backup, so this store has ${started}. ${remedy}`);
-    } else if (previous !== null) {
-      const since = new Date(previous.position.completeAtMs).toISOString();
+    } else if (previous !== null || start.cause === 'gap') {
+      const since = previous === null ? '' : ` since ${new Date(previous.position.completeAtMs).toISOString()}`;
       const why = 'the history was compacted, or the destination is damaged';
-      this.#warn('gap', `the backup has a gap since ${since}, because ${why}. This store has ${started}`);
+      this.#warn('gap', `the backup has a gap${since}, because ${why}. This store has ${started}`);
     }
   }
 
