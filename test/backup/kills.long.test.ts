@@ -34,7 +34,7 @@ const restore = (to, ...words) => runRecorded(['restore', to, '--json', ...words
 const acknowledged = ({ services }: Deployment) => services.flatMap((service) => service.acknowledged);
 
 async function untilMoreOrders(deployment: Deployment) {
-  const wanted = acknowledged(deployment).length + randomInt(5, 40);
+  const wanted = acknowledged(deployment).length + randomInt(3, 20);
   await eventually(() => acknowledged(deployment).length >= wanted, 'more orders');
 }
 

@@ -10,7 +10,7 @@ import { connect, open } from '../../src/exports/coterie.ts';
 import { Random } from '../../src/exports/kernel.ts';
 import { PRODUCTS, readKeys, type ServiceSettings } from './shop.ts';
 
-const PAUSE_MS = 40;
+const PAUSE_MS = 100;
 const settings: ServiceSettings = JSON.parse(process.argv[2] ?? '');
 const store = 'endpoints' in settings ? connect(settings.endpoints) : await open(settings.directory, settings.options);
 const shop = coterieShop(store);
