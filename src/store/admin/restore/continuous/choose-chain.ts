@@ -65,7 +65,14 @@ function chooseLatest(catalog: Catalog): Choice {
   const earlier = chains.filter(({ number }) => number <= newest.number);
   const rivals = findRivals(earlier).filter(({ backups }) => backups.length > 0);
   if (rivals.length > 1) throw ambiguous(rivals, { type: 'latest' });
-  const warnings = chains
+  const formerOwners = earlier
+    .filter((entry) => outlasts(entry, newest) && endMs(entry) > endMs(newest))
+    .map(
+      (entry) =>
+        `store ${entry.chain.start.storeId} went on in chain ${entry.number} until ${formatTime(endMs(entry))}, after ` +
+        `a takeover: restoring the end of chain ${newest.number}. For the former owner, add --chain ${entry.number}`,
+    );
+  const nextOwners = chains
     .slice(earlier.length)
     .slice(-1)
     .map(
@@ -73,7 +80,7 @@ function chooseLatest(catalog: Catalog): Choice {
         `store ${start.storeId} has taken the destination over in chain ${number}, but has uploaded nothing yet: ` +
         `restoring the end of chain ${newest.number}`,
     );
-  return { type: 'chosen', entry: newest, warnings };
+  return { type: 'chosen', entry: newest, warnings: [...formerOwners, ...nextOwners] };
 }
 
 /** The takeover itself may have written a segment, which has the time of the chain's start. */
@@ -82,7 +89,7 @@ function isEmptyTakeover({ chain: { start }, backups, lastSegment, tail }: Chain
   return lastSegment === 0 || (tail?.number === lastSegment && tail.writtenAtMs === start.startedAtMs);
 }
 
-/** Returns the chains that may hold the owner's latest state, if several stores or copies have written. */
+/** Returns the chains that may hold the owner's latest state, if a copy has written too since the last takeover. */
 function findRivals(chains: readonly ChainEntry[]): ChainEntry[] {
   const takeover = chains.findLast(({ chain }) => chain.start.cause === 'takeover');
   const current = chains.filter(({ number }) => number >= (takeover?.number ?? 0));
@@ -92,8 +99,7 @@ function findRivals(chains: readonly ChainEntry[]): ChainEntry[] {
       (later.chain.start.cause === 'fork' &&
         current.some(({ number, backups }) => number < later.number && backups.length > 0)),
   );
-  const previousOwners = takeover === undefined ? [] : chains.filter((earlier) => outlasts(earlier, takeover));
-  return [...previousOwners, ...(isForked ? current : current.slice(-1))];
+  return isForked ? current : current.slice(-1);
 }
 
 function chooseCovering({ chains, unreadable }: Catalog, target: Target): Choice {

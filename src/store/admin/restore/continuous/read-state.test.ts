@@ -346,7 +346,6 @@ describe('several chains', () => {
   const RIVALS = {
     'a fork': [60, { cause: 'fork' }, [LATEST, atRevision(2)]],
     'chains that overlap': [3, { cause: 'gap', revision: 19 }, [LATEST, atSecond(3)]],
-    'an owner that wrote after a takeover': [3, { cause: 'takeover', storeId: 'b2', revision: 19 }, [LATEST]],
   };
   for (const [name, [second, start, targets]] of Object.entries(RIVALS)) {
     test(`${name}: the restore asks which chain is meant`, async () => {
@@ -360,6 +359,19 @@ describe('several chains', () => {
       assert.deepEqual((await restore(destination, LATEST)).values, { chain: '3' });
     });
   }
+
+  test('the latest moment is that of the new owner, even if the former one wrote after the takeover', async () => {
+    const { destination } = await twoBackups();
+    const owner = await nextChain(destination, 3, { cause: 'takeover', storeId: 'b2', revision: 19 });
+    await owner.backUp();
+    const { values, warnings } = await restore(destination, LATEST);
+    assert.deepEqual(values, { chain: '2' });
+    assert.match(warnings, /store a1 went on in chain 1 until .*14:00:07.* --chain 1/);
+    await assert.rejects(restore(destination, atSecond(3)), /several chains/);
+    owner.nowMs += 10_000;
+    await owner.upload();
+    assert.equal((await restore(destination, LATEST)).warnings, '');
+  });
 
   test('a takeover by a store that has uploaded nothing leaves the earlier chain as the latest', async () => {
     const { destination } = await twoBackups();
