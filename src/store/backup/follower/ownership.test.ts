@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually } from '../../../../test/support/until.ts';
+import { readCatalog } from '../../admin/restore/continuous/catalog.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { compact, remove } from '../../machine/requests.ts';
 import { serveMember } from '../../server/served.fixture.ts';
 import { MemoryDestination } from '../destinations/memory.fixture.ts';
+import { ChainFolder } from '../layout.ts';
 import { isInUse, storeIdOf, takeOver } from '../ownership.ts';
 import {
   assertChainEquals,
@@ -170,6 +172,42 @@ test("an empty store never displaces its predecessor's chain, and one with data 
   assert.deepEqual([await runAfter(DAY_MS), await runAfter(HOUR_MS)], [2, 1]);
   await assertChainEquals((await openChains(destination))[0], member);
 });
+
+for (const [causes, remaining] of [
+  [['gap', 'gap'], [3]],
+  [['fork', 'takeover'], [3]],
+  [
+    ['fork', 'gap'],
+    [1, 3],
+  ],
+]) {
+  test(`pruning after a ${causes.join(' and a ')} leaves chain ${remaining.join(' and ')}, and never a hole`, async (t) => {
+    const { destination, clock, storeWith } = setUp(t);
+    const { follow } = await storeWith(1n, 'a');
+    for (const [index, cause] of ['first', ...causes].entries()) {
+      const start = { storeId: storeIdOf(1n), cause, startedAtMs: clock.wallMs() };
+      await new ChainFolder(destination, index + 1, NO_SIGNAL).create(start);
+      await follow().close();
+    }
+    const steps = [];
+    destination.before = (method) => {
+      if (method === 'remove') steps.push(new Map(destination.objects));
+    };
+    for (let run = 0; run < 2; run += 1) {
+      clock.advance(2 * HOUR_MS);
+      await follow({ keepMs: HOUR_MS }).close();
+    }
+    for (const objects of steps) {
+      const interrupted = Object.assign(new MemoryDestination(), { objects });
+      assert.deepEqual((await readCatalog(interrupted, NO_SIGNAL)).unreadable, []);
+    }
+    const { chains } = await readCatalog(destination, NO_SIGNAL);
+    assert.deepEqual(
+      chains.filter(({ backups }) => backups.length > 0).map(({ number }) => number),
+      remaining,
+    );
+  });
+}
 
 test('a full backup that has lost a part is taken again, and nothing is pruned in its favour', async (t) => {
   const { destination, clock, storeWith, paths } = setUp(t);

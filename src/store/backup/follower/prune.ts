@@ -3,39 +3,62 @@
  * before it, so only what precedes that backup is deleted. A backup without keys never serves as that bound, so an empty
  * store displaces no data.
  *
- * Manifests are deleted first, and a chain's start last. So what an interruption leaves is never taken for damage.
+ * The oldest chain is deleted first. Within a chain, the manifests are first and the start is last. So what an
+ * interruption leaves is never taken for damage.
  */
 import { isDamage, type Manifest, orDamage } from '../format.ts';
 import { type Chain, type ChainFolder, firstSegmentOf, listChains } from '../layout.ts';
 import { lastActiveAtMs } from '../ownership.ts';
 import { inBatches } from './context.ts';
 
+/** What is to be deleted of one chain. */
+interface Removal {
+  readonly folder: ChainFolder;
+  /** The first segment to keep. */
+  readonly segment: number;
+  readonly includesStart: boolean;
+}
+
 /** @param own  the chain that the caller follows */
 export async function prune(own: Chain, nowMs: number, keepMs: number): Promise<void> {
   const { destination, signal, number } = own.folder;
   const folders = await listChains(destination, signal);
   if (!(await isOwner(own, folders))) return;
-  const oldestMs = nowMs - keepMs;
+  const upToOwn = folders.filter((other) => other.number <= number);
+  const removals = await planRemovals(upToOwn, nowMs - keepMs, nowMs);
+  for (const { folder, segment, includesStart } of removals) {
+    await removeBefore(folder, segment);
+    if (includesStart) await destination.remove(folder.startPath, signal);
+  }
+}
+
+/** Returns the oldest chain first. */
+async function planRemovals(folders: readonly ChainFolder[], oldestMs: number, nowMs: number): Promise<Removal[]> {
+  const removals: Removal[] = [];
   let isBoundFound = false;
+  /** Whether the bound is in the chain of a takeover or after it, so that earlier forks no longer matter. */
+  let isTakenOver = false;
   let later: Chain | null = null;
-  for (const folder of folders.filter((other) => other.number <= number).reverse()) {
+  for (const folder of folders.toReversed()) {
     const chain = await orDamage(folder.open());
     if (chain === null || isDamage(chain)) continue;
     const activeAtMs = later === null ? nowMs : await lastActiveAtMs(chain);
     // A chain that goes on beside a later one is that of a copy, or of the original, which has its own retention.
-    if (later !== null && activeAtMs >= oldestMs && activeAtMs > later.start.startedAtMs) return;
+    if (later !== null && activeAtMs >= oldestMs && activeAtMs > later.start.startedAtMs) break;
+    // The earlier chains may be all that the other side of a fork has. Its start records that until a takeover.
+    const isOpenFork = chain.start.cause === 'fork' && !isTakenOver;
     if (!isBoundFound) {
       const bound = await findBound(chain, oldestMs, nowMs);
       isBoundFound = bound !== null;
-      if (bound !== null) await removeBefore(folder, bound.firstSegment);
+      if (bound !== null) removals.unshift({ folder, segment: bound.firstSegment, includesStart: false });
     } else if (activeAtMs < oldestMs) {
-      await removeBefore(folder, Number.POSITIVE_INFINITY);
-      await destination.remove(folder.startPath, signal);
+      removals.unshift({ folder, segment: Number.POSITIVE_INFINITY, includesStart: !isOpenFork });
     }
-    // The earlier chains may be all that the other side of the fork has.
-    if (chain.start.cause === 'fork') return;
+    if (isOpenFork) break;
+    isTakenOver ||= chain.start.cause === 'takeover' && isBoundFound;
     later = chain;
   }
+  return removals;
 }
 
 /** A follower may not have noticed a takeover yet, or that its chain is gone. */
