@@ -62,11 +62,14 @@ export async function attach(search: Search): Promise<Attachment> {
   }
 }
 
-/** Whether a follower of this store would be accepted at the destination. Writes nothing. */
+/**
+ * Whether every follower of this store would be accepted at the destination. Writes nothing.
+ * That is not certain after a gap: a running follower may have seen the chain differ before the history was compacted.
+ */
 export async function canFollow(search: Search): Promise<boolean> {
   try {
-    await choosePlan(search, await listChains(search.destination, search.signal));
-    return true;
+    const plan = await choosePlan(search, await listChains(search.destination, search.signal));
+    return plan.type !== 'start' || plan.cause === 'first';
   } catch (error) {
     if (isRefusal(error)) return false;
     throw error;

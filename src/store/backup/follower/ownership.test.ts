@@ -222,7 +222,7 @@ test('a full backup that has lost a part is taken again, and nothing is pruned i
   await eventually(async () => (await readManifests(chain)).length === 3);
 });
 
-test('a refused copy stays refused once its history is compacted', async (t) => {
+test('a refused copy stays refused once its history is compacted, until a takeover', async (t) => {
   const { destination, clock, storeWith, paths } = setUp(t);
   await (await storeWith(1n, 'a')).follow().close();
   const copy = await storeWith(1n, 'x');
@@ -239,6 +239,13 @@ test('a refused copy stays refused once its history is compacted', async (t) => 
     return attempts >= 3;
   });
   assert.deepEqual(paths(), before);
+
+  assert.equal(await takeOverUnlessOwner(copy.store, destination, NO_SIGNAL), true);
+  await eventually(() => {
+    clock.advance(10_000);
+    return follower.status().revision !== null;
+  });
+  await assertChainEquals((await openChains(destination))[1], copy.member);
 });
 
 test('a copy that could not be recognized prunes nothing of a chain that goes on', async (t) => {

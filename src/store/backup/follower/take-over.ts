@@ -7,7 +7,7 @@ import { FINGERPRINTS_MAX } from './fingerprint.ts';
 import type { FollowedStore } from './followed-store.ts';
 import { systemClock } from './timing.ts';
 
-/** Returns false, and writes nothing, if the destination belongs to this store alone. */
+/** Returns false, and writes nothing, if the destination is known to belong to this store alone. */
 export async function takeOverUnlessOwner(
   store: FollowedStore,
   destination: Destination,
