@@ -119,7 +119,7 @@ function flagTable(flags: Readonly<Record<string, Flag>>): string {
 /** Converts help text to Markdown: quoted commands, flags and variables become code, and pages become links. */
 function prose(text: string): string {
   return text.replace(
-    /`[^`]*`|(?<!\w)'([^']*)'(?!\w)|docs\/([\w/-]+\.md)|--[a-z][a-z-]*…?|\$[A-Z_]+/g,
+    /`[^`]*`|(?<!\w)'([^']*)'(?!\w)|docs\/([\w/-]+\.md)|--[a-z][a-z-]*…?|\$[A-Z_][A-Z\d_]*/g,
     (match, quoted, page) => {
       if (page !== undefined) return `[${match}](../${page})`;
       return match.startsWith('`') ? match : `\`${quoted || match}\``;

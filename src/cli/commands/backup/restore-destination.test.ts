@@ -41,7 +41,7 @@ test('a restore to a time prints the moment reached, keeps the key of an unknown
     /^restored revision 3 of 2026-03-01T14:00:01.000Z as cluster .*\n1 unknown lease got 60 s/,
     stderr,
   );
-  assert.match(stdout, /cannot back up to .*\n {2}.* backup \S+ --take-over --data \S+data\n$/);
+  assert.match(stdout, /cannot back up to .*\n.* only to replace that store.*\n {2}.* backup \S+ --take-over --data \S+data\n$/);
   assert.deepEqual(await owners(), ['a1']);
   await using store = await open(data);
   assert.equal((await store.get('user')).valueText, 'ada');
@@ -144,7 +144,7 @@ test('wrong flags and sources are refused, and change nothing', async (t) => {
     [[path, ...data, '--list'], /--list restores nothing/],
     [[path, '--since', '1h'], /--since needs --list/],
     [[directory, ...data], /holds no continuous backup/],
-    [[join(directory, 'absent'), '--list'], /is neither a directory nor s3:/],
+    [[join(directory, 'absent'), '--list'], /needs an existing directory or s3:/],
     [[join(directory, 'file'), ...data, '--at', '2026-03-01T14:05:00Z'], /cannot be a time for a backup file/],
   ]) {
     const { code, stderr } = await runRecorded(['restore', ...words]);

@@ -113,8 +113,10 @@ async function settleOwnership(
   const owns = `${name} now belongs to the restored store, and the old store can no longer back up there\n`;
   if (isOwner) return owns;
   const command = `${programName()} ${takeOverCommand(run)}`;
-  if (!run.given.has('take-over'))
-    return `The restored store cannot back up to ${name}, which belongs to another store. To take it over:\n  ${command}\n`;
+  if (!run.given.has('take-over')) {
+    const warning = "Take it over only to replace that store, because this ends that store's backup";
+    return `The restored store cannot back up to ${name}, which belongs to another store.\n${warning}:\n  ${command}\n`;
+  }
   try {
     await takeOver(destination, storeId, signal);
     return owns;

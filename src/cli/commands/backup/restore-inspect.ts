@@ -18,6 +18,9 @@ import { parseChain, withDestination } from './restore-destination.ts';
 
 /** For each chain, without `--since`. */
 const MINUTES_SHOWN = 60;
+const REPAIR =
+  'If the latest moment cannot be restored, move any damaged object out of the destination and restart the follower, ' +
+  'which then takes a full backup';
 
 export async function inspectDestination(given: Arguments, terminal: Terminal): Promise<number> {
   const scope = parseScope(given);
@@ -53,8 +56,10 @@ async function readSurvey(given: Arguments, terminal: Terminal, scope: Scope): P
 
 function findFailure(survey: DestinationSurvey): BackupError | null {
   const [first, ...others] = problemsOf(survey);
-  if (first !== undefined)
-    return new BackupError('backupDamaged', others.length === 0 ? first : `${first}, and ${others.length} more`);
+  if (first !== undefined) {
+    const found = others.length === 0 ? first : `${first}, and ${others.length} more`;
+    return new BackupError('backupDamaged', `${found}. ${REPAIR}`);
+  }
   const { catalog } = survey;
   const newest = newestChain(catalog);
   if (newest === undefined || catalog.chains.every(({ backups }) => backups.length === 0))

@@ -92,9 +92,8 @@ function checkFlags(given: Arguments, isContinuous: boolean): void {
   const forContinuous = Object.keys(CONTINUOUS_FLAGS).find((flag) => given.has(flag));
   if (!isContinuous && forContinuous !== undefined) {
     const source = describeUrl(given.at(0)) ?? `"${given.at(0)}"`;
-    throw new UsageError(
-      `--${forContinuous} is for a continuous backup, but ${source} is neither a directory nor s3://BUCKET/PREFIX`,
-    );
+    const needs = 'needs an existing directory or s3://BUCKET/PREFIX';
+    throw new UsageError(`--${forContinuous} is for a continuous backup, and ${needs}: got ${source}`);
   }
   if (given.has('since') && !given.has('list')) throw new UsageError('--since needs --list');
   if (given.has('list') && given.has('check')) throw new UsageError('--list cannot be combined with --check');

@@ -156,7 +156,7 @@ export async function readStartPosition(source: HistorySource, revisions = 1): P
 
 function refusal({ destination }: Search, why: string): BackupError {
   const remedy =
-    "Give this store another destination. If it is meant to replace the other store, run 'coterie backup " +
-    "DESTINATION --take-over' with its --data or --endpoints";
+    "Give this store another destination. If it is meant to replace the other store, run 'coterie backup' " +
+    'for this store and this destination with --take-over';
   return new BackupError('destinationTaken', `this store cannot back up to ${destination.name}: ${why}. ${remedy}`);
 }

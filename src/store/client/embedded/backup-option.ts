@@ -114,14 +114,14 @@ async function holdsStore(directory: DataPath): Promise<boolean> {
 
 function remedies(destination: DestinationSettings, { directory, name, isInstance }: NewStore): string {
   const hasEndpoint = destination.kind === 'bucket' && !destination.url.includes('.amazonaws.com');
-  const lastFlags = [...(hasEndpoint ? flagWords('s3-endpoint', 'URL') : []), '--take-over'];
+  const endpoint = hasEndpoint ? '. These commands need --s3-endpoint, unless AWS_ENDPOINT_URL is set' : '';
   const command = (verb: string, flags: readonly string[]): string =>
-    `'coterie ${verb} ${shellLine(argumentWords([destination.name], [...flags, ...lastFlags]))}'`;
+    `'coterie ${verb} ${shellLine(argumentWords([destination.name], [...flags, '--take-over']))}'`;
   const data = flagWords('data', directory.name);
   const restore = command('restore', name === 'a' ? data : [...data, ...flagWords('name', name)]);
   const takeOver = command('backup', isInstance ? flagWords('endpoints', 'HOST:PORT') : data);
   return (
     `If its volume is not mounted, mount it. To restore the store, run ${restore}. ` +
-    `To start empty, use another destination, or start once without "backup" and run ${takeOver}`
+    `To start empty, use another destination, or start once without "backup" and run ${takeOver}${endpoint}`
   );
 }
