@@ -99,7 +99,11 @@ async function openEmbedded(directory: string, options = {}): Promise<{ store: S
 async function follow(follower: Subprocess, { endpoints }: TestCluster, to: string, metrics: string): Promise<void> {
   const words = [MAIN, 'backup', to, '--follow', `--endpoints=${endpoints}`, `--metrics=${metrics}`];
   await until(
-    () => follower.spawn(process.execPath, words).line(/^following/).catch(() => undefined),
+    () =>
+      follower
+        .spawn(process.execPath, words)
+        .line(/^following/)
+        .catch(() => undefined),
     () => follower.complaints,
   );
 }
@@ -205,7 +209,10 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
     await succeed('shards', 'set', '--replicas', '1', '--moves', '0', endpoints);
     await succeed('shards', 'move', '2', 'c', endpoints);
     // While a shard is down, a scrape waits seconds for its queues and crons.
-    await using prometheus = await Prometheus.start({ shop: cluster.endpoints }, { secondsPerMinute: 10, secondsMax: 300 });
+    await using prometheus = await Prometheus.start(
+      { shop: cluster.endpoints },
+      { secondsPerMinute: 10, secondsMax: 300 },
+    );
     const holder = cluster.node('c');
     await prometheus.expectAlerts(
       { CoterieShardDown: { job: 'shop' } },

@@ -41,7 +41,10 @@ test('a restore to a time prints the moment reached, keeps the key of an unknown
     /^restored revision 3 of 2026-03-01T14:00:01.000Z as cluster .*\n1 unknown lease got 60 s/,
     stderr,
   );
-  assert.match(stdout, /cannot back up to .*\n.* only to replace that store.*\n {2}.* backup \S+ --take-over --data \S+data\n$/);
+  assert.match(
+    stdout,
+    /cannot back up to .*\n.* only to replace that store.*\n {2}.* backup \S+ --take-over --data \S+data\n$/,
+  );
   assert.deepEqual(await owners(), ['a1']);
   await using store = await open(data);
   assert.equal((await store.get('user')).valueText, 'ada');

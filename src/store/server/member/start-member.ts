@@ -93,7 +93,14 @@ async function openMember(
     throw error;
   });
   const disk = node.guard === null ? null : dataDisk(node.guard, node);
-  const runtime = { node, lifecycle, environment: realEnvironment, disk, holdsPeers: true, wallClock: () => Date.now() };
+  const runtime = {
+    node,
+    lifecycle,
+    environment: realEnvironment,
+    disk,
+    holdsPeers: true,
+    wallClock: () => Date.now(),
+  };
   const member = new RunningMember(options, { ...runtime, closedTime: parts.closedTime });
   parts.member = member;
   parts.idleTrim = new IdleTrim(member, realEnvironment);
