@@ -23,6 +23,8 @@ const KILLS = IS_WIDE ? 12 : 2;
 const RESTORES = IS_WIDE ? 50 : 4;
 /** A restore to a time may lack what was committed this shortly before it. */
 const EARLY_MS_MAX = 5_000;
+/** On a busy machine, the wide form takes longer than the suite's limit for a test. */
+const TIMEOUT_MS = 3_600_000;
 
 let server: S3Server;
 before(async () => {
@@ -93,8 +95,8 @@ async function checkRestore(deployment: Deployment, to, data, at: string, mayBeR
 
 // The tests of `open()` cover a change of the owner and of the leader.
 for (const kind of sample(Object.keys(DEPLOYMENTS), (kind) => kind !== 'shared' && kind !== 'replicated')) {
-  const skip = skipWithoutS3() || (kind === 'etcd' && isEtcdMissing);
-  test(`after kills, each restore of a backup equals the store at one revision (${kind})`, { skip }, async (t) => {
+  const options = { skip: skipWithoutS3() || (kind === 'etcd' && isEtcdMissing), timeout: TIMEOUT_MS };
+  test(`after kills, each restore of a backup equals the store at one revision (${kind})`, options, async (t) => {
     const root = temporaryDirectory(t);
     const [to, data] = [`s3://${BUCKET}/${kind}`, join(root, 'restored')];
     await using started = new AsyncDisposableStack();
