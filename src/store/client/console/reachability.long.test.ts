@@ -14,7 +14,7 @@ test('every member reports a dead member, and the home page renders without a qu
   assert.ok(a !== undefined && b !== undefined && c !== undefined);
   t.after(() => Promise.all([a, b, c].map((served) => served[Symbol.asyncDispose]())));
   await using remote = connect(b.address, { discover: false });
-  const embedded = new BackedStore(new EmbeddedBackend(a.member));
+  const embedded = new BackedStore(Object.assign(new EmbeddedBackend(a.member), { isStandalone: false }));
   const reports = async (expected: string): Promise<void> => {
     for (const store of [embedded, remote])
       await until(
