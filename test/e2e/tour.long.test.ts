@@ -73,7 +73,7 @@ describe('the tour', () => {
     assert.deepEqual(await example('simulated-process.ts', '7'), once);
 
     // Searching the seeds and shrinking the failure take a minute, so they run only if a change has shifted the failing seed.
-    const known = await example('simulated-service.ts', 'careless', '37');
+    const known = await example('simulated-service.ts', 'careless', '30');
     const careless = known.code === 0 ? await example('simulated-service.ts', 'careless') : known;
     const failure = /a number was given out twice.*\nto reproduce: simulate\({seed: (\d+)[^}]*}, …\)\n/s;
     const [, seed] = failure.exec(careless.stderr) ?? assert.fail(careless.stderr);
