@@ -12,7 +12,7 @@ export class CoterieWatch implements ChangeStream {
   #sendProgressRequest: () => void = () => {};
   #goal = 0;
   #reached: number;
-  /** Whether the watch exists and its reader waits for a response. At other times a request would tell nothing new. */
+  /** Whether the watch exists and its reader waits for a response. At other times a request would return nothing new. */
   #isWaiting = false;
 
   constructor(backend: RemoteBackend, startRevision: number, signal: AbortSignal) {

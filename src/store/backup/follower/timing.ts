@@ -24,7 +24,7 @@ export const systemClock: FollowerClock = {
   },
 };
 
-/** A condition variable: loops wait for a predicate, and whoever changes the state calls `notify`. */
+/** A condition variable: loops wait for a predicate, and each change of state is followed by `notify`. */
 export class Condition {
   readonly #clock: FollowerClock;
   readonly #waiters = new Set<() => void>();

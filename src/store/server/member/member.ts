@@ -103,7 +103,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   /** A server replaces these two with what its monitor knows. */
   reachabilityOf: (peer: string) => Reachability = () => 'unknown';
   reportedDiskOf: (peer: string) => DiskStatus | undefined = () => undefined;
-  /** Whoever runs a continuous backup of this member replaces this. */
+  /** `HostedFollower` replaces this if the member has a continuous backup. */
   backupStatus: () => ContinuousBackupStatus | undefined = () => undefined;
   readonly #options: MemberOptions;
   readonly #context: MemberContext;

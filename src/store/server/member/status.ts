@@ -111,7 +111,7 @@ export function memberStatus(sources: StatusSources): MemberStatus {
   };
 }
 
-/** A release before 0.8 reports no figures, but tells its leaders whether it is low on space. */
+/** A release before 0.8 reports no figures, only whether it is low on space, and only to its leaders. */
 function findDisk(member: NodeId, sources: StatusSources): MemberDisk | undefined {
   const { replica, keyspace, reachabilityOf, reportedDiskOf } = sources;
   if (reachabilityOf(member) === 'unreachable') return undefined;
