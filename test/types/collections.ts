@@ -135,3 +135,19 @@ export async function programsOfRelease05Compile(store: Store): Promise<void> {
   const index: CollectionIndex<Event, typeof indexes.name> = open(Event, indexes).index('name');
   await nextPage(index, '');
 }
+
+export async function filtersAreTypedFromTheSchema(store: Store, tx: Transaction): Promise<void> {
+  const tickets = store.collection('tickets/', Ticket, { indexes: { status: { fields: ['status'] } } });
+  const where = { status: 'open' } as const;
+  tickets.list({ filter: (ticket, key) => ticket.at.getTime() > key.length });
+  await tickets.in(tx).page({ filter: (ticket) => ticket.code });
+  await tickets.index('status').count({ where, filter: async (ticket) => ticket.tags.includes('a') });
+  await tickets.index('status').deleteMany({ where, filter: (ticket) => ticket.code?.startsWith('a') });
+  await tickets.updateMany({ filter: async (ticket) => ticket.status === 'open' }, (ticket) => ticket);
+  // @ts-expect-error: a filter gets the value, and not the entry
+  await tickets.count({ filter: (entry) => entry.value.status === 'open' });
+  // @ts-expect-error: the filter of a bulk call returns a boolean
+  await tickets.deleteMany({ filter: (ticket) => ticket.tags });
+  // @ts-expect-error: a watch has no filter
+  tickets.watch({ filter: () => true });
+}

@@ -215,3 +215,22 @@ test('a transaction refuses a bulk call, and says what to do instead', async () 
     }
   });
 });
+
+test('updateMany does not write an entry that stays the same JSON value', async () => {
+  const documents = store.collection('d/', z.any());
+  const texts = [
+    '{ "b": [1.0, 1e2], "a": "\\u00e9" }\n',
+    '\ufeff{"b":{"z":1,"2":2,"1":3},"a":null}',
+    '{"b": 9007199254740993, "a": 0.10000000000000000001}',
+  ];
+  for (const [at, text] of texts.entries()) await store.put(`d/${at}`, text);
+  onWrite = () => assert.fail('nothing has changed');
+  assert.equal(await documents.updateMany({ all: true }, ({ a, b }) => ({ a, b })), 0);
+});
+
+test('updateMany writes a change of only the order of elements, or of digits that JavaScript rounds', async () => {
+  await store.put('d/short', '[1,2]');
+  await store.put('d/long', '[{"id":9007199254740993},{"id":9007199254740992}]');
+  assert.equal(await store.collection('d/', z.any()).updateMany({ all: true }, (ids) => ids.toReversed()), 2);
+  assert.equal((await store.get('d/long')).valueText, '[{"id":9007199254740992},{"id":9007199254740993}]');
+});

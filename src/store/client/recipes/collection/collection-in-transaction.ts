@@ -19,12 +19,19 @@ import type { IndexDefinitions } from './indexes/definitions.ts';
 import { indexReader } from './indexes/lookups.ts';
 import type { IndexReader } from './indexes/types.ts';
 import { keyOrdering } from './key-ordering.ts';
-import { type EntryCountOptions, keyListCall, type Page, type PageOptions, Queries } from './queries.ts';
+import {
+  type EntryCountOptions,
+  type FilterOptions,
+  keyListCall,
+  type Page,
+  type PageOptions,
+  Queries,
+} from './queries.ts';
 import type { Bounds } from './query-range.ts';
 import { type ReadScope, transactionReader } from './snapshot.ts';
 import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
 
-type ListOptions = Bounds & PageOptions & Pick<TransactionRangeOptions, 'pageSize'>;
+type ListOptions<Output> = Bounds & PageOptions & FilterOptions<Output> & Pick<TransactionRangeOptions, 'pageSize'>;
 
 /**
  * A collection as part of a transaction. The calls are those of `Collection`, and see the transaction's own writes. An
@@ -40,11 +47,16 @@ export interface CollectionInTransaction<Input, Output = Input, Indexes = unknow
     change: (value: Output | null) => Input | Promise<Input>,
     options?: Omit<UpdateOptions, 'signal'>,
   ): Promise<void>;
-  /** Iterates over the entries in key order. A concurrent change to the part that was read is a conflict. */
-  list(options?: Bounds & PageOptions & Pick<TransactionRangeOptions, 'pageSize'>): AsyncIterable<Entry<Output>>;
-  page(options?: Bounds & PageOptions): Promise<Page<Output>>;
-  /** Counts entries by reading their keys. */
-  count(options?: Bounds & EntryCountOptions): Promise<number>;
+  /**
+   * Iterates over the entries in key order. A concurrent change to the part that was read is a conflict, even to an
+   * entry that the filter excludes.
+   */
+  list(
+    options?: Bounds & PageOptions & FilterOptions<Output> & Pick<TransactionRangeOptions, 'pageSize'>,
+  ): AsyncIterable<Entry<Output>>;
+  page(options?: Bounds & PageOptions & FilterOptions<Output>): Promise<Page<Output>>;
+  /** Counts entries by reading their keys, and with a filter also their values. */
+  count(options?: Bounds & EntryCountOptions & FilterOptions<Output>): Promise<number>;
   /** A concurrent write that would change the result of a lookup is a conflict. */
   index<Name extends keyof Indexes & string>(name: Name): IndexReader<Output, Indexes[Name]>;
 }
@@ -119,11 +131,11 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     return this.#read(async () => this.#codec.readMany(await this.#transaction.getMany(wanted)));
   }
 
-  page(options?: Bounds & PageOptions): Promise<Page<Output>> {
+  page(options?: Bounds & PageOptions & FilterOptions<Output>): Promise<Page<Output>> {
     return this.#byKey().page(options);
   }
 
-  count(options?: Bounds & EntryCountOptions): Promise<number> {
+  count(options?: Bounds & EntryCountOptions & FilterOptions<Output>): Promise<number> {
     return this.#byKey().count(options);
   }
 
@@ -179,7 +191,7 @@ export class JoinedCollection<Input, Output, Indexes> implements CollectionInTra
     });
   }
 
-  list(options: ListOptions = {}): AsyncIterable<Entry<Output>> {
+  list(options: ListOptions<Output> = {}): AsyncIterable<Entry<Output>> {
     this.#transaction.checkOpen();
     return this.#byKey().list(options, LIST);
   }

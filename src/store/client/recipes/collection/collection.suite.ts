@@ -37,6 +37,23 @@ export function collectionTests(current: () => Store): void {
     assert.deepEqual(await Array.fromAsync(counts.list(), ({ key, value }) => `${key} ${value.count}`), listed);
   });
 
+  it('every query and bulk call applies a filter, also by an index, in a transaction and in a namespace', async () => {
+    const tenant = current().namespace('filtered/');
+    const counts = tenant.collection('counts/', schema, { indexes: { count: { fields: ['count'] } } });
+    for (const count of [1, 2, 3, 4, 5]) await counts.put(`k${count}`, { count });
+    const filter = async ({ count }: Count): Promise<boolean> => count % 2 === 0;
+    const check = async (reader: Pick<ReturnType<typeof counts.in>, 'list' | 'page' | 'count'>): Promise<void> => {
+      assert.deepEqual(await Array.fromAsync(reader.list({ filter }), ({ key }) => key), ['k2', 'k4']);
+      assert.equal((await reader.page({ filter, order: 'descend', limit: 1 })).entries[0]?.key, 'k4');
+      assert.equal(await reader.count({ filter }), 2);
+    };
+    await check(counts);
+    await tenant.transact((tx) => check(counts.in(tx)));
+    assert.equal(await counts.index('count').updateMany({ from: 3, filter }, addOne), 1);
+    assert.equal(await counts.deleteMany({ filter }), 1);
+    assert.deepEqual(await Array.fromAsync(counts.list(), ({ value }) => value.count), [1, 3, 5, 5]);
+  });
+
   it('pages, counts and getMany agree with list, and leave out locks', async () => {
     const counts = current().collection('paged/', schema);
     for (const key of ['', 'a', 'b1', 'b2', 'c', 'é']) await counts.put(key, { count: 1 });

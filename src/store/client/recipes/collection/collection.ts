@@ -12,7 +12,7 @@ import { joinTransaction, type OpenTransaction, retryOnConflict } from '../../kv
 import type { Transaction } from '../../kv/transact/transaction.ts';
 import type { StandardSchema } from '../standard-schema.ts';
 import { type BulkTarget, BulkWrites } from './bulk.ts';
-import type { BulkOptions, BulkUpdateOptions, BulkWriter } from './bulk-types.ts';
+import type { BulkFilterOptions, BulkOptions, BulkUpdateOptions, BulkWriter } from './bulk-types.ts';
 import { type CollectionInTransaction, JoinedCollection } from './collection-in-transaction.ts';
 import { type Entry, EntryCodec, type InvalidEntryOptions } from './entry-codec.ts';
 import { entryKey, storeKeys } from './entry-key.ts';
@@ -26,7 +26,14 @@ import type { CollectionIndex, CollectionOptions, IndexBuildOptions } from './in
 import { IndexedWriter } from './indexes/writer.ts';
 import { keyOrdering, keyTarget } from './key-ordering.ts';
 import { KeyWriteOrder } from './key-write-order.ts';
-import { type EntryCountOptions, keyListCall, type Page, type PageOptions, Queries } from './queries.ts';
+import {
+  type EntryCountOptions,
+  type FilterOptions,
+  keyListCall,
+  type Page,
+  type PageOptions,
+  Queries,
+} from './queries.ts';
 import type { Bounds } from './query-range.ts';
 import { snapshotsOf } from './snapshot.ts';
 import { type EntryChange, watchEntries } from './watch-entries.ts';
@@ -66,11 +73,11 @@ export interface Collection<Input, Output = Input, Indexes = unknown> extends Bu
    */
   update(key: string, change: (value: Output | null) => Input | Promise<Input>, options?: UpdateOptions): Promise<void>;
   /** Iterates over a consistent snapshot of the entries, by default in key order. */
-  list(options?: RangeOptions & Bounds & PageOptions): AsyncIterable<Entry<Output>>;
+  list(options?: RangeOptions & Bounds & PageOptions & FilterOptions<Output>): AsyncIterable<Entry<Output>>;
   /** Reads one page of entries in key order, and returns the cursor for the next. */
-  page(options?: Bounds & PageOptions & GetOptions): Promise<Page<Output>>;
-  /** Counts the entries, including those that fail the schema. */
-  count(options?: Bounds & EntryCountOptions & GetOptions): Promise<number>;
+  page(options?: Bounds & PageOptions & FilterOptions<Output> & GetOptions): Promise<Page<Output>>;
+  /** Counts the entries. Without a filter, that includes those that fail the schema. */
+  count(options?: Bounds & EntryCountOptions & FilterOptions<Output> & GetOptions): Promise<number>;
   /** Returns one of the declared indexes: `await users.index('email').get('ada@example.com')`. */
   index<Name extends keyof Indexes & string>(name: Name): CollectionIndex<Output, Indexes[Name], Input>;
   /**
@@ -161,12 +168,12 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     await asWrite(this.#store, 'collection.update()', () => retryOnConflict(this.#store, body, { signal }));
   }
 
-  deleteMany(query: Bounds & BulkOptions, extra?: unknown): Promise<number> {
+  deleteMany(query: Bounds & BulkOptions & BulkFilterOptions<Output>, extra?: unknown): Promise<number> {
     return this.#bulk(keyTarget(this.#store, this.#codec)).deleteMany(query, extra);
   }
 
   updateMany(
-    query: Bounds & BulkUpdateOptions,
+    query: Bounds & BulkUpdateOptions & BulkFilterOptions<Output>,
     change: (value: Output, key: string) => Input | Promise<Input>,
     extra?: unknown,
   ): Promise<number> {
@@ -202,15 +209,15 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
     return await dropIndex(this.#store, this.#definitions, name, options);
   }
 
-  page(options?: Bounds & PageOptions & GetOptions): Promise<Page<Output>> {
+  page(options?: Bounds & PageOptions & FilterOptions<Output> & GetOptions): Promise<Page<Output>> {
     return this.#byKey.page(options);
   }
 
-  count(options?: Bounds & EntryCountOptions & GetOptions): Promise<number> {
+  count(options?: Bounds & EntryCountOptions & FilterOptions<Output> & GetOptions): Promise<number> {
     return this.#byKey.count(options);
   }
 
-  list(options?: RangeOptions & Bounds & PageOptions): AsyncIterable<Entry<Output>> {
+  list(options?: RangeOptions & Bounds & PageOptions & FilterOptions<Output>): AsyncIterable<Entry<Output>> {
     return this.#byKey.list(options, LIST);
   }
 

@@ -53,6 +53,15 @@ const JSON_ADVICE =
 const EXPECTED_DATE = /expected date, received string|Expected Date but received "|must be a Date \(was (a )?string/i;
 
 type OnInvalid = InvalidEntryOptions['onInvalid'];
+export type Repair = (stored: unknown) => unknown;
+
+/** JSON text that passes the schema, and the schema's output for it. */
+interface ValidValue<Output> {
+  readonly text: string;
+  readonly value: Output;
+  /** What is stored, if `text` is the result of a repair. */
+  readonly unrepaired?: unknown;
+}
 
 export class EntryCodec<Input, Output> {
   readonly prefix: string;
@@ -122,6 +131,11 @@ export class EntryCodec<Input, Output> {
     return this.#decode(kv, parsed);
   }
 
+  /** Like `read`, but an entry that fails the schema is passed through `repair`, if there is one. */
+  async readOrRepair(kv: RawKeyValue, repair: Repair | undefined): Promise<Entry<Output>> {
+    return this.#entry(kv, (await this.#validOrRepaired(kv, repair)).value);
+  }
+
   /**
    * Parses an entry, or returns null if it was passed to `onInvalid` or the key belongs to a lock under the same prefix.
    * A query calls this for each entry, so a valid entry of a synchronous schema costs no promise.
@@ -170,28 +184,32 @@ export class EntryCodec<Input, Output> {
     key: string,
     kv: KeyValue | null,
     change: (value: Output | null) => Input | Promise<Input>,
-    repair: ((stored: unknown) => unknown) | undefined,
+    repair: Repair | undefined,
   ): Promise<EncodedValue> {
     if (kv === null) return this.encode(key, await change(null));
-    let update: EntryUpdate<Output>;
-    try {
-      // `trimStart` also removes a byte order mark.
-      update = new EntryUpdate(kv.valueText.trimStart(), (await this.read(kv)).value);
-    } catch (error) {
-      if (!(error instanceof InvalidValueError) || repair === undefined) throw error;
-      update = await this.#repaired(kv, repair);
-    }
+    const { text, value, unrepaired } = await this.#validOrRepaired(kv, repair);
+    const update = new EntryUpdate(text, value, unrepaired);
     const merged = await update.run((old) => change(old ?? null), this.#schema, this.#warnings());
     return await this.encode(key, merged, update);
   }
 
-  async #repaired(kv: KeyValue, repair: (stored: unknown) => unknown): Promise<EntryUpdate<Output>> {
-    const numbers = ExactNumbers.of(kv.valueText);
+  async #validOrRepaired(kv: RawKeyValue, repair: Repair | undefined): Promise<ValidValue<Output>> {
+    try {
+      // `trimStart` also removes a byte order mark.
+      return { text: toText(kv.value).trimStart(), value: (await this.read(kv)).value };
+    } catch (error) {
+      if (!(error instanceof InvalidValueError) || repair === undefined) throw error;
+      return await this.#repaired(kv, repair);
+    }
+  }
+
+  async #repaired(kv: RawKeyValue, repair: Repair): Promise<ValidValue<Output>> {
+    const numbers = ExactNumbers.of(toText(kv.value));
     const stored = jsonOrText(kv);
     numbers?.follow(stored);
     const repaired = await repair(stored);
     const text = toJson(numbers?.restore(repaired) ?? repaired, 'a repaired value');
-    return new EntryUpdate(text, await this.#check(kv.keyText, JSON.parse(text)), jsonOrText(kv));
+    return { text, value: await this.#check(toText(kv.key), JSON.parse(text)), unrepaired: jsonOrText(kv) };
   }
 
   #warnings(): MergeHooks {

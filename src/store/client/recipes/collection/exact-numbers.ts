@@ -7,7 +7,7 @@
  */
 import { LOSSLESS_JSON } from '../../kv/json-value.ts';
 import { sourcesOf } from './element-matching.ts';
-import { contains, isFields } from './json-parts.ts';
+import { contains, equalsJson, isFields } from './json-parts.ts';
 
 /** A number with fewer digits and a shorter exponent keeps its value. This also matches some text in strings. */
 const LONG_NUMBER = /(?:^|[:,[\s])(-?\d(?:[\d.]{15}|[\d.]*e[+-]?\d{3})[\d.e+-]*)/gi;
@@ -17,6 +17,27 @@ const STORED = Symbol('stored');
 /** Like `JSON.stringify`, for a changed copy of what was parsed from `earlierText`. */
 export function stringifyWithDigits(json: unknown, earlierText: string): string {
   return JSON.stringify(ExactNumbers.of(earlierText)?.restore(json) ?? json);
+}
+
+/**
+ * Whether two texts are the same JSON value, whatever their spacing and the order of their fields. Numbers that JavaScript
+ * rounds are compared by their digits. A text that is not JSON equals no other text.
+ */
+export function isSameJsonValue(a: string, b: string): boolean {
+  try {
+    return a === b || equalsJson(parseWithDigits(a), parseWithDigits(b));
+  } catch (error) {
+    if (error instanceof SyntaxError) return false;
+    throw error;
+  }
+}
+
+function parseWithDigits(given: string): unknown {
+  const text = given.replace(/^\ufeff/, '');
+  if (!hasRoundedNumber(text)) return JSON.parse(text);
+  return LOSSLESS_JSON.parse(text, (_, part, { source }) =>
+    typeof part === 'number' && hasRoundedNumber(source) ? LOSSLESS_JSON.rawJSON(source) : part,
+  );
 }
 
 export class ExactNumbers {

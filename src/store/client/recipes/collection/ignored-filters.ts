@@ -7,7 +7,7 @@ import { InvalidArgumentError } from '../../kv/errors.ts';
 import { unknownNames } from '../../kv/options/unknown-options.ts';
 
 export const FILTER_ADVICE =
-  'to select by a field, use index(name).list({ where }). To select by key, pass { prefix } or { from, to }. Otherwise, filter the results yourself';
+  'to select by a field, use index(name).list({ where }), or pass a function as "filter" to any query but watch(). To select by key, pass { prefix } or { from, to }';
 
 /** Takes an entry's parsed value before the caller gets it, and throws if an unknown option contradicts it. */
 export type ValueCheck = (value: unknown) => void;

@@ -2,6 +2,7 @@
 import { describe } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import { adviceFor, unknownNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
+import { warnOnce } from '../../kv/warnings.ts';
 import { FILTER_ADVICE, ignoredFilterCheck, type ValueCheck } from './ignored-filters.ts';
 import { isFields } from './json-parts.ts';
 import type { QueryRange, UncheckedQuery } from './query-range.ts';
@@ -22,7 +23,7 @@ export interface QueryCall {
   readonly optionNames: KnownNames;
   /**
    * An unknown option may be a filter, without which one user would get the entries of another. So it is refused, except
-   * by the calls that have always accepted one. Those refuse only `FILTERS`, and what `checkValue` finds.
+   * by the calls that have always accepted one. Those refuse only the `FILTERS` that they lack, and what `checkValue` finds.
    */
   readonly unknownOptions: 'refuse' | 'warn';
 }
@@ -34,7 +35,7 @@ export interface ParsedQuery<Options> {
   readonly checkValue: ValueCheck;
 }
 
-const FIELD_ADVICE = 'to select by a field, query an index with { where }';
+const FIELD_ADVICE = 'to select by a field, query an index with { where }, or pass a function as "filter"';
 const FILTERS = ['where', 'filter'];
 
 export function parseQuery<Options extends object>(
@@ -48,7 +49,22 @@ export function parseQuery<Options extends object>(
   const query: UncheckedQuery = pick(given, known);
   checkOrder(call, query.order);
   const checkValue = ignoredFilterCheck(call.name, given, known);
-  return { range: target.rangeOf(query), options: pick(given, call.optionNames), checkValue };
+  const options = {
+    ...pick(given, call.optionNames),
+    ...('filter' in query && { filter: parseFilter(call, query.filter) }),
+  };
+  return { range: target.rangeOf(query), options, checkValue };
+}
+
+/** Returns a function, or undefined for no filter. */
+function parseFilter({ name, unknownOptions }: QueryCall, filter: unknown): unknown {
+  if (filter === undefined || typeof filter === 'function') return filter;
+  const problem = `"filter" must be a function, such as (value) => value.status === 'open': got ${describe(filter)}`;
+  if (unknownOptions === 'refuse' || excludesEntries(filter))
+    throw new InvalidArgumentError(`in ${name}(), ${problem}`);
+  // Working programs pass `filter: {}` to the calls that only warn of unknown options.
+  warnOnce('unknownOption', `${name} filter`, `${name}() ignores the option "filter": ${problem}`);
+  return undefined;
 }
 
 function checkOrder({ unknownOptions }: QueryCall, order: unknown): void {
@@ -70,7 +86,7 @@ function refuseFilters(call: string, given: unknown, known: KnownNames): void {
   // A string, an array or a function in place of the options is a prefix, a list of keys or a predicate.
   if (typeof given === 'function' || Array.isArray(given) || (typeof given === 'string' && given !== ''))
     throw notAQuery(call, given, known);
-  const filter = FILTERS.find((name) => excludesEntries(Object(given)[name]));
+  const filter = FILTERS.find((name) => !(name in known) && excludesEntries(Object(given)[name]));
   if (filter !== undefined) throw new InvalidArgumentError(`${call}() has no option "${filter}": ${FILTER_ADVICE}`);
   warnOfUnknownOptions(call, given, known);
 }

@@ -53,10 +53,9 @@ async function costOf(work) {
   return { result: await work(), requests, valueBytes };
 }
 
-test('every call by key refuses a filter, and a Date as a bound', async () => {
+test('every call by key refuses "where", and a Date as a bound', async () => {
   for (const call of [...lenient, ...strict]) {
-    for (const query of [{ where: { owner: 'ada' } }, { filter: () => true }])
-      await assert.rejects(call(query), { code: 'invalidArgument', message: /index\(name\)/ });
+    await assert.rejects(call({ where: { owner: 'ada' } }), { code: 'invalidArgument', message: /index\(name\)/ });
     for (const bound of ['from', 'to', 'prefix'])
       await assert.rejects(call({ [bound]: new Date() }), { code: 'invalidArgument', message: /toISOString/ });
   }

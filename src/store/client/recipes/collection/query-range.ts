@@ -70,7 +70,7 @@ export class QueryRange {
 }
 
 /** A query as a JavaScript caller may pass it. */
-export type UncheckedQuery = CursorOptions & { readonly [Name in keyof Bounds | 'where']?: unknown };
+export type UncheckedQuery = CursorOptions & { readonly [Name in keyof Bounds | 'where' | 'filter']?: unknown };
 
 function utf8(key: string): string {
   return toByteString(toBytes(key, 'a bound'));

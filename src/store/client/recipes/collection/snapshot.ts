@@ -50,8 +50,8 @@ export interface ReadScope {
   readonly optionNames: Readonly<Record<string, true>>;
   /** Returns a reader for an iteration. If its first read is a range, that must be its only read. */
   open(options: GetOptions): Promise<QueryReader>;
-  /** Runs a query, possibly more than once. */
-  run<R>(options: GetOptions, query: (reader: QueryReader) => Promise<R>): Promise<R>;
+  /** Runs a query, and again if its snapshot is lost, up to `attemptsMax` times in all. Default: no limit. */
+  run<R>(options: GetOptions, query: (reader: QueryReader) => Promise<R>, attemptsMax?: number): Promise<R>;
 }
 
 export function snapshotsOf(store: KeyValueStore): ReadScope {
@@ -59,12 +59,12 @@ export function snapshotsOf(store: KeyValueStore): ReadScope {
   return {
     optionNames: GET_OPTIONS,
     open: async (options) => new Snapshot(sender, options, true),
-    async run(options, query) {
-      for (;;) {
+    async run(options, query, attemptsMax = Number.POSITIVE_INFINITY) {
+      for (let attempt = 1; ; attempt += 1) {
         try {
           return await query(new Snapshot(sender, options, false));
         } catch (error) {
-          if (options.revision || !(error instanceof RefusedError)) throw error;
+          if (options.revision || attempt === attemptsMax || !(error instanceof RefusedError)) throw error;
           const isMemberBehind = error.code === 'futureRevision' && options.consistency === 'stale';
           if (error.code !== 'compacted' && !isMemberBehind) throw error;
         }

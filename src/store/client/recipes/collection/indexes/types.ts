@@ -2,7 +2,7 @@
 import type { CallOptions, GetOptions } from '../../../kv/options/call-options.ts';
 import type { BulkWriter } from '../bulk-types.ts';
 import type { Entry } from '../entry-codec.ts';
-import type { EntryCountOptions, Page, PageOptions } from '../queries.ts';
+import type { EntryCountOptions, FilterOptions, Page, PageOptions } from '../queries.ts';
 import type { Bounds } from '../query-range.ts';
 
 type Indexable = string | number | boolean | Date;
@@ -128,11 +128,11 @@ export type IndexLookup<T, Definition> = Definition extends { readonly unique: t
 export interface IndexReader<T, Definition, Options = unknown> {
   /** Looks up one entry of a unique index: `get({ team, email })`, or `get(email)` if it has one field. */
   get(value: IndexLookup<T, Definition>, options?: Options): Promise<Entry<T> | null>;
-  page(query?: IndexQuery<T, Definition> & PageOptions & Options): Promise<Page<T>>;
+  page(query?: IndexQuery<T, Definition> & PageOptions & FilterOptions<T> & Options): Promise<Page<T>>;
   /** Iterates over a consistent snapshot of the matching entries. */
-  list(query?: IndexQuery<T, Definition> & PageOptions & Options): AsyncIterable<Entry<T>>;
+  list(query?: IndexQuery<T, Definition> & PageOptions & FilterOptions<T> & Options): AsyncIterable<Entry<T>>;
   /** Counts the matching entries. It reads them, unless you pass `verify: false`. */
-  count(query?: IndexQuery<T, Definition> & EntryCountOptions & Options): Promise<number>;
+  count(query?: IndexQuery<T, Definition> & EntryCountOptions & FilterOptions<T> & Options): Promise<number>;
 }
 
 /** `T` is the schema's output. Only `updateMany` needs its `Input`. */
