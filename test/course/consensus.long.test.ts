@@ -408,3 +408,65 @@ testMistakes('consensus', 'raft', [
     fails: { 'isolated-server': 'linearizability' },
   },
 ]);
+
+// Mistakes in what a server keeps in memory from one leadership to the next.
+
+testMistakes('consensus', 'raft', [
+  {
+    what: 'keeps the values that it computed ahead of the commit when it is deposed',
+    edits: [
+      [
+        'this.appendAsLeader(command);',
+        `const { state } = this;
+         const { client, seq, request } = command;
+         if (request.type === 'append' && seq > (state.data.replies[client]?.seq ?? 0) && state.applied === this.lastIndex) {
+           state.ahead ??= {};
+           state.ahead[request.key] = (state.ahead[request.key] ?? state.data.values[request.key] ?? '') + request.value;
+           command = { ...command, request: { ...request, result: state.ahead[request.key] } };
+         }
+         this.appendAsLeader(command);`,
+      ],
+      [
+        'JSON.stringify(entry.command) === text',
+        'entry.command?.client === command.client && entry.command.seq === command.seq',
+      ],
+      ['state.applied += 1;', 'state.applied += 1; delete state.ahead?.[command?.request.key];'],
+      [
+        'state.data = data;',
+        'for (const key in data.values) if (data !== state.data) delete state.ahead?.[key]; state.data = data;',
+      ],
+      ["(values[key] ?? '') + request.value;", "request.result ?? (values[key] ?? '') + request.value;"],
+    ],
+    fails: { 'retry-after-snapshot': 'linearizability' },
+    needs: 'former role',
+  },
+  {
+    what: 'counts the first answer to an append of an earlier term',
+    edits: [
+      ['entries, commit: applied });', 'entries, commit: applied, id: this.open() });'],
+      [
+        'private follow() {',
+        `private open() {
+           const { state } = this;
+           state.sent = (state.sent ?? 0) + 1;
+           state.open = [...(state.open ?? []), \`\${state.term}.\${state.sent}\`].slice(-400);
+           return state.open.at(-1);
+         }
+         private follow() {`,
+      ],
+      ['ok, index });', 'ok, index, id: this.id });'],
+      [
+        'if (message.term > state.term) this.enterTerm(message.term);',
+        `this.id = message.id;
+         if (message.type === 'raft-appended' && state.open?.includes(message.id)) {
+           state.open = state.open.filter((id) => id !== message.id);
+           if (message.ok && message.term < state.term)
+             message = { ...message, term: state.term, index: Math.min(message.index, this.lastIndex) };
+         }
+         if (message.term > state.term) this.enterTerm(message.term);`,
+      ],
+    ],
+    fails: { 'old-acknowledgements': 'linearizability' },
+    needs: 'former role',
+  },
+]);

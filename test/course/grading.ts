@@ -142,7 +142,7 @@ export interface Mistake {
   /** The tests that must catch it, each with the property that it reports. */
   readonly fails: Readonly<Record<string, string>>;
   /** The only kind of run that catches it, which is a method of its own. */
-  readonly needs?: 'fault point' | 'interrupted write' | 'interrupted commit' | 'cut-off replica';
+  readonly needs?: 'fault point' | 'interrupted write' | 'interrupted commit' | 'cut-off replica' | 'former role';
 }
 
 /** The kinds of failure for which each lab has a mistake so far. */

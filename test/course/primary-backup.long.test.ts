@@ -319,3 +319,73 @@ testMistakes('primary-backup', 'typescript', [
     fails: { 'deposed-primary': 'linearizability' },
   },
 ]);
+
+// Mistakes that need something of a server's former role to outlast a view change.
+
+const MERGE = 'state.store = { ...body.store, values: { ...state.store.values, ...body.store.values } };';
+const EXECUTES_BEFORE_FORWARDING = [
+  [
+    'function completeFirst(',
+    `function executeOnce(store, call) {
+       return call.seq > (store.replies[call.client]?.seq ?? 0) ? execute(store, call) : store.replies[call.client].result;
+     }
+     function completeFirst(`,
+  ],
+  [
+    "node.send(backup.name, { type: 'forward',",
+    "executeOnce(state.store, state.queue[0]); state.hasLed = true; node.send(backup.name, { type: 'forward',",
+  ],
+  ['result: execute(state.store, call) });', 'result: executeOnce(state.store, call) });'],
+  [EXECUTE_AT_BACKUP, 'executeOnce(state.store, body.call);'],
+  [
+    "call.seq <= cached.seq) return node.send(call.client, { type: 'result', ...cached });",
+    'call.seq < cached.seq) return;',
+  ],
+] as const;
+
+/** An acknowledgement names its call, and counts in a later view if the condition holds. The primary keeps its queue. */
+function countingOldAcknowledgement(condition: string) {
+  return [
+    [
+      'index: state.index }',
+      'index: state.index, call: body.index === state.index && body.call, name: node.id, incarnation: state.incarnation }',
+    ],
+    [
+      'index: 0, queue: [] }',
+      'index: 0, queue: body.view.primary?.name === state.view.primary?.name ? state.queue : [] }',
+    ],
+    [
+      "if (body.type === 'ack' &&",
+      `const isFirst = body.call && JSON.stringify(body.call) === JSON.stringify(state.queue[0]);
+       const { backup, number } = state.view;
+       if (body.type === 'ack' && body.view < number && isFirst && ${condition}) completeFirst(node, state);
+       if (body.type === 'ack' &&`,
+    ],
+  ] as const;
+}
+
+testMistakes('primary-backup', 'typescript', [
+  {
+    what: 'merges a state transfer into what it held as the primary',
+    edits: [...EXECUTES_BEFORE_FORWARDING, [INSTALL, `if (state.hasLed) ${MERGE} else ${INSTALL}`]],
+    fails: { 'retry-after-failover': 'linearizability' },
+    needs: 'former role',
+  },
+  {
+    what: 'merges a state transfer into what it held as the backup',
+    edits: [[INSTALL, MERGE]],
+    fails: { 'retry-after-failover': 'linearizability' },
+    needs: 'former role',
+  },
+  ...Object.entries({
+    'after the next state transfer': 'state.syncedView === number',
+    'during the next state transfer': 'state.syncedView !== number',
+    'if that server is the backup again': 'body.name === backup?.name && body.incarnation === backup.incarnation',
+    'if that server has restarted': 'body.name === backup?.name && body.incarnation < backup.incarnation',
+  }).map(([when, condition]) => ({
+    what: `counts a former backup's acknowledgement ${when}`,
+    edits: countingOldAcknowledgement(condition),
+    fails: { 'late-messages': 'linearizability' },
+    needs: 'former role' as const,
+  })),
+]);

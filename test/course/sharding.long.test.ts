@@ -491,3 +491,59 @@ testMistakes('sharding', 'sequential', [
     needs: 'interrupted commit',
   },
 ]);
+
+// Mistakes in what a group keeps of a shard that has moved away, or takes from its former owner.
+
+const KEEP_SHARD = 'data.shards[shard.id] = shard;';
+const DROP_SHARD = 'delete data.shards[id];';
+
+testMistakes('sharding', 'typescript', [
+  {
+    what: 'returns a shard without the cached replies that came with it',
+    edits: [
+      [KEEP_SHARD, `${KEEP_SHARD} shard.origin = { from, committed: { ...shard.committed } };`],
+      [
+        DROP_SHARD,
+        `for (const [client, seq] of Object.entries(shard.origin?.from === owners[id] ? shard.origin.committed : {})) {
+           if (shard.replies[client]?.seq !== seq) continue;
+           delete shard.replies[client];
+           delete shard.committed[client];
+         }
+         ${DROP_SHARD}`,
+      ],
+    ],
+    fails: { 'retry-after-move': 'linearizability' },
+    needs: 'former role',
+  },
+  {
+    what: 'merges a returning shard into what was appended to it while it was away',
+    edits: [
+      [DROP_SHARD, `${DROP_SHARD} data.left = { ...data.left, [id]: {} };`],
+      [
+        FIND_SHARD,
+        `${FIND_SHARD}
+         const left = data.left?.[shardAddressed(message)];
+         if (!shard && left && message.type === 'call' && message.request.type === 'append')
+           left[message.request.key] = message.request.value;`,
+      ],
+      [KEEP_SHARD, `${KEEP_SHARD} shard.values = { ...data.left?.[shard.id], ...shard.values };`],
+    ],
+    fails: { 'retry-after-move': 'linearizability' },
+    needs: 'former role',
+  },
+  {
+    what: "numbers a shard's transfers to each group, and counts the receipt of a former owner",
+    edits: [
+      [
+        HAND_OFF,
+        `version: number, shard, count: (data.counts?.[owners[id] + id] ?? 0) + 1 };
+         data.counts = { ...data.counts, [owners[id] + id]: data.outgoing[id].count };`,
+      ],
+      ['{ from, version, shard }: Transfer', '{ from, version, shard, count }: Transfer'],
+      ['id: shard.id, version });', 'id: shard.id, version, count });'],
+      ['?.version === message.version', '?.count === message.count'],
+    ],
+    fails: { 'late-transfers': 'progress' },
+    needs: 'former role',
+  },
+]);

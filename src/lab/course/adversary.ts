@@ -21,17 +21,22 @@ const RECENT_MS = 400;
  * an old one does.
  */
 export function sampleMessages(messages: readonly ObservedMessage[], recent = 1): ObservedMessage[] {
-  const distinct = new Map<string, ObservedMessage>();
-  for (const message of messages.toReversed()) {
-    const key = `${message.from} ${message.to} ${message.json}`;
-    if (!distinct.has(key)) distinct.set(key, message);
-  }
-  const newestFirst = [...distinct.values()];
+  const newestFirst = distinctMessages(messages.toReversed());
   const kinds = Map.groupBy(newestFirst, ({ from, to, json }) => `${from} ${to} ${formOf(JSON.parse(json))}`);
   const isSelected = (_: ObservedMessage, age: number, all: readonly ObservedMessage[]): boolean =>
     age < recent || Number.isInteger(Math.log2(age)) || age === all.length - 1;
   const selected = new Set([...kinds.values()].flatMap((kind) => kind.filter(isSelected)));
   return newestFirst.filter((message) => selected.has(message));
+}
+
+/** Leaves out each message that repeats an earlier one of the list on the same link. */
+export function distinctMessages(messages: readonly ObservedMessage[]): ObservedMessage[] {
+  const distinct = new Map<string, ObservedMessage>();
+  for (const message of messages) {
+    const key = `${message.from} ${message.to} ${message.json}`;
+    if (!distinct.has(key)) distinct.set(key, message);
+  }
+  return [...distinct.values()];
 }
 
 /** Describes a body by its type, its fields, its booleans, and which of its lists are empty. */
@@ -69,6 +74,22 @@ export function sentBy(
 export function reboot(cluster: Cluster, ...nodes: readonly NodeId[]): void {
   cluster.crash(...nodes);
   cluster.restart(...nodes);
+}
+
+/** Runs until a node sends a matching message, for at most `withinMs`. Returns the message, which is still in flight. */
+export function runUntilSent(
+  cluster: Cluster,
+  matches: (message: ObservedMessage) => boolean,
+  withinMs: number,
+): ObservedMessage | undefined {
+  let checked = cluster.messages.length;
+  let found: ObservedMessage | undefined;
+  cluster.runUntil(() => {
+    found ??= cluster.messages.slice(checked).find(matches);
+    checked = cluster.messages.length;
+    return found !== undefined;
+  }, withinMs);
+  return found;
 }
 
 /** Runs until a node's disk has changed, for at most `withinMs`. */

@@ -11,3 +11,8 @@ export function inTurn<Rest extends unknown[]>(
 export function caseOf<T>({ seed }: Cluster, cases: readonly T[]): { readonly chosen: T; readonly round: number } {
   return { chosen: cases[(seed - 1) % cases.length] as T, round: Math.ceil(seed / cases.length) };
 }
+
+/** Returns a run `count` times, for `inTurn`. */
+export function repeated<Run>(count: number, run: Run): Run[] {
+  return Array.from({ length: count }, () => run);
+}

@@ -4,7 +4,7 @@ import { busiestOf, deliver, reboot, replay, sentBy } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
-import { caseOf } from '../cases.ts';
+import { caseOf, inTurn, repeated } from '../cases.ts';
 import {
   catchUpBySnapshot,
   handOver,
@@ -95,14 +95,16 @@ function oldVotes(cluster: Cluster): void {
 /**
  * A leader's entries reach one follower, and are overwritten. When that leader is elected again, it gets the old
  * acknowledgements, for the same places in the log. With three servers, the first entries would have been chosen.
+ * @param firstTime  whether the acknowledgements also arrived when they were sent. If not, the leader may still expect them
  */
-function oldAcknowledgements(cluster: Cluster): void {
+function oldAcknowledgements(cluster: Cluster, firstTime: 'delivered' | 'held'): void {
   const first = warmUpAll(cluster, FIVE);
   const [follower, ...rest] = cluster.random.shuffle(FIVE.filter((server) => server !== first)) as [
     NodeId,
     ...NodeId[],
   ];
   cluster.isolate(first, follower, ...CLIENTS);
+  if (firstTime === 'held') cluster.cut([[follower, first]]);
   for (const client of CLIENTS) {
     cluster.begin(client, kv.append('x', `${client};`));
     cluster.runFor(ROUND_TRIP_MS);
@@ -219,9 +221,11 @@ export const oldMessageTests: readonly LabTest[] = [
     name: 'old-acknowledgements',
     description: 'One of five servers leads, is replaced, leads again, and gets the answers from its first time.',
     points: 3,
-    seeds: 4,
     nodes: nodesWith(FIVE),
-    run: oldAcknowledgements,
+    ...inTurn([
+      ...repeated(4, (cluster: Cluster) => oldAcknowledgements(cluster, 'delivered')),
+      ...repeated(3, (cluster: Cluster) => oldAcknowledgements(cluster, 'held')),
+    ]),
   },
   {
     name: 'old-snapshot',

@@ -4,6 +4,7 @@
  */
 import type { NodeId } from '../../../../kernel/address.ts';
 import { oneWay } from '../../../../runtimes/sim/faults.ts';
+import { runUntilSent as runUntilSentWithin } from '../../adversary.ts';
 import type { Cluster, ObservedMessage } from '../../cluster.ts';
 import { kv, randomRequests } from '../../key-value.ts';
 import type { Body, LabTest } from '../../lab.ts';
@@ -72,20 +73,13 @@ export function isBetweenServers({ from, to }: ObservedMessage): boolean {
   return FIVE.includes(from) && FIVE.includes(to);
 }
 
-/** Runs until a node sends a matching message, for at most `withinMs`. Returns the message, which is still in flight. */
+/** Waits for a matching message, by default for as long as an election takes. */
 export function runUntilSent(
   cluster: Cluster,
   matches: (message: ObservedMessage) => boolean,
   withinMs: number = ELECTION_MS,
 ): ObservedMessage | undefined {
-  let checked = cluster.messages.length;
-  let found: ObservedMessage | undefined;
-  cluster.runUntil(() => {
-    found ??= cluster.messages.slice(checked).find(matches);
-    checked = cluster.messages.length;
-    return found !== undefined;
-  }, withinMs);
-  return found;
+  return runUntilSentWithin(cluster, matches, withinMs);
 }
 
 /** Runs until a server sends a value to another server. */

@@ -4,7 +4,9 @@ import { reboot } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
+import { inTurn, repeated } from '../cases.ts';
 import { TRUNCATION_POINTS } from './fault-scenarios.ts';
+import { SECOND_LEADERSHIPS } from './former-roles.ts';
 import { writePastCheckpoint } from './handover.ts';
 import {
   ELECTION_MS,
@@ -35,6 +37,33 @@ function writeMuch(cluster: Cluster, afterRound: () => void = () => {}): void {
     cluster.finish(REPLY_WITHIN_MS, WRITERS);
     afterRound();
   }
+}
+
+function loseReply(cluster: Cluster): void {
+  const [first, second, behind] = trioFrom(cluster, warmUp(cluster, THREE));
+  if (cluster.seed > 1) cluster.crash(behind);
+  cluster.cut(oneWay({ from: THREE, to: ['c1'] }));
+  cluster.begin('c1', kv.append('x', 'once;'));
+  cluster.runFor(ELECTION_MS);
+  cluster.isolate('c1');
+  perform(cluster, 'c2', kv.append('x', 'later;'));
+  if (cluster.seed === 1) {
+    writeMuch(cluster);
+    reboot(cluster, ...THREE);
+  } else {
+    for (let count = 0; count < 2; count += 1) writePastCheckpoint(cluster, first, WRITERS);
+    cluster.crash(second);
+    cluster.restart(behind);
+    perform(cluster, 'c2', kv.append('y', 'caught-up;'));
+    // Only the server that was behind has that write, so it answers the retry.
+    cluster.crash(first);
+    if (cluster.seed === 3) reboot(cluster, behind);
+    cluster.runFor(ELECTION_MS);
+    cluster.restart(second);
+    cluster.heal();
+    cluster.finish(REPLY_WITHIN_MS);
+  }
+  recover(cluster, THREE);
 }
 
 export const truncationTests: readonly LabTest[] = [
@@ -82,36 +111,10 @@ export const truncationTests: readonly LabTest[] = [
   {
     name: 'retry-after-snapshot',
     description:
-      'A reply is lost. The retry arrives after a snapshot, which all servers have loaded or one has received.',
+      'A reply is lost. The retry arrives after a snapshot, which all servers have loaded or one has received, or when a deposed leader leads again.',
     points: 3,
-    seeds: 3,
     stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
-    run(cluster) {
-      const [first, second, behind] = trioFrom(cluster, warmUp(cluster, THREE));
-      if (cluster.seed > 1) cluster.crash(behind);
-      cluster.cut(oneWay({ from: THREE, to: ['c1'] }));
-      cluster.begin('c1', kv.append('x', 'once;'));
-      cluster.runFor(ELECTION_MS);
-      cluster.isolate('c1');
-      perform(cluster, 'c2', kv.append('x', 'later;'));
-      if (cluster.seed === 1) {
-        writeMuch(cluster);
-        reboot(cluster, ...THREE);
-      } else {
-        for (let count = 0; count < 2; count += 1) writePastCheckpoint(cluster, first, WRITERS);
-        cluster.crash(second);
-        cluster.restart(behind);
-        perform(cluster, 'c2', kv.append('y', 'caught-up;'));
-        // Only the server that was behind has that write, so it answers the retry.
-        cluster.crash(first);
-        if (cluster.seed === 3) reboot(cluster, behind);
-        cluster.runFor(ELECTION_MS);
-        cluster.restart(second);
-        cluster.heal();
-        cluster.finish(REPLY_WITHIN_MS);
-      }
-      recover(cluster, THREE);
-    },
+    ...inTurn([...repeated(3, loseReply), ...SECOND_LEADERSHIPS]),
   },
 ];

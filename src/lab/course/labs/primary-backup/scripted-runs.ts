@@ -17,6 +17,7 @@ import {
   SETTLING_MS,
   VIEW_SERVICE,
 } from './deployment.ts';
+import { HELD_ACKNOWLEDGEMENTS, RETURNS_WITH_WRITE } from './former-roles.ts';
 import { INTERRUPTED_WRITES } from './interrupted-writes.ts';
 
 /** A backup restarts and becomes the primary. Only then does the view service get what it sent before the restart. */
@@ -95,6 +96,24 @@ function acknowledgeLate(request: Body): Scenario['run'] {
     cluster.runFor(RETRY_MS);
     cluster.heal();
     cluster.finish(SETTLING_MS);
+    deployment.readBack();
+  };
+}
+
+/** What the servers send each other arrives `extraMs` late: a state transfer if the backup crashes, or else a write. */
+function delayMessages(extraMs: number, firstBackup: 'crashes' | 'stays'): Scenario['run'] {
+  return (cluster, deployment) => {
+    const { backup } = deployment.start();
+    deployment.delay(deployment.linksBetweenServers, DETECTION_MS, extraMs);
+    const arrivedAtMs = cluster.nowMs + DETECTION_MS + extraMs;
+    if (firstBackup === 'crashes') cluster.crash(backup);
+    cluster.submit('c1', [kv.put('x', 'old;')]);
+    cluster.runFor(DETECTION_MS);
+    deployment.perform('c1', kv.put('x', 'new;'));
+    deployment.perform('c2', kv.append('y', 'a'));
+    deployment.readFromBackup(deployment.settleWithBackup());
+    deployment.perform('c2', kv.append('x', 'b'));
+    cluster.runFor(Math.max(0, arrivedAtMs - cluster.nowMs));
     deployment.readBack();
   };
 }
@@ -236,7 +255,7 @@ export const SCRIPTED_RUNS: readonly Scenario[] = [
     description:
       'The view changes while writes are half done. Their clients retry at once, after the recovery or after another failover.',
     points: 5,
-    ...inTurn([loseReply(1), loseReply(2), ...INTERRUPTED_WRITES]),
+    ...inTurn([loseReply(1), loseReply(2), ...INTERRUPTED_WRITES, ...RETURNS_WITH_WRITE]),
   },
   {
     name: 'deposed-primary',
@@ -268,23 +287,12 @@ export const SCRIPTED_RUNS: readonly Scenario[] = [
   },
   {
     name: 'late-messages',
-    description: 'A state transfer or a forwarded write arrives seconds late, before or after the next failover.',
+    description:
+      "A state transfer, a forwarded write or a former backup's acknowledgement arrives late, before or after the next failover.",
     points: 5,
-    seeds: 4,
-    run(cluster, deployment) {
-      const { backup } = deployment.start();
-      const extraMs = cluster.seed <= 2 ? 3_000 : 9_000;
-      deployment.delay(deployment.linksBetweenServers, DETECTION_MS, extraMs);
-      const arrivedAtMs = cluster.nowMs + DETECTION_MS + extraMs;
-      if (cluster.seed % 2 === 1) cluster.crash(backup);
-      cluster.submit('c1', [kv.put('x', 'old;')]);
-      cluster.runFor(DETECTION_MS);
-      deployment.perform('c1', kv.put('x', 'new;'));
-      deployment.perform('c2', kv.append('y', 'a'));
-      deployment.readFromBackup(deployment.settleWithBackup());
-      deployment.perform('c2', kv.append('x', 'b'));
-      cluster.runFor(Math.max(0, arrivedAtMs - cluster.nowMs));
-      deployment.readBack();
-    },
+    ...inTurn([
+      ...[3_000, 9_000].flatMap((extraMs) => [delayMessages(extraMs, 'crashes'), delayMessages(extraMs, 'stays')]),
+      ...HELD_ACKNOWLEDGEMENTS,
+    ]),
   },
 ];

@@ -1,9 +1,11 @@
 import { linksBetween, oneWay } from '../../../../runtimes/sim/faults.ts';
 import { runWhileBusy } from '../../adversary.ts';
+import type { Cluster } from '../../cluster.ts';
 import { kv, randomRequests } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
-import { caseOf } from '../cases.ts';
+import { caseOf, inTurn, repeated } from '../cases.ts';
 import { admin, type Configuration, SHARDS } from './configuration.ts';
+import { HELD_RECEIPTS, RETURNING_SHARDS } from './former-roles.ts';
 import {
   ALL_CLIENTS,
   appends,
@@ -32,6 +34,40 @@ const { join, leave, move } = admin;
 
 function shardsOf(group: string, { owners }: Configuration): number[] {
   return SHARDS.filter((shard) => owners[shard] === group);
+}
+
+function loseReplies(cluster: Cluster): void {
+  perform(cluster, 'c1', ...appends([0], 'a'));
+  perform(cluster, 'c2', ...appends([5], 'b'));
+  cluster.cut(oneWay({ from: GROUPS, to: ['c1'] }));
+  cluster.begin('c1', kv.append(plainKey(0), 'c'));
+  cluster.runFor(1_000);
+  // The new owner has a later reply for c2 than the one that arrives with the shard.
+  perform(cluster, 'c2', ...appends([0], 'd'));
+  cluster.cut(oneWay({ from: GROUPS, to: ['c2'] }));
+  cluster.begin('c2', kv.append(plainKey(5), 'e'));
+  changeAndSettle(cluster, leave('g1'));
+  cluster.crash('g1');
+  perform(cluster, 'c3', ...appends([0, 5], 'f'));
+  cluster.heal();
+  cluster.finish(REPLY_WITHIN_MS);
+  perform(cluster, 'c3', ...gets([0, 5]));
+}
+
+function moveBackAndForth(cluster: Cluster): void {
+  const moves = 3 + (cluster.seed % 2);
+  const heldMs = 1_500 * moves;
+  perform(cluster, 'c1', ...appends([0], 'a'));
+  const endMs = cluster.nowMs + heldMs;
+  cluster.inject([{ type: 'hold', links: linksBetween(['g1'], ['g2']), share: 0.5, atMs: 0, forMs: heldMs }]);
+  for (let count = 1; count <= moves; count += 1) {
+    change(cluster, move(0, count % 2 === 1 ? 'g2' : 'g1'));
+    cluster.submit('c1', appends([0], `${count}`), 500);
+    cluster.runFor(1_200);
+  }
+  cluster.runFor(Math.max(0, endMs - cluster.nowMs) + 100);
+  cluster.finish(recoveryDeadline(moves));
+  for (const client of CLIENTS) cluster.perform(client, kv.append(plainKey(0), client), recoveryDeadline(moves));
 }
 
 export const migrationTests: readonly LabTest[] = [
@@ -79,26 +115,11 @@ export const migrationTests: readonly LabTest[] = [
   },
   {
     name: 'retry-after-move',
-    description: 'The reply to an append is lost, and the shard moves before the client can retry.',
+    description:
+      'The reply to an append is lost, and the shard moves, or moves away and back, before the client retries.',
     points: 4,
     nodes: SINGLE_SERVERS,
-    run(cluster) {
-      perform(cluster, 'c1', ...appends([0], 'a'));
-      perform(cluster, 'c2', ...appends([5], 'b'));
-      cluster.cut(oneWay({ from: GROUPS, to: ['c1'] }));
-      cluster.begin('c1', kv.append(plainKey(0), 'c'));
-      cluster.runFor(1_000);
-      // The new owner has a later reply for c2 than the one that arrives with the shard.
-      perform(cluster, 'c2', ...appends([0], 'd'));
-      cluster.cut(oneWay({ from: GROUPS, to: ['c2'] }));
-      cluster.begin('c2', kv.append(plainKey(5), 'e'));
-      changeAndSettle(cluster, leave('g1'));
-      cluster.crash('g1');
-      perform(cluster, 'c3', ...appends([0, 5], 'f'));
-      cluster.heal();
-      cluster.finish(REPLY_WITHIN_MS);
-      perform(cluster, 'c3', ...gets([0, 5]));
-    },
+    ...inTurn([loseReplies, ...RETURNING_SHARDS]),
   },
   {
     name: 'interrupted-migration',
@@ -170,25 +191,11 @@ export const migrationTests: readonly LabTest[] = [
   },
   {
     name: 'late-transfers',
-    description: 'A shard moves back and forth. Half of the messages between the groups arrive only after that.',
+    description:
+      "A shard moves back and forth. Some messages between the groups, such as a former owner's, arrive only after that.",
     points: 3,
-    seeds: 6,
     nodes: SINGLE_SERVERS,
-    run(cluster) {
-      const moves = 3 + (cluster.seed % 2);
-      const heldMs = 1_500 * moves;
-      perform(cluster, 'c1', ...appends([0], 'a'));
-      const endMs = cluster.nowMs + heldMs;
-      cluster.inject([{ type: 'hold', links: linksBetween(['g1'], ['g2']), share: 0.5, atMs: 0, forMs: heldMs }]);
-      for (let count = 1; count <= moves; count += 1) {
-        change(cluster, move(0, count % 2 === 1 ? 'g2' : 'g1'));
-        cluster.submit('c1', appends([0], `${count}`), 500);
-        cluster.runFor(1_200);
-      }
-      cluster.runFor(Math.max(0, endMs - cluster.nowMs) + 100);
-      cluster.finish(recoveryDeadline(moves));
-      for (const client of CLIENTS) cluster.perform(client, kv.append(plainKey(0), client), recoveryDeadline(moves));
-    },
+    ...inTurn([...repeated(6, moveBackAndForth), ...HELD_RECEIPTS]),
   },
   {
     name: 'concurrent-changes',

@@ -2,9 +2,10 @@ import { linksBetween, oneWay } from '../../../../runtimes/sim/faults.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
-import { caseOf, inTurn } from '../cases.ts';
+import { caseOf, inTurn, repeated } from '../cases.ts';
 import { admin, SHARDS } from './configuration.ts';
 import { MIGRATION_POINTS, TRANSACTION_POINTS } from './fault-scenarios.ts';
+import { HELD_VOTES } from './former-roles.ts';
 import { INTERRUPTED_COMMITS } from './interrupted-commits.ts';
 import {
   appends,
@@ -58,6 +59,20 @@ function blockTransactions(cluster: Cluster): void {
   cluster.heal();
   cluster.finish(recoveryDeadline(0));
   perform(cluster, 'c3', readAll(PAIR));
+}
+
+function holdMessages(cluster: Cluster): void {
+  const heldMs = 4_000;
+  perform(cluster, 'c1', readAll(PAIR));
+  const share = cluster.seed === 1 ? 1 : 0.5;
+  cluster.inject([{ type: 'hold', links: linksBetween(['g1'], ['g2']), share, atMs: 0, forMs: heldMs }]);
+  for (const client of CLIENTS.slice(0, cluster.seed)) {
+    const requests = [1, 2, 3].map((count) => appendToAll(cluster.random.shuffle([...PAIR]), `${client}.${count};`));
+    cluster.submit(client, requests);
+  }
+  cluster.runFor(heldMs + 100);
+  cluster.finish(recoveryDeadline(0));
+  perform(cluster, OPERATOR, appendToAll(PAIR, 'a'), readAll(PAIR));
 }
 
 export const transactionTests: readonly LabTest[] = [
@@ -163,25 +178,11 @@ export const transactionTests: readonly LabTest[] = [
   },
   {
     name: 'late-votes',
-    description: 'Messages between the groups are held for seconds, and arrive after their transactions have ended.',
+    description:
+      'Messages between the groups are held for seconds, and arrive after their transactions have ended or their shards have moved.',
     points: 3,
-    seeds: 4,
     nodes: SINGLE_SERVERS,
-    run(cluster) {
-      const heldMs = 4_000;
-      perform(cluster, 'c1', readAll(PAIR));
-      const share = cluster.seed === 1 ? 1 : 0.5;
-      cluster.inject([{ type: 'hold', links: linksBetween(['g1'], ['g2']), share, atMs: 0, forMs: heldMs }]);
-      for (const client of CLIENTS.slice(0, cluster.seed)) {
-        const requests = [1, 2, 3].map((count) =>
-          appendToAll(cluster.random.shuffle([...PAIR]), `${client}.${count};`),
-        );
-        cluster.submit(client, requests);
-      }
-      cluster.runFor(heldMs + 100);
-      cluster.finish(recoveryDeadline(0));
-      perform(cluster, OPERATOR, appendToAll(PAIR, 'a'), readAll(PAIR));
-    },
+    ...inTurn([...repeated(4, holdMessages), ...HELD_VOTES]),
   },
   {
     name: 'moving-transaction',
