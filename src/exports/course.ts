@@ -7,3 +7,4 @@ export { lab as primaryBackupLab } from '../lab/course/labs/primary-backup/index
 export { lab as rpcLab } from '../lab/course/labs/rpc.ts';
 export { lab as shardingLab } from '../lab/course/labs/sharding/index.ts';
 export { type RandomFaultKind, type RandomFaultOptions, randomFaults } from '../lab/course/random-faults.ts';
+export type { Kill, RealCluster, RealRun } from '../lab/course/real-run/definition.ts';

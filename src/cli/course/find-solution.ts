@@ -7,7 +7,7 @@ import type { Arguments } from '../arguments.ts';
 import { UsageError } from '../command.ts';
 import { isLabModule, loadLab } from './load-lab.ts';
 
-interface Solution {
+export interface Solution {
   readonly directory: string;
   readonly lab: Lab;
   /** Compiles the files as they are now, if the language needs it. */

@@ -1,12 +1,8 @@
 /** `lab test`: finds the lab and the solution, runs the tests, and saves and prints the results. */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { errorMessage } from '../../kernel/realms.ts';
 import { nearest } from '../../kernel/text/nearest.ts';
 import { formatTrace } from '../../kernel/traces/trace.ts';
 import { gradeTest, type TestResult } from '../../lab/course/grade.ts';
 import type { Lab, LabTest } from '../../lab/course/lab.ts';
-import { FAILURES_DIRECTORY } from '../../lab/course/workspace.ts';
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import { argumentWords, flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import type { Arguments } from '../arguments.ts';
@@ -15,6 +11,7 @@ import { parseStepTimeout } from '../flags/exec.ts';
 import { printWarning, toJsonLine } from '../output/json.ts';
 import { programName } from '../program-name.ts';
 import { type Terminal, warnLines } from '../terminal.ts';
+import { saveFailureFile } from './failure-files.ts';
 import { findSolution } from './find-solution.ts';
 import {
   describeFailure,
@@ -106,17 +103,7 @@ function selectTests({ name: lab, tests }: Lab, only: string | undefined): reado
   throw new UsageError(`the lab ${lab} has no test '${unknown}': ${hint}`);
 }
 
-/** Saves a failure's trace, or removes the one from an earlier run. A grader's directory may be read-only. */
+/** Saves a failure's trace, or removes the one from an earlier run. */
 function saveTrace(directory: string, { test, failure }: TestResult, warn: (why: string) => void): string | null {
-  const file = join(directory, FAILURES_DIRECTORY, `${test.name}.trace`);
-  try {
-    rmSync(file, { force: true });
-    if (failure === null) return null;
-    mkdirSync(join(directory, FAILURES_DIRECTORY), { recursive: true });
-    writeFileSync(file, formatTrace(failure.trace), { flag: 'wx' });
-    return file;
-  } catch (error) {
-    if (failure !== null) warn(`cannot save ${file}: ${errorMessage(error)}`);
-    return null;
-  }
+  return saveFailureFile(directory, `${test.name}.trace`, failure && formatTrace(failure.trace), warn);
 }

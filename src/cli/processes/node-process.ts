@@ -1,7 +1,6 @@
 /**
  * Entry point of the child process that runs one node for `coterie run`. It takes commands and sends reports over IPC.
  */
-import { flushCompileCache } from 'node:module';
 import { address, type NodeId, processOf } from '../../kernel/address.ts';
 import { clone } from '../../kernel/data/clone.ts';
 import { print } from '../../kernel/data/print.ts';
@@ -9,12 +8,13 @@ import { type AnyProcess, type Boot, type Message, processesOf } from '../../ker
 import { printable } from '../../kernel/text/printable.ts';
 import type { StackFrame } from '../../kernel/thrown.ts';
 import { changesOf } from '../../runtimes/check/describe.ts';
-import { Host } from '../../runtimes/host/host.ts';
+import type { Host } from '../../runtimes/host/host.ts';
 import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { Exec } from '../flags/exec.ts';
 import { ExternalNodes } from '../modules/external-nodes.ts';
 import { protocolNamed } from '../modules/protocol-named.ts';
 import { userFrames } from '../output/thrown.ts';
+import { openNodeHost, serveParent, toParent } from './node-host.ts';
 
 export type NodeCommand =
   | {
@@ -40,10 +40,8 @@ export type NodeReport =
   | { readonly type: 'failed'; readonly why: string; readonly frames: readonly StackFrame[] };
 
 const POLL_INTERVAL_MS = 50;
-/** How long to wait for peers before starting. Protocols that never retransmit need their peers to be connected. */
-const CONNECT_MS_MAX = 5_000;
 
-const toParent = (report: NodeReport): void => void process.send?.(report);
+const report: (report: NodeReport) => void = toParent;
 
 async function run({
   subject,
@@ -61,8 +59,8 @@ async function run({
       `cannot start node '${node}': the protocol ${subject} does not define it, or it has no listen address`,
     );
   let processes: ReadonlyMap<string, AnyProcess> = new Map();
-  const host = await Host.open({
-    ...{ node, directory, listen, peers: endpoints, connectMsMax: CONNECT_MS_MAX },
+  const host = await openNodeHost({
+    ...{ node, directory, listen, peers: endpoints },
     cluster: [...endpoints.keys()].join(','),
     definition: Object.assign(
       (boot: Boot) => {
@@ -71,7 +69,7 @@ async function run({
       },
       { spawn: definition.spawn },
     ),
-    onOutput: (_process, output) => toParent({ type: 'output', output }),
+    onOutput: (_process, output) => report({ type: 'output', output }),
     onFatal: fail,
   });
   let seen = new Map<string, AnyProcess>();
@@ -84,24 +82,21 @@ async function run({
     });
     if (changes.length === 0) return;
     seen = new Map([...processes].map(([name, state]) => [name, clone(state)]));
-    toParent({ type: 'changed', changes, fields: seen });
+    report({ type: 'changed', changes, fields: seen });
   }, POLL_INTERVAL_MS);
   return host;
 }
 
 function fail(error: Error): void {
-  toParent({ type: 'failed', why: error.message, frames: userFrames(error) });
+  report({ type: 'failed', why: error.message, frames: userFrames(error) });
   process.exitCode = 1;
   process.disconnect();
 }
 
 let running: Promise<Host> | null = null;
-process.on('message', (command: NodeCommand) => {
+serveParent((command: NodeCommand) => {
   if (command.type === 'run') {
     running = run(command);
     running.catch(fail);
   } else void running?.then((host) => host.deliver(processOf(address(command.to)), command.message));
 });
-process.on('disconnect', () => process.exit());
-flushCompileCache(); // Node would flush the cache at exit, but nodes are usually killed
-toParent({ type: 'ready' });

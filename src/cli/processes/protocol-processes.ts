@@ -1,6 +1,5 @@
-import { type ChildProcess, fork } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -18,6 +17,7 @@ import type { Exec } from '../flags/exec.ts';
 import { toJsonLine } from '../output/json.ts';
 import { NodeFailure } from '../output/thrown.ts';
 import type { Terminal } from '../terminal.ts';
+import { forkNode } from './fork-node.ts';
 import type { NodeCommand, NodeReport } from './node-process.ts';
 
 const NODE_PROCESS = fileURLToPath(import.meta.url).replace(/protocol-processes(\.[jt]s)$/, 'node-process$1');
@@ -119,12 +119,7 @@ export class ProtocolProcesses {
 
   /** Forks the node's process, and resolves when its modules are loaded. */
   #load(node: NodeId): Promise<void> {
-    const child = fork(NODE_PROCESS, {
-      serialization: 'advanced',
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      // Share a compile cache, because all nodes load the same sources.
-      env: { NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'), ...process.env },
-    });
+    const child = forkNode(NODE_PROCESS);
     this.#running.set(node, child);
     const { promise, resolve } = Promise.withResolvers<void>();
     child.on('message', (report: NodeReport) => {

@@ -1,5 +1,4 @@
 /** Turns a solution's directory into the command that runs it. Go and Java are compiled first. */
-import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   accessSync,
@@ -9,16 +8,16 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
-  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
-import { delimiter, dirname, join, resolve } from 'node:path';
+import { homedir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
 import { errorMessage } from '../../kernel/realms.ts';
 import { withoutText } from '../source-text.ts';
 import { buildWith, CompileError, requireTool, ToolError } from './build-tools.ts';
 import { LabError, SubmissionError } from './lab.ts';
+import { scratchDirectory } from './scratch-directory.ts';
 import { type Language, TOOLCHAINS, writeSkeleton } from './workspace.ts';
 
 /** Disposing removes what was compiled. */
@@ -58,19 +57,10 @@ export function buildSolution(directory: string, language: Language): Executable
   accessSync(join(directory, marker), constants.R_OK);
   if (language === 'typescript') return uncompiled([...nodeCommand(), marker]);
   if (language === 'python') return uncompiled([...pythonCommand(directory), marker]);
-  const output = mkdtempSync(resolve(tmpdir(), 'coterie-build-'));
-  // No signal handler can run during a grade, so after Ctrl-C a shell removes the directory, when its input ends.
-  const watcher = spawn('/bin/sh', ['-c', 'read line; rm -rf "$0"', output], {
-    detached: true,
-    stdio: ['pipe', 'ignore', 'ignore'],
-  });
-  watcher.on('error', () => {});
-  const remove = (): void => {
-    if (watcher.pid !== undefined) watcher.kill('SIGKILL');
-    rmSync(output, { recursive: true, force: true });
-  };
+  const output = scratchDirectory('coterie-build-');
+  const remove = (): void => output[Symbol.dispose]();
   try {
-    const command = compile(language, directory, output);
+    const command = compile(language, directory, output.path);
     return { command, ...(language === 'java' && { restartLine: 'restart' }), [Symbol.dispose]: remove };
   } catch (error) {
     remove();

@@ -6,6 +6,7 @@ import { isObject } from '../../kernel/is-object.ts';
 import { nearest } from '../../kernel/text/nearest.ts';
 import { isTexts } from '../scenarios/fields.ts';
 import { APP, type Lab, LabError } from './lab.ts';
+import type { RealRun } from './real-run/definition.ts';
 import { TOOLCHAINS } from './workspace.ts';
 
 export type Rule = readonly [expected: string, isValid: (value: unknown) => boolean];
@@ -26,6 +27,10 @@ export const COUNT: Rule = ['a positive integer', (value) => Number.isSafeIntege
 
 const POINTS: Rule = ['a number that is not negative', (value) => Number.isFinite(value) && Number(value) >= 0];
 const BOOLEAN: Rule = ['true or false', (value) => typeof value === 'boolean'];
+const NODES: Rule = [
+  `an object from node names (not '${APP}') to configurations such as { role: 'server' }`,
+  isNodeTable,
+];
 
 const LAB_RULES: Readonly<Record<string, Rule>> = {
   name: NAME,
@@ -42,6 +47,7 @@ const LAB_RULES: Readonly<Record<string, Rule>> = {
   variation: optional(['an object', isObject]),
   safetyCap: optional(POINTS),
   safetyProperties: optional(['a list of strings', isTexts]),
+  realRun: optional(['an object', isObject]),
   tests: ['a list of at least one test', (value) => Array.isArray(value) && value.length > 0],
 };
 
@@ -51,7 +57,7 @@ const TEST_RULES: Readonly<Record<string, Rule>> = {
   points: POINTS,
   seeds: optional(COUNT),
   stepsMax: optional(COUNT),
-  nodes: [`an object from node names (not '${APP}') to configurations such as { role: 'server' }`, isNodeTable],
+  nodes: NODES,
   run: FUNCTION,
   faultPoints: optional(['those of a built-in test', (value) => isObject(value) && Array.isArray(value['scenarios'])]),
 };
@@ -64,12 +70,28 @@ export function checkLab(value: unknown, file: string): Lab {
   checkFields(lab.skeletons ?? {}, skeletonRules, `'skeletons' in ${file}`);
   const variationRules = { nodes: optional(BOOLEAN), values: optional(BOOLEAN), keys: optional(FUNCTION) };
   checkFields(lab.variation ?? {}, variationRules, `'variation' in ${file}`);
+  if (lab.realRun !== undefined) checkRealRun(lab.realRun, `'realRun' in ${file}`);
   for (const [index, test] of lab.tests.entries()) {
     checkFields(test, TEST_RULES, `test ${index + 1} of ${file}`);
     if (lab.tests.findIndex(({ name }) => name === test.name) !== index)
       throw new LabError(`${file} has two tests named '${test.name}': rename one`);
   }
   return lab;
+}
+
+function checkRealRun(realRun: RealRun, what: string): void {
+  const isListOf = (value: unknown, isValid: (item: unknown) => boolean): boolean =>
+    Array.isArray(value) && value.length > 0 && value.every(isValid);
+  const isNode = (name: unknown): boolean => typeof name === 'string' && Object.hasOwn(realRun.nodes, name);
+  const isRequest = (body: unknown): boolean => isObject(body) && typeof body['type'] === 'string';
+  const rules: Readonly<Record<string, Rule>> = {
+    nodes: NODES,
+    clients: ["a list of at least one of the 'nodes'", (value) => isListOf(value, isNode)],
+    requests: FUNCTION,
+    reads: ['a list of at least one request', (value) => isListOf(value, isRequest)],
+    nextKill: optional(FUNCTION),
+  };
+  checkFields(realRun, rules, what);
 }
 
 export function checkFields(value: unknown, rules: Readonly<Record<string, Rule>>, what: string): void {

@@ -41,7 +41,12 @@ export function checkReply(lab: Lab, node: NodeId, request: Body | null, reply: 
 }
 
 /** Returns a failure if the lab does not allow a message between these nodes. */
-export function checkDestination(lab: Lab, { nodes }: LabTest, from: NodeId, to: NodeId): TestFailure | null {
+export function checkDestination(
+  lab: Lab,
+  { nodes }: Pick<LabTest, 'nodes'>,
+  from: NodeId,
+  to: NodeId,
+): TestFailure | null {
   if (to === APP || to === from) return null;
   const [sender, receiver] = [from, to].map((node) => (Object.hasOwn(nodes, node) ? nodes[node] : undefined));
   if (sender === undefined || receiver === undefined) {

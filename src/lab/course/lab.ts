@@ -3,6 +3,7 @@ import type { Json } from '../../kernel/data/json.ts';
 import type { SequentialModel } from '../histories/sequential-model.ts';
 import type { Cluster } from './cluster.ts';
 import type { FaultPoints } from './fault-points/definition.ts';
+import type { RealRun } from './real-run/definition.ts';
 
 /** The body of a message: a JSON object with a `type`. */
 export interface Body {
@@ -52,6 +53,8 @@ export interface Lab {
   readonly safetyCap?: number;
   /** The properties that count as safety, besides `linearizability`. Default: none. */
   readonly safetyProperties?: readonly string[];
+  /** What `lab run` does with a solution. Default: the lab has no real run. */
+  readonly realRun?: RealRun;
   readonly tests: readonly LabTest[];
 }
 

@@ -5,6 +5,7 @@ import { createWorkspace, LANGUAGES } from '../../../lab/course/workspace.ts';
 import { shellLine } from '../../../runtimes/host/shell/words.ts';
 import { type Command, UsageError } from '../../command.ts';
 import { isLabModule, loadLab } from '../../course/load-lab.ts';
+import { REPLY_TIMEOUT_SECONDS_DEFAULT, runSolution, SECONDS_DEFAULT } from '../../course/run-solution.ts';
 import { testSolution } from '../../course/test-solution.ts';
 import { columns } from '../../output/columns.ts';
 import { printResult } from '../../output/json.ts';
@@ -75,6 +76,13 @@ Example:
   },
 };
 
+const SOLUTION_FLAGS: Command['flags'] = {
+  logs: { help: 'Show what the solution writes to stderr' },
+  exec: { value: 'COMMAND', help: 'Run this shell command in DIRECTORY, instead of the usual program' },
+  lab: { value: 'LAB', help: 'Use this lab or module, instead of the one in lab.json' },
+  'exec-timeout': { value: 'TIME', help: 'Real time after which one step counts as a hang (default: 10s)' },
+};
+
 const test: Command = {
   name: 'lab test',
   summary: 'Grade a solution to a lab',
@@ -88,11 +96,8 @@ const test: Command = {
     },
     seed: { value: 'N', help: "Derive other schedules, keys, values and nodes' parts from this number" },
     'safety-cap': { value: 'POINTS', help: 'The highest grade after a safety failure, such as a lost write' },
-    logs: { help: 'Show what the solution writes to stderr' },
-    exec: { value: 'COMMAND', help: 'Run this shell command in DIRECTORY, instead of the usual program' },
-    lab: { value: 'LAB', help: 'Grade against this lab or module, instead of the one in lab.json' },
+    ...SOLUTION_FLAGS,
     gradescope: { help: "Print the result in the format of Gradescope's results.json" },
-    'exec-timeout': { value: 'TIME', help: 'Real time after which one step counts as a hang (default: 10s)' },
   },
   notes: `
 DIRECTORY defaults to the working directory. The trace of each failed test is saved in its folder 'failures'.
@@ -107,4 +112,35 @@ Example:
   run: testSolution,
 };
 
-export const lab: readonly Command[] = [list, create, test];
+const run: Command = {
+  name: 'lab run',
+  summary: 'Run a solution as real processes, under load and through kills',
+  arguments: [],
+  more: 'DIRECTORY',
+  flags: {
+    seconds: { value: 'TIME', help: `Duration of the load, without the kills (default: ${SECONDS_DEFAULT})` },
+    kills: { value: 'N', help: 'Kill and restart nodes this many times, as the handout allows (default: 0)' },
+    'reply-timeout': {
+      value: 'TIME',
+      help: `Fail if a request has no reply after this time (default: ${REPLY_TIMEOUT_SECONDS_DEFAULT}s)`,
+    },
+    ...SOLUTION_FLAGS,
+  },
+  notes: `
+Each node gets its own process, TCP port on loopback, and log on disk. The command keeps the clients busy, checks
+that their history is linearizable, and prints throughput and latency. It gives no points. Throughput depends on
+the size of the state, which every event passes to the program and back.
+
+DIRECTORY defaults to the working directory. A failed history is saved in its folder 'failures'.
+
+Exit codes: 0 the run passes, 1 it fails, 2 usage error, a missing tool, or a solution that does not compile,
+3 interrupted or undecided.
+
+Example:
+
+  $0 lab run consensus --kills 2
+`,
+  run: runSolution,
+};
+
+export const lab: readonly Command[] = [list, create, test, run];

@@ -8,7 +8,6 @@ import type { Protocol } from '../../../lab/scenarios/protocol.ts';
 import { protocolTrial } from '../../../lab/scenarios/trial.ts';
 import type { TextFile } from '../../../protocols/entry.ts';
 import { sleep } from '../../../runtimes/host/time.ts';
-import { freePorts } from '../../../store/admin/ports.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { EXEC_FLAGS } from '../../flags/exec.ts';
 import { readBytes } from '../../input/files.ts';
@@ -17,11 +16,10 @@ import { CATALOGUE_FLAGS, subjectOf } from '../../modules/catalogue.ts';
 import { withExternalNodes } from '../../modules/external-nodes.ts';
 import { importModule } from '../../modules/import-module.ts';
 import { protocolNamed } from '../../modules/protocol-named.ts';
+import { loopbackEndpoints } from '../../processes/fork-node.ts';
 import { ProtocolProcesses } from '../../processes/protocol-processes.ts';
 import type { Terminal } from '../../terminal.ts';
 import { SECOND_MS } from '../../values/duration.ts';
-
-const HOST = '127.0.0.1';
 
 export const run: Command = {
   name: 'run',
@@ -52,10 +50,7 @@ Example:
     external.stop(); // each node's process starts its own instance of the program
     const kept = given.text('data');
     const directory = kept === undefined ? await mkdtemp(join(tmpdir(), 'coterie-run-')) : resolve(kept);
-    const ports = await freePorts(protocol.nodes.size);
-    const endpoints = new Map(
-      [...protocol.nodes.keys()].map((node, at) => [node, { host: HOST, port: ports[at] ?? 0 }]),
-    );
+    const endpoints = await loopbackEndpoints([...protocol.nodes.keys()]);
     const system = new ProtocolProcesses(
       protocol,
       { subject, directory, endpoints, exec: external.exec },

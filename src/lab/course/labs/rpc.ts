@@ -2,6 +2,7 @@
 import type { Cluster, NetworkConditions } from '../cluster.ts';
 import { checkKeyValueReply, KEY_VALUE_VARIATION, keyValueModel, kv, randomRequests } from '../key-value.ts';
 import type { Body, Lab, LabTest } from '../lab.ts';
+import { KEY_VALUE_LOAD } from '../real-run/key-value-load.ts';
 import { courseMaterials } from '../workspace.ts';
 import { inTurn } from './cases.ts';
 
@@ -230,5 +231,6 @@ export const lab: Lab = {
   checkReply: checkKeyValueReply,
   maySend: (from, to) => from !== to,
   variation: KEY_VALUE_VARIATION,
+  realRun: { nodes: nodesWith(FOUR_CLIENTS), clients: FOUR_CLIENTS, ...KEY_VALUE_LOAD },
   tests,
 };

@@ -57,6 +57,22 @@ export function startProgram(command: string | readonly string[], options: Progr
   return new ChildProgram(command, options);
 }
 
+/**
+ * Runs one instance of a program, until this process ends. Every event reaches it: no step is cached or repeated, so
+ * hidden state and randomness go unnoticed.
+ */
+export function startUncheckedProgram(command: string | readonly string[], options: ProgramOptions): Program {
+  const instance = createInstance(command, options);
+  return { call: (line) => instance.ask(line) };
+}
+
+function createInstance(command: string | readonly string[], options: ProgramOptions): Instance {
+  const { cwd = process.cwd(), stepTimeoutMs = STEP_TIMEOUT_MS, onStderr = ignore, restartLine } = options;
+  if (!(stepTimeoutMs > 0)) throw new RangeError(`stepTimeoutMs must be positive: got ${stepTimeoutMs}`);
+  const env = { ...process.env, ...REPRODUCIBLE, ...options.env };
+  return new Instance({ command, cwd, env }, stepTimeoutMs, onStderr, restartLine);
+}
+
 class ChildProgram implements RunningProgram {
   calls = 0;
   readonly #first: Instance;
@@ -69,16 +85,9 @@ class ChildProgram implements RunningProgram {
   #isDisposed = false;
 
   constructor(command: string | readonly string[], options: ProgramOptions) {
-    const { cwd = process.cwd(), stepTimeoutMs = STEP_TIMEOUT_MS, onStderr = ignore, restartLine } = options;
-    if (!(stepTimeoutMs > 0)) throw new RangeError(`stepTimeoutMs must be positive: got ${stepTimeoutMs}`);
-    const env = { ...process.env, ...REPRODUCIBLE, ...options.env };
-    this.#first = new Instance({ command, cwd, env }, stepTimeoutMs, onStderr, restartLine);
-    this.#second = new Instance(
-      { command, cwd, env: { ...env, ...SECOND_INSTANCE, ...options.secondEnv } },
-      stepTimeoutMs,
-      ignore,
-      restartLine,
-    );
+    this.#first = createInstance(command, options);
+    const secondEnv = { ...options.env, ...SECOND_INSTANCE, ...options.secondEnv };
+    this.#second = createInstance(command, { ...options, env: secondEnv, onStderr: ignore });
     this.#checksRestarts = options.checksRestarts ?? false;
     this.#repetition = new RepetitionCheck(this.#first, this.#second, this.#checksRestarts);
   }

@@ -7,6 +7,7 @@ import { checkpointTests } from './checkpoints.ts';
 import { electionTests } from './elections.ts';
 import { explorationTests } from './exploration.ts';
 import { oldMessageTests } from './old-messages.ts';
+import { realRun } from './real-run.ts';
 import { recoveryTests } from './recovery.ts';
 import { truncationTests } from './truncation.ts';
 
@@ -19,6 +20,7 @@ export const lab: Lab = {
   maySend: (from, to) => from === 'server' || to === 'server',
   variation: KEY_VALUE_VARIATION,
   safetyProperties: ['majority'],
+  realRun,
   tests: [
     ...availabilityTests,
     ...recoveryTests,

@@ -57,16 +57,20 @@ export interface Scenario extends Omit<LabTest, 'nodes' | 'run'> {
   readonly run: (cluster: Cluster, deployment: Deployment) => void;
 }
 
-export function toLabTest({ servers = SERVERS, run, ...test }: Scenario): LabTest {
+export function nodesWith(servers: readonly NodeId[]): LabTest['nodes'] {
   const withRole = (role: string, names: readonly NodeId[]) =>
     names.map((name) => [name, { role, viewService: VIEW_SERVICE }] as const);
+  return Object.fromEntries([
+    [VIEW_SERVICE, { role: 'viewService', servers }],
+    ...withRole('server', servers),
+    ...withRole('client', CLIENTS),
+  ]);
+}
+
+export function toLabTest({ servers = SERVERS, run, ...test }: Scenario): LabTest {
   return {
     ...test,
-    nodes: Object.fromEntries([
-      [VIEW_SERVICE, { role: 'viewService', servers }],
-      ...withRole('server', servers),
-      ...withRole('client', CLIENTS),
-    ]),
+    nodes: nodesWith(servers),
     run(cluster) {
       const deployment = new Deployment(cluster, servers);
       run(cluster, deployment);

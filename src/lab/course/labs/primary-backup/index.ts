@@ -6,6 +6,7 @@ import { COSTS } from './costs.ts';
 import { checkReply, toLabTest } from './deployment.ts';
 import { OLD_MESSAGE_RUNS } from './old-messages.ts';
 import { RANDOM_RUNS } from './random-runs.ts';
+import { realRun } from './real-run.ts';
 import { SCRIPTED_RUNS } from './scripted-runs.ts';
 import { SEARCHES } from './searches.ts';
 
@@ -18,5 +19,6 @@ export const lab: Lab = {
   maySend: (from, to) => from !== 'client' || to !== 'client',
   variation: KEY_VALUE_VARIATION,
   safetyProperties: ['views'],
+  realRun,
   tests: [...SCRIPTED_RUNS, ...OLD_MESSAGE_RUNS, ...COSTS, ...RANDOM_RUNS, ...SEARCHES].map(toLabTest),
 };

@@ -5,6 +5,7 @@ import { adversaryTests } from './adversary-tests.ts';
 import { controllerTests } from './controller-tests.ts';
 import { costTests } from './cost-tests.ts';
 import { migrationTests } from './migration-tests.ts';
+import { realRun } from './real-run.ts';
 import { replicationTests } from './replication-tests.ts';
 import { checkShardedStoreReply, partitionByKey, shardedStoreModel } from './service.ts';
 import { transactionTests } from './transaction-tests.ts';
@@ -19,6 +20,7 @@ export const lab: Lab = {
   maySend: (from, to) => from !== 'client' || to !== 'client',
   // A key's last digit is its shard.
   variation: { nodes: true, values: true, keys: (key, letters) => `${letters}${key.at(-1)}` },
+  realRun,
   tests: [
     ...controllerTests,
     ...migrationTests,
