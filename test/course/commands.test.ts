@@ -59,6 +59,14 @@ test('a wrong lab, language, test or directory is a usage error that says what t
   assert.match(await refusal('test', directory, '--exec', 'true', '--only', 'one-clint'), /did you mean one-client/);
 });
 
+test('lab run refuses a kill that the handout does not allow, and a lab without a real run', async (t) => {
+  const directory = await skeleton(t, 'rpc');
+  assert.match(await refusal('run', directory, '--kills', '1'), /no node may crash in the lab rpc: remove --kills/);
+  assert.match(await refusal('run', directory, '--seconds', '0'), /--seconds/);
+  const counter = join(import.meta.dirname, '../../examples/labs/counter.ts');
+  assert.match(await refusal('run', directory, '--lab', counter), /the lab counter has no field 'realRun'/);
+});
+
 test('a missing compiler is named, with what to install', async (t) => {
   const PATH = temporaryDirectory(t);
   for (const [language, advice] of Object.entries({ go: /'go'.*install Go/, java: /'javac'.*install a JDK/ })) {

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../kernel/address.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { History } from '../../histories/history.ts';
 import { checkedRequest } from '../check-arguments.ts';
 import { checkReply } from '../history.ts';
@@ -36,6 +37,10 @@ export class Load {
 
   /** Keeps these clients busy from now on, and no others. */
   generate(generators: ReadonlyMap<NodeId, Iterator<Body>>): void {
+    for (const generator of generators.values()) {
+      if (typeof generator?.next !== 'function')
+        throw new LabError(`'requests' must be a generator function, but has returned ${print(generator)}`);
+    }
     this.#generators = generators;
     for (const client of generators.keys()) this.#sendNext(client);
   }
@@ -71,8 +76,9 @@ export class Load {
   }
 
   #generated(node: NodeId): Request | null {
-    const next = this.#generators.get(node)?.next();
-    if (next === undefined) return null;
+    const generator = this.#generators.get(node);
+    if (generator === undefined) return null;
+    const next = generator.next();
     if (next.done === true) throw new LabError(`'requests' must yield without end, but has ended for ${node}`);
     return { body: next.value, isQuery: false };
   }
