@@ -13,7 +13,7 @@ import { serveProvider } from './provider.js';
 
 const SHOPS = ['shop-1', 'shop-2', 'shop-3'];
 const IS_EMBEDDED = process.argv.includes('--embedded');
-const faultPoints = process.argv.includes('--fault-points') && { lostCalls: true };
+const faultPoints = process.argv.includes('--fault-points') && { allFaults: true };
 const CLUSTER = Object.fromEntries(SHOPS.map((shop) => [shop, `${shop}:2380`]));
 const STOCK = 7;
 const PLAIN = { item: 'lamp', quantity: 2, card: 'valid', address: 'Lisbon' };

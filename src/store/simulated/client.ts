@@ -1,5 +1,6 @@
 import type { NodeId } from '../../kernel/address.ts';
 import { BackedStore } from '../client/backed-store.ts';
+import type { Backend } from '../client/backends/backend.ts';
 import { CALL_TIMEOUT_MS, NativeBackend } from '../client/backends/native.ts';
 import { RemoteBackend } from '../client/backends/remote.ts';
 import type { ConnectSettings } from '../client/simulated-connect.ts';
@@ -17,14 +18,23 @@ const NO_STORE = 'no-store-is-simulated';
 export function connectFrom(
   incarnation: Incarnation,
   members: readonly NodeId[],
-  { addresses, discover, timeoutMs, user }: ConnectSettings = defaultSettings(members),
+  settings: ConnectSettings = defaultSettings(members),
 ): Store {
+  const connect = (from: Incarnation): Backend => createBackend(from, members, settings);
+  const path = { timeoutMs: settings.timeoutMs, isOrdered: false, connect };
+  return new BackedStore(trackWrites(connect(incarnation), incarnation, path));
+}
+
+function createBackend(
+  incarnation: Incarnation,
+  members: readonly NodeId[],
+  { addresses, discover, timeoutMs, user }: ConnectSettings,
+): Backend {
   const byAddress = new Map(members.map((member) => [clientAddress(member), member]));
   const createEndpoint = (at: string) => new SimulatedEndpoint(at, byAddress.get(at) ?? null, incarnation);
   const grpc = new RemoteBackend(addresses, createEndpoint, timeoutMs, incarnation.clock, user);
   const transport = nativeTransport(incarnation, byAddress);
-  const backend = new NativeBackend({ addresses, discover, transport }, grpc, timeoutMs);
-  return new BackedStore(trackWrites(backend, incarnation.tracker, timeoutMs));
+  return new NativeBackend({ addresses, discover, transport }, grpc, timeoutMs);
 }
 
 function defaultSettings(members: readonly NodeId[]): ConnectSettings {

@@ -106,8 +106,9 @@ class Cluster implements SimulatedCluster {
       const atMs = this.simulation.nowMs;
       this.#events.push({ type: 'fault', atMs, fault });
       if ('point' in fault) {
-        // The transport of the call has already dropped a lost call or reply.
-        if (fault.type === 'crash') startFault(this.#context.simulation, { ...fault, type: 'crash', atMs });
+        // Every other fault is up to the transport of the call.
+        const { type } = fault;
+        if (type === 'crash' || type === 'pause') startFault(this.#context.simulation, { ...fault, type, atMs });
         return;
       }
       if (fault.type !== 'crash' || fault.graceMs === undefined) return startFault(this.#context.simulation, fault);
@@ -142,11 +143,12 @@ class Cluster implements SimulatedCluster {
     const recordManualFault = (call: string): void => void this.#manualFaults.push({ atMs: simulation.nowMs, call });
     this.simulation = reportingFaults(simulation, recordManualFault);
     const loop = new EventLoop(this.#wake);
+    const incarnationOf = (name: NodeId): Incarnation => (this.#machines.get(name) ?? this.#observer).incarnation;
     this.#context = {
       simulation,
       loop,
       plan,
-      calls: options.faultPoints ? new CallTracker(plan, loop, repetition?.point) : null,
+      calls: options.faultPoints ? new CallTracker(plan, loop, repetition?.point, incarnationOf) : null,
       members,
       aliases: options.hosts ?? {},
       stores: new EmbeddedStores(),
@@ -317,7 +319,8 @@ class Cluster implements SimulatedCluster {
     this.#isWoken = false;
     for (const program of this.#filePrograms) program.exitIfDone();
     const { withinMs = WITHIN_MS } = this.#options;
-    const untilMs = this.#context.plan.beganAtMs + withinMs + (this.#returnedAtMs === null ? 0 : WITHIN_MS);
+    const { beganAtMs, addedMs } = this.#context.plan;
+    const untilMs = beganAtMs + withinMs + addedMs + (this.#returnedAtMs === null ? 0 : WITHIN_MS);
     const limits = { untilMs, until: () => this.#isWoken };
     // Callbacks that the test gives to the simulator are part of the test.
     if (this.#observer.program.run(() => this.#context.simulation.run(limits)) === 'condition') return true;

@@ -9,8 +9,9 @@ import type { Clock } from '../client/kv/clock.ts';
 import type { Environment } from '../server/environment.ts';
 import { Connections } from './connection.ts';
 import { type HostedCode, IO, type IoCommand, type IoEvent } from './machine.ts';
-import type { MachineTracker } from './points/calls.ts';
+import type { Wire } from './points/connection-faults.ts';
 import { RequestTracker } from './points/requests.ts';
+import type { MachineTracker } from './points/tracked-call.ts';
 import type { AnyPacket, Happening } from './run-record.ts';
 
 /** Wall-clock time at the start of every run. */
@@ -32,6 +33,7 @@ export class Incarnation implements HostedCode {
   readonly connections: Connections;
   /** The clock, timers and TCP/IP stack that an ordinary Node program on this node uses. */
   readonly host: ProgramHost;
+  readonly wire: Wire;
   /** The program to which the store clients on this node belong, or null on a member. They stop when it ends. */
   program: Program | null = null;
   /** Called for each packet that the node sends or receives. */
@@ -91,6 +93,14 @@ export class Incarnation implements HostedCode {
         },
       }),
     };
+    this.wire = {
+      host: this.host,
+      transmit: (to, packet) => this.#transmit(to, packet),
+      deliver: (from, packet) => {
+        this.onPacket({ type: 'receive', machine: node, from, packet });
+        this.host.network.receive(from, packet);
+      },
+    };
     this.clock = {
       now,
       date: () => new Date(this.host.dateMs()),
@@ -116,7 +126,7 @@ export class Incarnation implements HostedCode {
   /** Makes the node's requests fault points, and the writes of the store clients that are created from now on. */
   trackCalls(tracker: MachineTracker): void {
     this.tracker = tracker;
-    this.#requests = new RequestTracker(this.host, tracker.track);
+    this.#requests = new RequestTracker(this.wire, tracker.track);
   }
 
   onOutput(_process: string, output: unknown): void {
@@ -156,12 +166,13 @@ export class Incarnation implements HostedCode {
   }
 
   #receive(from: NodeId, packet: AnyPacket): void {
-    const isForStore = packet.type === 'open' || packet.type === 'data' || packet.type === 'reset';
-    if (!isForStore && this.#requests?.onReceive(from, packet) === false) return;
+    if (packet.type !== 'open' && packet.type !== 'data' && packet.type !== 'reset') {
+      if (this.#requests?.onReceive(from, packet) !== false) this.wire.deliver(from, packet);
+      return;
+    }
     this.onPacket({ type: 'receive', machine: this.#node, from, packet });
-    if (!isForStore) this.host.network.receive(from, packet);
     // After the program's exit, its machine still resets connections.
-    else if (this.program?.isAlive === false) this.connections.receive(from, packet);
+    if (this.program?.isAlive === false) this.connections.receive(from, packet);
     else this.#call(() => this.connections.receive(from, packet));
   }
 

@@ -38,9 +38,12 @@ export type Condition = UnreliableNetwork | SkewedClocks | Weakness;
 /** A `crash` with `graceMs` ends only the program: with `SIGTERM`, and `SIGKILL` that much later. 0 sends no `SIGTERM`. */
 export type MachineFault<F = Fault> = F & { readonly graceMs?: number };
 
-/** The fault of a run that tries a fault point. `point` names the call, and for a crash also the moment. */
+/**
+ * The fault of a run that tries a fault point. `point` names the call, and for a crash or pause also the moment.
+ * A `lateArrival` ends a `lateCall`.
+ */
 export interface FaultAtPoint {
-  readonly type: 'crash' | 'lostReply' | 'lostCall';
+  readonly type: 'crash' | 'pause' | 'lostReply' | 'lostCall' | 'lateCall' | 'lateArrival' | 'unansweredCall';
   readonly nodes: readonly NodeId[];
   readonly forMs: number;
   readonly point: string;
@@ -101,7 +104,7 @@ export interface RunRecord {
   readonly advice?: readonly string[];
   readonly events: readonly RunEvent[];
   /** Null without the option `faultPoints`. */
-  readonly tracked?: Pick<CallTracker, 'calls' | 'lateCount' | 'hasReads' | 'hasReachedPoint'> | null;
+  readonly tracked?: Pick<CallTracker, 'calls' | 'lateCount' | 'hasReads' | 'hasLongLease' | 'hasReachedPoint'> | null;
   /** Null if the run passed. */
   readonly failure: RunFailure | null;
 }

@@ -12,7 +12,7 @@ import { SIMULATED_CONNECT } from '../client/simulated-connect.ts';
 import { runOnce, type TestFunction } from './cluster.ts';
 import type { FaultPoint } from './points/calls.ts';
 import { listPoints, nameOf } from './points/choice.ts';
-import { type PointSettings, pointSettingsOf } from './points/options.ts';
+import { type PointSettings, pointSettingsOf, replayOptions } from './points/options.ts';
 import { PointSummary } from './points/summary.ts';
 import { connectOf } from './program-machine.ts';
 import { explainFailure } from './report/explain.ts';
@@ -137,8 +137,12 @@ async function tryPoint(
 ): Promise<boolean> {
   const { record } = await runReplaced(options, program, { faults: undefined, point });
   if (record.failure !== null) throw await errorOf(record, options, program, tracePath, point);
-  if (record.tracked?.hasReachedPoint)
-    return record.events.some((event) => event.type === 'fault' && 'point' in event.fault);
+  if (record.tracked?.hasReachedPoint) {
+    const struck = record.events.flatMap((event) =>
+      event.type === 'fault' && 'point' in event.fault ? [event.fault.type] : [],
+    );
+    return point.fault === 'lateCall' ? struck.includes('lateArrival') : struck.length > 0;
+  }
   const problem = `this test does not repeat: a later run of the same seed did not come to ${printable(point.callText)}`;
   throw new SimulationError(`seed ${options.seed}: ${problem}. Keep all state inside the test's function`, options);
 }
@@ -160,11 +164,7 @@ async function errorOf(
   });
   const headline = `seed ${options.seed}, after ${failure.atMs} ms: ${failure.summary}`;
   const note = options.faultPoints && point === undefined ? ['the test fails before any fault point is tried'] : [];
-  const losesCalls = typeof options.faultPoints === 'object' && options.faultPoints.lostCalls === true;
-  const replay =
-    point === undefined
-      ? options
-      : { ...options, faultPoints: { ...(losesCalls && { lostCalls: true }), only: nameOf(point) } };
+  const replay = point === undefined ? options : replayOptions(options, nameOf(point));
   return new SimulationError([headline, ...note, ...explanation].join('\n'), replay, failure.cause);
 }
 

@@ -32,10 +32,26 @@ export interface SimulateOptions {
   /**
    * Replaces the random faults with a search. A first run lists the writes to the store and the requests to other
    * machines. Each further run has one fault: a crash just before or just after one of these calls, or the loss of its
-   * reply. `lostCalls` adds the loss of the call itself, which finds errors that a program ignores. `runsMax` limits those
-   * runs for each seed, by default to 200. `only` tries the one point that a failure has named. Default: false.
+   * reply. `allFaults` adds every other kind of fault. Default: false.
    */
-  readonly faultPoints?: boolean | { readonly lostCalls?: boolean; readonly runsMax?: number; readonly only?: string };
+  readonly faultPoints?:
+    | boolean
+    | {
+        /** Turns on the next four options, except those that are set to false. Default: false. */
+        readonly allFaults?: boolean;
+        /** A call never arrives. Finds errors that a program ignores. */
+        readonly lostCalls?: boolean;
+        /** The caller pauses before or after a call, for longer than its leases. Finds missing fencing. */
+        readonly pauses?: boolean;
+        /** A call takes effect after its caller has given up. Finds old requests that overwrite newer ones. */
+        readonly lateCalls?: boolean;
+        /** A request is never answered. Finds missing timeouts. */
+        readonly unansweredCalls?: boolean;
+        /** Maximum number of runs with a fault, for each seed. Default: 200. */
+        readonly runsMax?: number;
+        /** Tries only the point that a failure has named. */
+        readonly only?: string;
+      };
   /**
    * The kinds of random faults. Default: all kinds, or none if `faults` is given. With `faultPoints`, `crashes` selects
    * its crashes, and `partitions` or `drops` its lost replies.

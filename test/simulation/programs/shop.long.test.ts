@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writ
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { sample, seedCount } from '../../seeds.ts';
+import { IS_WIDE, sample, seedCount } from '../../seeds.ts';
 import { ROOT } from '../../support/paths.ts';
 
 /** Runs the simulation of a copy of the shop, with one replacement in each of the given files. */
@@ -46,12 +46,19 @@ describe('the example shop', () => {
   });
 
   it('does so too at its fault points', () => {
+    // The random faults above already have crashes and lost replies.
+    const kinds = IS_WIDE ? '' : ', faultKinds: []';
     const { stdout, stderr } = simulateCopy(
-      { 'simulation.js': ['lostCalls: true', `lostCalls: true, runsMax: ${seedCount(4, 200)}`] },
+      {
+        'simulation.js': [
+          'faultPoints },',
+          `faultPoints: { ...faultPoints, runsMax: ${seedCount(4, 120)} }${kinds} },`,
+        ],
+      },
       ['--fault-points'],
     );
     assert.equal(stderr, '');
-    assert.match(stdout, /^simulate: survived .* a lost call at [1-9].*\nno order was charged/);
+    assert.match(stdout, /^simulate: survived .* a pause at [1-9].* a late call at [1-9].*\nno order was charged/);
   });
 
   it('refuses an order id that an idempotency key cannot hold', () => {

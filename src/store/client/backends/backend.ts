@@ -46,7 +46,15 @@ export interface Backend {
   backup?(path: GivenPath, options: BackupOptions): Promise<BackupReport>;
   /** Reads a backup for a stream. Present if `backup` is. */
   backupParts?(signal: AbortSignal): AsyncIterable<BackupPart>;
+  /** Learns of each lease from `lease()`. Only `simulate` has it, to pause a program for longer than its leases. */
+  readonly onLease?: ((lease: HeldLease) => void) | undefined;
   close(): Promise<void>;
+}
+
+/** A lease that a client holds until `signal` aborts. */
+export interface HeldLease {
+  readonly ttlSeconds: number;
+  readonly signal: AbortSignal;
 }
 
 /** The status of a store, as seen by one of its members. */

@@ -20,12 +20,14 @@ import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
 export class PrefixedBackend implements Backend {
   readonly clock: Clock;
   readonly isEmbedded: boolean;
+  readonly onLease: Backend['onLease'];
   readonly #backend: Backend;
   readonly #prefix: Uint8Array;
 
   constructor(backend: Backend, prefix: Uint8Array) {
     this.clock = backend.clock;
     this.isEmbedded = backend.isEmbedded ?? false;
+    this.onLease = backend.onLease;
     this.#backend = backend;
     this.#prefix = prefix;
     assert(!isUnbounded(prefixEnd(prefix)), 'a prefix must have an end');

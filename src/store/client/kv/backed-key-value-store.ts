@@ -234,7 +234,9 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
       revoke: async (id) => void (await this.#call(LeaseRevokeRequest.of({ id }), {})),
     };
     const { keepAlive = true } = options;
-    return new ClientLease(granted.id, granted.ttlSeconds, requestedAtMs, this.clock, calls, keepAlive);
+    const lease = new ClientLease(granted.id, granted.ttlSeconds, requestedAtMs, this.clock, calls, keepAlive);
+    this.#backend.onLease?.(lease);
+    return lease;
   }
 
   /** Reads the user's permissions, for the console. Resolves with null if no restriction is known. */

@@ -53,7 +53,8 @@ export class EmbeddedStores {
     }
     // A write waits for a disk or for other instances, and can time out. A single member in memory has neither.
     const canTimeOut = options.directory !== null || own !== undefined;
-    return new BackedStore(trackWrites(embedded, incarnation.tracker, canTimeOut ? timeoutMs : null));
+    const path = { timeoutMs: canTimeOut ? timeoutMs : null, isOrdered: addresses.length <= 1 };
+    return new BackedStore(trackWrites(embedded, incarnation, path));
   }
 
   onDiskSpace(machine: NodeId, hasSpace: boolean): void {

@@ -66,6 +66,8 @@ export class FaultPlan {
   beganAtMs = 0;
   /** Virtual time by which the faults of the machines so far have ended. Omitting faults does not change it. */
   healedAtMs = 0;
+  /** Time that a slow call at a fault point has added to the run. It does not count against `withinMs`. */
+  addedMs = 0;
   readonly #options: SimulateOptions;
   readonly #members: readonly NodeId[];
   readonly #kinds: readonly FaultKind[];
@@ -117,7 +119,7 @@ export class FaultPlan {
 
   get phase(): 'setup' | 'active' | 'ended' {
     if (this.#simulation === null) return 'setup';
-    return this.#remainingMs > 0 ? 'active' : 'ended';
+    return this.remainingMs > 0 ? 'active' : 'ended';
   }
 
   /** Lets the faults begin. Their times count from now. */
@@ -170,20 +172,28 @@ export class FaultPlan {
     simulation.after(AIMED_DELAY_MS, () => this.#inject(fault));
   }
 
+  /** Makes the test wait for a slow call at a fault point, from now on. */
+  prolong(forMs: number): void {
+    assert(this.#simulation !== null, 'the setup must have no fault points');
+    this.healedAtMs = Math.max(this.healedAtMs, this.#simulation.nowMs + 2 * AIMED_DELAY_MS + forMs);
+    this.addedMs += forMs;
+  }
+
   /** Returns how long a machine's program takes to start now. */
   startMs(machine: NodeId): number {
-    return this.#remainingMs > 0 ? Math.min(this.#remainingMs, this.#weakness(machine, 'slowStarts')) : 0;
+    return this.remainingMs > 0 ? Math.min(this.remainingMs, this.#weakness(machine, 'slowStarts')) : 0;
   }
 
   /** Like the network's latency, the time of the thread pool stays after the faults have ended. */
   callFaults(machine: NodeId, random: Random): CallFaults {
     return {
       workMs: () => this.#weakness(machine, 'slowThreadPool') * random.between(0, 2),
-      failsLookup: () => this.#remainingMs > 0 && random.chance(this.#weakness(machine, 'failingLookups')),
+      failsLookup: () => this.remainingMs > 0 && random.chance(this.#weakness(machine, 'failingLookups')),
     };
   }
 
-  get #remainingMs(): number {
+  /** Time until `faultsUntilMs`. */
+  get remainingMs(): number {
     return this.#simulation === null ? 0 : this.#untilMs - this.#simulation.nowMs;
   }
 

@@ -9,6 +9,10 @@ const FAULT_NAMES: Readonly<Record<PointFault, string>> = {
   crashAfter: 'crash after',
   lostReply: 'lost reply to',
   lostCall: 'lost',
+  pauseBefore: 'pause before',
+  pauseAfter: 'pause after',
+  lateCall: 'late',
+  unansweredCall: 'unanswered',
 };
 
 /** Returns the name by which the option `only` selects a point. */
@@ -16,8 +20,8 @@ export function nameOf({ fault, call }: FaultPoint): string {
   return `${FAULT_NAMES[fault]} call ${call.nth} of ${call.machine}`;
 }
 
-export function namesLostCall(name: string): boolean {
-  return name.startsWith(`${FAULT_NAMES.lostCall} call `);
+export function namesFault(name: string, fault: PointFault): boolean {
+  return name.startsWith(`${FAULT_NAMES[fault]} call `);
 }
 
 export function faultsOfKinds(kinds: readonly FaultKind[]): PointFault[] {
@@ -42,7 +46,7 @@ export function listPoints(calls: readonly Call[], faults: readonly PointFault[]
   return roundRobin(byLine.map((ofLine) => roundRobin(evenlySpread(byContent(ofLine)).map(evenlySpread))));
 }
 
-function canStrike(fault: PointFault, { canCrash, reply, timeoutMs }: Call): boolean {
+function canStrike(fault: PointFault, { canCrash, canHang, reply, timeoutMs }: Call): boolean {
   switch (fault) {
     case 'crashBefore':
     case 'crashAfter':
@@ -50,7 +54,13 @@ function canStrike(fault: PointFault, { canCrash, reply, timeoutMs }: Call): boo
     case 'lostReply':
       return timeoutMs !== null && reply === 'inTime';
     case 'lostCall':
+    case 'lateCall':
       return timeoutMs !== null;
+    case 'pauseBefore':
+    case 'pauseAfter':
+      return true;
+    case 'unansweredCall':
+      return canHang && reply !== 'none';
     default:
       return fault satisfies never;
   }

@@ -17,6 +17,7 @@ const verdictOf = verdictsWith({
   faultsUntilMs: 2_000,
   trace,
 });
+const ADVICE = 'pauses, late calls, and unanswered calls were not tried: use faultPoints: { allFaults: true }';
 
 /** Returns the verdict, and the result of each run. The first run has no fault. */
 async function resultsOf(t, options, test) {
@@ -79,9 +80,9 @@ for (const [opening, members] of [
     it('has a verdict that names the reads, if the program has read', async (t) => {
       const write = `await store.put('a', '').catch(() => {});`;
       const survived = 'simulate: survived a lost call at the only point';
-      assert.equal(await verdictOf(t, { members }, printing(opening, write)), survived);
+      assert.equal(await verdictOf(t, { members }, printing(opening, write)), `${survived}; ${ADVICE}`);
       const verdict = await verdictOf(t, { members }, printing(opening, `${write} await store.get('a');`));
-      assert.equal(verdict, `${survived}; reads of the store are not fault points`);
+      assert.equal(verdict, `${survived}; reads of the store are not fault points; ${ADVICE}`);
     });
 
     it("ends at the caller's own timeout", async (t) => {
@@ -110,7 +111,10 @@ describe('a lost call', () => {
       return test(cluster);
     };
     const { verdict } = await resultsOf(t, {}, served);
-    assert.equal(verdict, 'simulate: survived a lost call at 1 point; 1 write to a store in memory cannot be lost');
+    assert.equal(
+      verdict,
+      `simulate: survived a lost call at 1 point; 1 write to a store in memory cannot be lost; ${ADVICE}`,
+    );
     const ofReplies = await verdictOf(t, { faultPoints: true, faultKinds: ['drops'] }, served);
     assert.match(ofReplies, /survived a lost reply at 1 point; 1 write to a store in memory cannot be lost/);
   });

@@ -1,5 +1,7 @@
+import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import type { TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { TestFunction } from '../cluster.ts';
 import { simulate } from '../simulate.ts';
@@ -18,6 +20,22 @@ export function verdictsWith(defaults: Partial<SimulateOptions>) {
       log.mock.restore();
     }
   };
+}
+
+export async function retry(attempt: () => Promise<unknown>): Promise<void> {
+  for (;;) {
+    try {
+      return void (await attempt());
+    } catch {
+      await sleep(100);
+    }
+  }
+}
+
+/** Checks that the name of a report's point, without any other option of `faultPoints`, leads to the same failure. */
+export async function assertReplays(report: string, verdictOf: (faultPoints: { only: string }) => Promise<string>) {
+  const [, only = ''] = /faultPoints: {\w+: true, only: "(.*?)"}/.exec(report) ?? [];
+  assert.equal(await verdictOf({ only }), report.replace(/(?<=faultPoints: {)\w+: true, /, ''));
 }
 
 /** Serves HTTP on the test's machine, and returns the paths that it is asked for. */

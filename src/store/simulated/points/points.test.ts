@@ -11,7 +11,8 @@ import { serve, verdictsWith } from './points.fixture.ts';
 const { file, trace } = temporaryProject();
 const POINTS = { faultPoints: true, members: 0, faultsUntilMs: 2_000, trace };
 const verdictOf = verdictsWith(POINTS);
-const ADVICE = 'no call was lost, so an ignored error stays unseen: use faultPoints: { lostCalls: true }';
+const ADVICE =
+  'lost calls, pauses, late calls, and unanswered calls were not tried: use faultPoints: { allFaults: true }';
 
 /** The handler is in line 5, and the rest in line 6. */
 function shop(handler, rest = '') {
@@ -61,7 +62,7 @@ for (const [name, members] of [
       const verdict = await verdictOf(t, { members, faultPoints: { lostCalls: true } }, orderOnce(path));
       assert.match(
         verdict,
-        /^simulate: survived a crash at all \d+ points, a lost reply at all \d+ points, and a lost call at all \d+ points; reads of the store are not fault points$/,
+        /^simulate: survived a crash at all \d+ points, a lost reply at all \d+ points, and a lost call at all \d+ points; reads of the store are not fault points; pauses, late calls, and unanswered calls were not tried: use /,
       );
     });
 
@@ -73,7 +74,7 @@ for (const [name, members] of [
         ),
       );
       const options = { members, faultKinds: ['drops'] };
-      assert.match(await verdictOf(t, options, test), /^simulate: survived .*lostCalls: true/);
+      assert.match(await verdictOf(t, options, test), /^simulate: survived .*allFaults: true/);
       const report = await verdictOf(t, { ...options, faultPoints: { lostCalls: true } }, test);
       assert.match(report, /the mail is lost\nfaults:\n.*: shop lost the call GET \/ to observer \(\S+:6:/);
       assert.match(report, /\nshop:\n.* ms {2}lost the call GET/s);
@@ -214,7 +215,10 @@ describe('the option faultPoints', () => {
       await healed();
       await run('late', (own) => own.put('c', '1'));
     });
-    assert.match(verdict, /^simulate: found no fault points: .*; 1 call after faultsUntilMs got no fault$/);
+    assert.match(
+      verdict,
+      /^simulate: found no fault points: .*; 1 call after faultsUntilMs got no fault; lost calls, /,
+    );
   });
 
   it('does not say "all" if a call or a reply has come too late', async (t) => {
@@ -229,7 +233,7 @@ describe('the option faultPoints', () => {
     });
     assert.equal(
       lateCall,
-      'simulate: survived a crash at 2 points, a lost reply at 1 point, and a lost call at 1 point; 1 call after faultsUntilMs got no fault',
+      'simulate: survived a crash at 2 points, a lost reply at 1 point, and a lost call at 1 point; 1 call after faultsUntilMs got no fault; pauses, late calls, and unanswered calls were not tried: use faultPoints: { allFaults: true }',
     );
     const lateReply = await verdictOf(t, options, async ({ run }) => {
       createServer((_, response) => setTimeout(() => response.end(), 3_000)).listen(80);
@@ -303,12 +307,30 @@ describe('the option faultPoints', () => {
     assert.match(report, /does not repeat: .* did not come to GET \/ to observer/);
   });
 
+  it('tries every kind with allFaults, except one that is turned off', async (t) => {
+    const test = async ({ run, healed }) => {
+      serve();
+      await Promise.all([run('app', () => fetch('http://observer/').catch(() => {})), healed()]);
+    };
+    const losses =
+      'simulate: survived a crash at all 2 points, a lost reply at the only point, a lost call at the only point';
+    const slow = 'a late call at the only point, and an unanswered call at the only point';
+    assert.equal(
+      await verdictOf(t, { faultPoints: { allFaults: true } }, test),
+      `${losses}, a pause at all 2 points, ${slow}`,
+    );
+    const verdict = await verdictOf(t, { faultPoints: { allFaults: true, pauses: false } }, test);
+    assert.equal(verdict, `${losses}, ${slow}; pauses were not tried`);
+  });
+
   it('refuses what it cannot do', async () => {
     for (const options of [
       { faultPoints: 5 },
       { faultPoints: { runsMax: 0 } },
       { faultPoints: { only: 3 } },
       { faultPoints: { lostCalls: 'yes' } },
+      { faultPoints: { allFaults: 1 } },
+      { faultPoints: { allFaults: true, pauses: null } },
       { faultPoints: { only: 'crash after call 1 of nobody' } },
       { faultKinds: ['pauses'] },
     ]) {

@@ -5,55 +5,71 @@
  * reply is the next data that comes back.
  */
 import type { NodeId } from '../../../kernel/address.ts';
+import { assert } from '../../../kernel/assert.ts';
 import type { Datagram, NetworkPacket, Segment } from '../../../runtimes/programs/network/packet.ts';
-import type { ProgramHost } from '../../../runtimes/programs/program.ts';
 import { titleOfRequest } from '../report/http.ts';
 import { contentOfBytes } from '../report/transfer.ts';
-import type { TrackCall, TrackedCall } from './calls.ts';
+import {
+  cut,
+  DROP_ALL,
+  neverAnswer,
+  type Route,
+  SILENCE_MS,
+  sendAfterPause,
+  sendLate,
+  type Wire,
+} from './connection-faults.ts';
+import { type DeliveredCall, type TrackCall, type TrackedCall, UNTIL_RESUMED_MS } from './tracked-call.ts';
 
-/** A connection that loses a request or a reply is silent for this long, and then reset. So a caller needs no timeout. */
-const SILENCE_MS = 7_000;
+type FaultyCall = Exclude<TrackedCall, DeliveredCall>;
 
 /** A TCP connection that this machine has opened, or a pair of UDP ports. */
-interface Channel {
+interface Channel extends Route {
   /** Offsets of the next new byte in each direction. What lies before them is a retransmission. */
   sent: number;
   received: number;
   /** When the latest request that awaits a reply began. */
   requestAtMs: number | null;
-  readonly awaiting: TrackedCall[];
-  /** Whether all packets are dropped, in both directions. */
-  isCut: boolean;
+  readonly awaiting: DeliveredCall[];
 }
 
 export class RequestTracker {
-  readonly #host: ProgramHost;
+  readonly #wire: Wire;
   readonly #track: TrackCall;
   readonly #channels = new Map<string, Channel>();
 
-  constructor(host: ProgramHost, track: TrackCall) {
-    this.#host = host;
+  constructor(wire: Wire, track: TrackCall) {
+    this.#wire = wire;
     this.#track = track;
   }
 
   /** Returns whether the packet may leave. */
   onSend(to: NodeId, packet: NetworkPacket): boolean {
-    if (to === this.#host.name) return true;
+    if (to === this.#wire.host.name) return true;
     const key = keyOf(to, packet.fromPort, packet.toPort, packet);
     const opens = packet.type === 'datagram' || (packet.type === 'control' && packet.flag === 'syn');
     if (opens && !this.#channels.has(key))
-      this.#channels.set(key, { sent: 0, received: 0, requestAtMs: null, awaiting: [], isCut: false });
+      this.#channels.set(key, {
+        wire: this.#wire,
+        peer: to,
+        filter: null,
+        sent: 0,
+        received: 0,
+        requestAtMs: null,
+        awaiting: [],
+      });
     const channel = this.#channels.get(key);
     if (channel === undefined) return true;
-    if (channel.isCut) return false;
-    return packet.type === 'control' || this.#onData(channel, to, packet);
+    if (channel.filter !== null) return channel.filter.onSend(packet);
+    return packet.type === 'control' || this.#onData(channel, packet);
   }
 
   /** Returns whether the packet may arrive. */
   onReceive(from: NodeId, packet: NetworkPacket): boolean {
     const channel = this.#channels.get(keyOf(from, packet.toPort, packet.fromPort, packet));
     if (channel === undefined) return true;
-    if (channel.isCut || packet.type === 'control') return !channel.isCut;
+    if (channel.filter !== null) return channel.filter.onReceive(packet);
+    if (packet.type === 'control') return true;
     if (packet.type === 'segment') {
       if (packet.sequence < channel.received) return true;
       channel.received = packet.sequence + packet.bytes.length;
@@ -61,45 +77,73 @@ export class RequestTracker {
     channel.requestAtMs = null;
     const outcomes = channel.awaiting.splice(0).map((call) => call.onReply());
     if (outcomes.every((outcome) => outcome === 'deliver')) return true;
-    if (packet.type === 'segment') this.#cut(channel, from, packet.connection);
+    if (outcomes.includes('pause')) this.#wire.host.setTimer(UNTIL_RESUMED_MS, () => this.#wire.deliver(from, packet));
+    else if (packet.type === 'segment') cut(channel, packet.connection);
     return false;
   }
 
   /** Returns whether the data may leave. */
-  #onData(channel: Channel, to: NodeId, packet: Segment | Datagram): boolean {
+  #onData(channel: Channel, packet: Segment | Datagram): boolean {
+    const nowMs = this.#wire.host.now();
     const isTcp = packet.type === 'segment';
     if (isTcp) {
       if (packet.sequence < channel.sent) return true;
       channel.sent = packet.sequence + packet.bytes.length;
-      if (channel.requestAtMs === this.#host.now()) return true;
+      if (channel.requestAtMs === nowMs) return true;
     }
     const call = this.#track(() => ({
       text: titleOfRequest(packet.bytes) ?? contentOfBytes(isTcp ? 'tcp' : 'udp', packet.bytes).text,
-      to,
+      to: channel.peer,
       timeoutMs: isTcp ? SILENCE_MS : 0,
+      canHang: isTcp,
     }));
-    switch (call.request) {
-      case 'deliver':
-        channel.requestAtMs = this.#host.now();
-        channel.awaiting.push(call);
-        return true;
-      case 'crash':
-        channel.isCut = true;
-        return false;
-      case 'lose':
-        if (isTcp) this.#cut(channel, to, packet.connection);
-        return false;
-      default:
-        return call.request satisfies never;
+    if (call.request === 'deliver') {
+      channel.requestAtMs = nowMs;
+      channel.awaiting.push(call);
+      return true;
     }
+    if (isTcp) strikeSegment(channel, packet, call);
+    else strikeDatagram(channel, packet, call);
+    return false;
   }
+}
 
-  #cut(channel: Channel, peer: NodeId, connection: number): void {
-    channel.isCut = true;
-    this.#host.setTimer(SILENCE_MS, () => {
-      channel.isCut = false;
-      this.#host.network.disconnect(peer, connection);
-    });
+function strikeSegment(route: Route, segment: Segment, call: FaultyCall): void {
+  switch (call.request) {
+    case 'crash':
+      route.filter = DROP_ALL;
+      return;
+    case 'lose':
+      return cut(route, segment.connection);
+    case 'pause':
+      return sendAfterPause(route, segment);
+    case 'delay':
+      return sendLate(route, segment, call);
+    case 'ignore':
+      return neverAnswer(route, segment, call);
+    default:
+      return call satisfies never;
+  }
+}
+
+function strikeDatagram(route: Route, datagram: Datagram, call: FaultyCall): void {
+  const { wire, peer } = route;
+  assert(call.request !== 'ignore', 'a datagram that is never answered is a lost datagram');
+  switch (call.request) {
+    case 'crash':
+      route.filter = DROP_ALL;
+      return;
+    case 'lose':
+      return;
+    case 'pause':
+      return void wire.host.setTimer(UNTIL_RESUMED_MS, () => wire.transmit(peer, datagram));
+    case 'delay':
+      return call.whenDue((current) => {
+        call.onArrival();
+        current.wire.transmit(peer, datagram);
+      });
+    default:
+      return call satisfies never;
   }
 }
 

@@ -1,44 +1,166 @@
 /** Makes the writes of a store client fault points, whichever call, recipe or transaction has made them. */
-import type { Backend } from '../../client/backends/backend.ts';
+import { assert } from '../../../kernel/assert.ts';
+import type { Backend, ClientRequest } from '../../client/backends/backend.ts';
 import { UnknownOutcomeError } from '../../client/kv/errors.ts';
 import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
+import type { Incarnation } from '../incarnation.ts';
 import { contentOfRequest } from '../report/store-content.ts';
-import type { MachineTracker } from './calls.ts';
+import { type Delivery, type LateCall, type MachineTracker, UNTIL_RESUMED_MS } from './tracked-call.ts';
 
-/**
- * A client repeats a write until its timeout, and the store applies it once. So a program notices a lost write or a
- * lost reply only as an `UnknownOutcomeError` after that time, and cannot distinguish the two.
- * @param timeoutMs  null if neither can be lost
- */
-export function trackWrites(backend: Backend, tracker: MachineTracker | null, timeoutMs: number | null): Backend {
+/** How a client's writes reach its store. */
+export interface WritePath {
+  /** The timeout of a write, or null if neither a write nor its reply can be lost. */
+  readonly timeoutMs: number | null;
+  /** Whether no network lies between the client and the log, so that no write can overtake another. */
+  readonly isOrdered: boolean;
+  /** Creates another client of the store. With it, a late write outlives the client that has sent it. */
+  readonly connect?: (incarnation: Incarnation) => Backend;
+}
+
+interface LateWrite {
+  readonly request: ClientRequest;
+  readonly signal: AbortSignal | undefined;
+  readonly call: LateCall;
+  hasTimedOut: boolean;
+}
+
+export function trackWrites(backend: Backend, incarnation: Incarnation, path: WritePath): Backend {
+  const { tracker } = incarnation;
   if (tracker === null) return backend;
-  let isCrashing = false;
-  const untilCrash = (): Promise<never> => new Promise(() => {});
-  const timeOut = async (): Promise<never> => {
-    await new Promise<void>((resolve) => backend.clock.after(timeoutMs ?? 0, resolve));
-    throw new UnknownOutcomeError();
-  };
-
-  const write: Backend['call'] = async (request, signal) => {
-    if (isCrashing) return untilCrash();
-    const tracked = tracker.track(() => ({ text: contentOfRequest(request).text, to: 'the store', timeoutMs }));
-    if (tracked.request === 'lose') return timeOut();
-    isCrashing = tracked.request === 'crash';
-    if (isCrashing) return untilCrash();
-    const response = await backend.call(request, signal);
-    const outcome = tracked.onReply();
-    if (outcome === 'deliver') return response;
-    return outcome === 'crash' ? untilCrash() : timeOut();
-  };
-  const call: Backend['call'] = (request, signal) => {
-    if (isReadOnly(request)) tracker.onRead();
-    return isIdempotent(request) ? backend.call(request, signal) : write(request, signal);
-  };
-
+  const { call } = new WriteTracker(backend, incarnation, tracker, path);
   return new Proxy(backend, {
     get(_, key) {
+      if (key === 'onLease') return tracker.onLease;
       const value: unknown = key === 'call' ? call : Reflect.get(backend, key);
       return typeof value === 'function' ? value.bind(backend) : value;
     },
   });
+}
+
+/**
+ * A client repeats a write until its timeout, and the store applies it once. So a program notices a lost write, a late
+ * write or a lost reply only as an `UnknownOutcomeError` after that time, and cannot distinguish them.
+ *
+ * Each write tells the store which earlier writes its client has given up, and the store refuses those from then on. So a
+ * late write can follow its client's reads and other clients' writes, but not a write that its client sends afterwards.
+ */
+class WriteTracker {
+  readonly #backend: Backend;
+  readonly #incarnation: Incarnation;
+  readonly #tracker: MachineTracker;
+  readonly #path: WritePath;
+  #isCrashing = false;
+  /** The late write, until it is delivered. */
+  #late: LateWrite | null = null;
+  /** The calls and replies that wait for a pause or a late write to end, in order. Null while nothing has to wait. */
+  #waiting: (() => void)[] | null = null;
+
+  constructor(backend: Backend, incarnation: Incarnation, tracker: MachineTracker, path: WritePath) {
+    this.#backend = backend;
+    this.#incarnation = incarnation;
+    this.#tracker = tracker;
+    this.#path = path;
+  }
+
+  readonly call: Backend['call'] = (request, signal) => {
+    if (isReadOnly(request)) this.#tracker.onRead();
+    if (isIdempotent(request)) return this.#inTurn(() => this.#backend.call(request, signal));
+    const late = this.#late;
+    if (late !== null && (this.#path.isOrdered || late.hasTimedOut || late.signal?.aborted))
+      this.#deliverBeforeNextWrite(late);
+    return this.#inTurn(() => this.#write(request, signal));
+  };
+
+  readonly #write: Backend['call'] = async (request, signal) => {
+    if (this.#isCrashing) return untilCrash();
+    const { timeoutMs } = this.#path;
+    const describe = () => ({ text: contentOfRequest(request).text, to: 'the store', timeoutMs, canHang: false });
+    const tracked = this.#tracker.track(describe);
+    const send = () => this.#backend.call(request, signal);
+    assert(tracked.request !== 'ignore', 'a write to the store must have a timeout');
+    if (tracked.request === 'delay') return this.#delay(request, signal, tracked);
+    if (tracked.request !== 'deliver') {
+      this.#isCrashing = tracked.request === 'crash';
+      return this.#pass(tracked.request, send);
+    }
+    const response = await send();
+    const delivery = tracked.onReply();
+    return delivery === 'deliver' && this.#waiting === null ? response : this.#pass(delivery, async () => response);
+  };
+
+  /** Passes on a write or its reply, unless the fault prevents that. */
+  #pass<T>(delivery: Delivery, next: () => Promise<T>): Promise<T> {
+    switch (delivery) {
+      case 'deliver':
+        return this.#inTurn(next);
+      case 'pause':
+        this.#backend.clock.after(UNTIL_RESUMED_MS, this.#hold());
+        return this.#inTurn(next);
+      case 'crash':
+        return untilCrash();
+      case 'lose':
+        return this.#timeOut();
+      default:
+        return delivery satisfies never;
+    }
+  }
+
+  #delay(request: ClientRequest, signal: AbortSignal | undefined, call: LateCall): Promise<never> {
+    const late = { request, signal, call, hasTimedOut: false };
+    this.#late = late;
+    call.whenDue((_, observer) => {
+      const sender = this.#incarnation.program?.isAlive ? this.#incarnation : observer;
+      sender.program?.enqueue(() => this.#deliverWhenDue(late, sender));
+    });
+    return this.#timeOut().finally(() => {
+      late.hasTimedOut = true;
+    });
+  }
+
+  #deliverBeforeNextWrite(late: LateWrite): void {
+    void this.#deliver(late, this.#backend).then(this.#hold());
+  }
+
+  #deliverWhenDue(late: LateWrite, sender: Incarnation): void {
+    if (this.#late === null) return;
+    const other = this.#path.connect?.(sender);
+    if (other !== undefined)
+      void this.#deliver(late, other)
+        .then(this.#hold())
+        .then(() => other.close());
+    else if (sender === this.#incarnation) this.#deliverBeforeNextWrite(late);
+    else late.call.onArrival(); // at an embedded member that has ended with its program
+  }
+
+  /** Nobody waits for the outcome of a late write. */
+  async #deliver({ request, call }: LateWrite, backend: Backend): Promise<void> {
+    this.#late = null;
+    call.onArrival();
+    await backend.call(request, undefined).catch(() => {});
+  }
+
+  /** Makes calls and replies wait, until the returned function is called. */
+  #hold(): () => void {
+    const waiting: (() => void)[] = [];
+    this.#waiting = waiting;
+    return () => {
+      this.#waiting = null;
+      for (const resume of waiting) resume();
+    };
+  }
+
+  #inTurn<T>(next: () => Promise<T>): Promise<T> {
+    const waiting = this.#waiting;
+    if (waiting === null) return next();
+    return new Promise((resolve) => waiting.push(() => resolve((async () => next())())));
+  }
+
+  async #timeOut(): Promise<never> {
+    await new Promise<void>((resolve) => this.#backend.clock.after(this.#path.timeoutMs ?? 0, resolve));
+    throw new UnknownOutcomeError();
+  }
+}
+
+function untilCrash(): Promise<never> {
+  return new Promise(() => {});
 }

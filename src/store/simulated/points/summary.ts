@@ -1,5 +1,6 @@
 import { counted } from '../../../kernel/text/counted.ts';
 import type { CallTracker, FaultPoint, PointFault } from './calls.ts';
+import { LEASE_MS_MAX } from './held-leases.ts';
 import type { PointSettings } from './options.ts';
 
 const FAULT_NAMES: Readonly<Record<PointFault, string>> = {
@@ -7,11 +8,18 @@ const FAULT_NAMES: Readonly<Record<PointFault, string>> = {
   crashAfter: 'a crash',
   lostReply: 'a lost reply',
   lostCall: 'a lost call',
+  pauseBefore: 'a pause',
+  pauseAfter: 'a pause',
+  lateCall: 'a late call',
+  unansweredCall: 'an unanswered call',
 };
+
+/** The faults after which a write times out. */
+const LOSSES: readonly PointFault[] = ['lostReply', 'lostCall', 'lateCall'];
 
 const NO_POINTS =
   "found no fault points: neither the setup nor the test's own calls have any, so put the code under test in start() or run()";
-const NO_LOST_CALLS = 'no call was lost, so an ignored error stays unseen: use faultPoints: { lostCalls: true }';
+const USE_ALL_FAULTS = 'use faultPoints: { allFaults: true }';
 const NO_FAILED_READS = 'reads of the store are not fault points';
 
 /** Counts the fault points of a passing test, over all of its seeds. */
@@ -23,14 +31,21 @@ export class PointSummary {
   #lateReplyCount = 0;
   #inMemoryCount = 0;
   #hasReads = false;
+  #hasLongLease = false;
   /** Number of runs that ended before their fault could start. */
   #missedCount = 0;
 
   addRun(
     found: readonly FaultPoint[],
-    { calls, lateCount, hasReads }: Pick<CallTracker, 'calls' | 'lateCount' | 'hasReads'>,
+    {
+      calls,
+      lateCount,
+      hasReads,
+      hasLongLease,
+    }: Pick<CallTracker, 'calls' | 'lateCount' | 'hasReads' | 'hasLongLease'>,
   ): void {
     this.#hasReads ||= hasReads;
+    this.#hasLongLease ||= hasLongLease;
     for (const { fault } of found) this.#found.push(FAULT_NAMES[fault]);
     this.#lateCallCount += lateCount;
     this.#lateReplyCount += calls.filter(({ reply }) => reply === 'late').length;
@@ -45,7 +60,7 @@ export class PointSummary {
   describe(settings: PointSettings): string {
     const omissions = this.#describeOmissions(settings);
     const reads = this.#hasReads ? [NO_FAILED_READS] : [];
-    if (this.#found.length === 0) return [NO_POINTS, ...omissions, ...reads].join('; ');
+    if (this.#found.length === 0) return [NO_POINTS, ...omissions, ...reads, ...describeUntried(settings)].join('; ');
     const isComplete = omissions.length === 0 && this.#survived.length === this.#found.length;
     const shares = [...new Set(Object.values(FAULT_NAMES))].flatMap((name) => {
       const countIn = (names: readonly string[]): number => names.filter((each) => each === name).length;
@@ -53,7 +68,7 @@ export class PointSummary {
       return found === 0 ? [] : `${name} at ${describeShare(countIn(this.#survived), found, isComplete)}`;
     });
     const list = shares.map((share, index) => (index > 0 && index === shares.length - 1 ? `and ${share}` : share));
-    const advice = settings.faults.includes('lostCall') ? reads : [NO_LOST_CALLS];
+    const advice = [...(settings.faults.includes('lostCall') ? reads : []), ...describeUntried(settings)];
     return [`survived ${list.join(', ')}`, ...omissions, ...advice].join('; ');
   }
 
@@ -68,10 +83,18 @@ export class PointSummary {
       omissions.push(`${counted(this.#lateCallCount, 'call')} after faultsUntilMs got no fault`);
     if (this.#lateReplyCount > 0)
       omissions.push(`the reply to ${counted(this.#lateReplyCount, 'call')} came after faultsUntilMs and got no fault`);
-    if (this.#inMemoryCount > 0 && (faults.includes('lostCall') || faults.includes('lostReply')))
+    if (this.#inMemoryCount > 0 && faults.some((fault) => LOSSES.includes(fault)))
       omissions.push(`${counted(this.#inMemoryCount, 'write')} to a store in memory cannot be lost`);
+    if (this.#hasLongLease && faults.includes('pauseBefore'))
+      omissions.push(`no pause outlasts a lease of more than ${LEASE_MS_MAX / 1_000} seconds`);
     return omissions;
   }
+}
+
+function describeUntried({ untried, allFaults }: PointSettings): string[] {
+  if (untried.length === 0) return [];
+  const kinds = `${new Intl.ListFormat('en').format(untried)} were not tried`;
+  return [allFaults ? kinds : `${kinds}: ${USE_ALL_FAULTS}`];
 }
 
 /** @param isComplete  whether every call has had every fault */

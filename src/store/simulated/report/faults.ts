@@ -69,13 +69,30 @@ function describeTrigger(
 
 function describeFaultAtPoint(fault: FaultAtPoint, atMs: number): string {
   const { type, nodes, forMs, point } = fault;
-  if (type === 'crash') return `${describeFault({ type, nodes, atMs, forMs })} ${point}`;
-  return `at ${atMs.toFixed(1)} ms: ${nodes.join()} ${describeLoss(fault)}`;
+  if (type === 'crash' || type === 'pause') return `${describeFault({ type, nodes, atMs, forMs })} ${point}`;
+  return `at ${atMs.toFixed(1)} ms: ${nodes.join()} ${describeAtCall(fault)}`;
 }
 
-/** Describes a lost call or reply, as what follows the machine's name. */
-export function describeLoss({ type, point }: FaultAtPoint): string {
-  return type === 'lostCall' ? `lost the call ${point}` : `lost the reply to ${point}`;
+/** Describes the fault of a fault point, as what follows the machine's name. */
+export function describeAtCall({ type, forMs, point }: FaultAtPoint): string {
+  switch (type) {
+    case 'crash':
+      return `crashed ${point}`;
+    case 'pause':
+      return `paused for ${forMs} ms ${point}`;
+    case 'lostCall':
+      return `lost the call ${point}`;
+    case 'lostReply':
+      return `lost the reply to ${point}`;
+    case 'lateCall':
+      return `made a call that was held up on its way: ${point}`;
+    case 'lateArrival':
+      return `had stopped waiting, but its call arrived now: ${point}`;
+    case 'unansweredCall':
+      return `never got an answer to ${point}`;
+    default:
+      return type satisfies never;
+  }
 }
 
 function describeMachineFault(fault: MachineFault): string {

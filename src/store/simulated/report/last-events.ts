@@ -1,7 +1,7 @@
 /** Lists what each program's machine did last, and what it did around the faults. */
 import type { NodeId } from '../../../kernel/address.ts';
 import type { FaultAtPoint, PlannedFault, RunEvent, RunRecord } from '../run-record.ts';
-import { type DescribedFault, describeLoss, machinesOf } from './faults.ts';
+import { type DescribedFault, describeAtCall, machinesOf } from './faults.ts';
 import { shorten, type Transfer } from './transfer.ts';
 
 /** One thing that a machine did. */
@@ -122,14 +122,14 @@ function* occurrencesInEvents(events: readonly RunEvent[]): Generator<Occurrence
   }
 }
 
-/** Of the faults, only a call or reply that is lost at a fault point is listed. A crash has an event of its own. */
+/** Of the faults, only that of a fault point is listed. A crash has an event of its own. */
 function occurrencesInFault(fault: PlannedFault | FaultAtPoint, position: number): Occurrence[] {
   if (!('point' in fault) || fault.type === 'crash') return [];
   return fault.nodes.map((machine) => ({
     machine,
     position,
     kind: 'life',
-    text: describeLoss(fault),
+    text: describeAtCall(fault),
     isTrouble: true,
   }));
 }
