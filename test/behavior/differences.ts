@@ -47,6 +47,13 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'On 0.7 the watch started late, and missed the put.',
   },
   {
+    program: 'a bulk update of entries that another program has formatted',
+    versions: ['0.6', '0.7'],
+    modes: MODES,
+    now: { changed: 0, text: '{ "a": 1 }' },
+    reason: 'updateMany compared texts, so it wrote entries whose JSON value was the same.',
+  },
+  {
     program: 'a short and a long timeout in a stall',
     versions: ['0.6', '0.7'],
     modes: ['embedded', 'shared'],

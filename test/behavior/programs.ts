@@ -140,6 +140,16 @@ export const PROGRAMS: Record<string, (context: Context) => Promise<Outcomes>> =
     return { short: await putDuringStall(2_000, 2_500), long: await putDuringStall(60_000, 10_000) };
   },
 
+  async 'a bulk update of entries that another program has formatted'({ open }) {
+    const store = await open();
+    await store.put('formatted/a', '{ "a": 1 }');
+    const anything = {
+      '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) },
+    } as const;
+    const changed = await store.collection('formatted/', anything).updateMany({ all: true }, (value) => value);
+    return { changed, text: await textOf(store, 'formatted/a') };
+  },
+
   async 'calls that fail'({ open }) {
     const store = await open();
     await store.put('errors/text', 'text');

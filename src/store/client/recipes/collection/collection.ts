@@ -68,8 +68,8 @@ export interface Collection<Input, Output = Input, Indexes = unknown> extends Bu
   delete(key: string, options?: ConditionOptions): Promise<boolean>;
   /**
    * Atomic read-modify-write. `change` receives the current value, or null if the key does not exist, and is called
-   * again after a conflicting write. Like a put, it removes the key's TTL unless it is given one. Stored fields that
-   * the schema does not know are kept.
+   * again after a conflicting write. Like a put, it removes the key's TTL unless it is given one. Expect all that
+   * `change` returns to be stored, as the schema gave it. Stored fields that the schema does not know are kept.
    */
   update(key: string, change: (value: Output | null) => Input | Promise<Input>, options?: UpdateOptions): Promise<void>;
   /** Iterates over a consistent snapshot of the entries, by default in key order. */

@@ -48,7 +48,7 @@ export interface EncodedValue extends ParsedValue {
 }
 
 const JSON_ADVICE =
-  'Values are stored as JSON, where a Date is a string, and the schema must accept that form: in Zod, use z.coerce.date() in place of z.date()';
+  'Values are stored as JSON, where a Date is a string, and the schema must accept that form: in Zod, replace z.date() with z.iso.datetime({ offset: true }), or with z.coerce.date() if an update may rewrite the time in UTC';
 /** How Zod, Valibot and ArkType refuse a string in place of a `Date`. */
 const EXPECTED_DATE = /expected date, received string|Expected Date but received "|must be a Date \(was (a )?string/i;
 
@@ -218,7 +218,7 @@ export class EntryCodec<Input, Output> {
     return {
       onRepeatedTransform: warn(
         'transform',
-        "has a schema that transforms its own output again. Unchanged parts keep their stored form, but return each changed part as the schema's input, or move the transform out of the schema",
+        "has a schema that transforms its own output again. Return each changed part as the schema's input, or move the transform out of the schema",
       ),
       onUnmatchedElement: warn(
         'element',

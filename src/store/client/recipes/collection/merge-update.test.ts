@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { z } from 'zod';
 import { open } from '../../../../exports/coterie.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 
@@ -97,4 +98,15 @@ test('an element that has only gained defaults equals a literal', async () => {
     assert.deepEqual(old, [{ sku: 'tea', count: 1 }]);
     return old;
   });
+});
+
+test('an update of another field rewrites a time that the schema converts, and keeps one that it only checks', async () => {
+  const at = '2024-01-31T13:00:00.123456+01:00';
+  for (const [time, expected] of [
+    [z.coerce.date(), '2024-01-31T12:00:00.123Z'],
+    [z.iso.datetime({ offset: true }), at],
+  ]) {
+    const { parse } = z.object({ at: time, n: z.number() });
+    assert.deepEqual(await updated('t/', parse, { at, n: 1 }, (old) => ({ ...old, n: 2 })), { at: expected, n: 2 });
+  }
 });

@@ -4,9 +4,11 @@
  * the stored JSON, the output before the change, and the change's result:
  *
  * - A field that the change never saw is kept, unless keeping it alters what the schema makes of the result.
- * - A part that the change left alone keeps its stored form, so that no transform is applied to it twice.
- * - So does a part that the schema has replaced with a fallback of the same type, such as a new member of an enum.
- *   For an array or an object, the change must return the fallback itself: an equal one may be meant to clear the part.
+ * - A part that the change left alone often keeps its stored form, so that no transform is applied to it twice. That is
+ *   no promise to users: a value that the schema has converted, such as a date, is usually stored as converted.
+ * - A part keeps its stored form if the schema has replaced it with a fallback of the same type, such as a new member
+ *   of an enum. For an array or an object, the change must return the fallback itself: an equal one may be meant to
+ *   clear the part.
  * - So does a 64-bit integer that the schema has converted, because the schema saw it rounded.
  *
  * Only running the schema shows whether a kept part alters its output. So `mergeUpdate` tries merges, and reads them back:
