@@ -18,6 +18,7 @@ import {
   parseTransferredPrefix,
 } from '../../flags/collection-access.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
+import { MALFORMED_START_MAX, refusingCsv } from '../../input/csv.ts';
 import { spool } from '../../input/spool.ts';
 import { counted } from '../../output/columns.ts';
 import { printResult, printWarning } from '../../output/json.ts';
@@ -27,8 +28,6 @@ import { type ImportFormat, parseImportFormat } from './import-formats.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 const ENTRIES_PER_SECOND_MAX = 1_000_000;
-/** A file that starts with this many malformed lines has another format. */
-const MALFORMED_START_MAX = 10;
 
 interface Input {
   /** Names the input in messages. */
@@ -41,6 +40,8 @@ interface Input {
 interface ImportRequest {
   readonly prefix: string;
   readonly input: Input;
+  /** Null unless the input is a regular file. */
+  readonly path: string | null;
   readonly format: ImportFormat;
   readonly entriesPerSecond: number | undefined;
   readonly signal: AbortSignal | undefined;
@@ -95,8 +96,9 @@ Example:
     const source = handle === null ? standardInput(terminal) : await fileInput(handle, name);
     await using spooled = (await needsSpooling(given, source)) ? await spool(readChunks(source, signal)) : null;
     const input = spooled === null ? source : await fileInput(spooled, source.name);
+    const path = source.totalBytes === null ? null : file;
     const run = (store: Namespace): Promise<ImportCounts> =>
-      importInto(store, { prefix, input, format, entriesPerSecond, signal }, given, terminal);
+      importInto(store, { prefix, input, path, format, entriesPerSecond, signal }, given, terminal);
     const counts = await withNamespace(given, terminal, run, { signal });
     await printResult(given, terminal, counts, `${summary(counts, format)}\n`);
     return counts.refused === 0 ? EXIT.ok : EXIT.failed;
@@ -129,7 +131,7 @@ function standardInput(terminal: Terminal): Input {
 
 async function importInto(
   store: Namespace,
-  { prefix, input, format, entriesPerSecond, signal }: ImportRequest,
+  { prefix, input, path, format, entriesPerSecond, signal }: ImportRequest,
   given: Arguments,
   terminal: Terminal,
 ): Promise<ImportCounts> {
@@ -159,7 +161,8 @@ async function importInto(
     readBytes += bytes;
   });
   try {
-    for await (const lines of format.split(chunks, input.name)) await running.add(lines);
+    const json = refusingCsv(chunks, { name: input.name, path });
+    for await (const lines of format.split(json, input.name)) await running.add(lines);
   } catch (error) {
     if (running.hasSeenEntry && running.lastLine > 0) {
       const done = `the import stopped after line ${running.lastLine} (${summary(running.counts, format)})`;
