@@ -7,6 +7,7 @@ import type { ContinuousBackupOptions } from '../api/backup-target.ts';
 import { monitoredNamespacesProblem } from '../api/namespace-prefix.ts';
 import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
 import type { SecurityOptions } from '../api/security/options.ts';
+import type { RequestLimits } from '../machine/validate.ts';
 import type { ConnectOptions } from './connect.ts';
 import { type ConsoleSettings, type OpenConsoleOptions, toConsoleSettings } from './console/open-option.ts';
 import type { GivenBackup } from './embedded/backup-option.ts';
@@ -14,6 +15,7 @@ import { toDomainSettings } from './embedded/domain-options.ts';
 import { toRetentionPolicy } from './embedded/keep-history.ts';
 import { toMemoryBytes } from './embedded/memory-option.ts';
 import { toMetricsEndpoint } from './embedded/metrics-option.ts';
+import { toRequestLimits } from './embedded/request-size-option.ts';
 import { toTimingSettings } from './embedded/timing-options.ts';
 import { describe } from './kv/bytes.ts';
 import { InvalidArgumentError } from './kv/errors.ts';
@@ -79,6 +81,11 @@ export interface OpenOptions
    */
   readonly memory?: string | number | undefined;
   /**
+   * The size limit of a write or a transaction: a size such as `'8MiB'`, or a number of bytes. At most 16 MiB. Pass the
+   * same value on all instances, and to all processes that share the directory. Default: 1.5 MiB.
+   */
+  readonly maxRequestBytes?: string | number | undefined;
+  /**
    * How a cluster confirms linearizable reads. `'lease'` needs no message, and assumes that no machine's clock stops, as
    * it can in a suspended VM. `'quorum'` asks a majority, and trusts no clock. Default: `'lease'`.
    */
@@ -121,6 +128,7 @@ const OPEN_OPTIONS: OptionNames<OpenOptions> = {
   keepHistory: true,
   backup: true,
   memory: true,
+  maxRequestBytes: true,
   reads: true,
   electionTimeoutMs: true,
   heartbeatIntervalMs: true,
@@ -157,6 +165,7 @@ export interface OpenRequest {
   readonly backup: GivenBackup | null;
   readonly memoryBytes: number;
   readonly hasDefaultMemory: boolean;
+  readonly requestLimits: RequestLimits | undefined;
   readonly consensus: ReturnType<typeof toTimingSettings> & ReturnType<typeof toDomainSettings>;
   readonly console: ConsoleSettings;
   readonly metrics: Endpoint | null;
@@ -179,6 +188,7 @@ export function parseOpenOptions(directory: string, options: OpenOptions): OpenR
     keepHistory,
     backup = false,
     memory,
+    maxRequestBytes,
     reads,
     electionTimeoutMs,
     heartbeatIntervalMs,
@@ -208,6 +218,7 @@ export function parseOpenOptions(directory: string, options: OpenOptions): OpenR
     metrics: toMetricsEndpoint(metrics),
     memoryBytes: toMemoryBytes(memory),
     hasDefaultMemory: memory === undefined,
+    requestLimits: toRequestLimits(maxRequestBytes),
     consensus: {
       ...toTimingSettings(reads, electionTimeoutMs, heartbeatIntervalMs, hashCheckIntervalMs),
       ...toDomainSettings(name, { domain, leaderDomain }),

@@ -98,7 +98,7 @@ async function startEmbedded(
   directory: DataPath | null,
   backup: BackupSettings | null,
 ): Promise<Backend> {
-  const { name, keepHistory, memoryBytes, monitoredNamespaces, consensus, timeoutMs, signal } = request;
+  const { name, keepHistory, memoryBytes, requestLimits, monitoredNamespaces, consensus, timeoutMs, signal } = request;
   // A program that only connects never loads the code that runs a member.
   const { EmbeddedBackend, openFailure } = await import('./backends/embedded.ts');
   const listeners = [];
@@ -111,13 +111,13 @@ async function startEmbedded(
     const { metricsListener } = await import('./embedded/metrics-listener.ts');
     listeners.push(metricsListener(request.metrics));
   }
-  const settings = { keepHistory, memoryBytes, monitoredNamespaces, timeoutMs, signal, backup, ...consensus };
+  const settings = { keepHistory, memoryBytes, requestLimits, monitoredNamespaces, timeoutMs, signal, backup, ...consensus };
   return await EmbeddedBackend.start(directory, name, settings, listeners);
 }
 
 async function startShared(request: OpenRequest, directory: DataPath, backup: BackupSettings | null): Promise<Backend> {
-  const { keepHistory, memoryBytes, hasDefaultMemory, monitoredNamespaces, consensus } = request;
-  const settings = { keepHistory, memoryBytes, hasDefaultMemory, monitoredNamespaces, ...consensus };
+  const { keepHistory, memoryBytes, hasDefaultMemory, requestLimits, monitoredNamespaces, consensus } = request;
+  const settings = { keepHistory, memoryBytes, hasDefaultMemory, requestLimits, monitoredNamespaces, ...consensus };
   const { name, console, metrics, onConsole, signal, timeoutMs } = request;
   const { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory } = request.access;
   const access = { ca, cert, key, crl, clientCertAuth, insecure, allowedHosts, workingDirectory }; // an unknown option may not be cloneable
@@ -199,13 +199,14 @@ function checkInstanceOptions({ directory, listen, access }: OpenRequest, tls: b
 }
 
 function simulatedSettings(request: OpenRequest, cluster: OpenSettings['cluster']): OpenSettings {
-  const { name, directory, keepHistory, memoryBytes, signal, timeoutMs, consensus } = request;
+  const { name, directory, keepHistory, memoryBytes, requestLimits, signal, timeoutMs, consensus } = request;
   return {
     name,
     directory: directory === MEMORY ? null : directory,
     cluster,
     keepHistory,
     memoryBytes,
+    requestLimits,
     signal,
     timeoutMs,
     ...consensus,

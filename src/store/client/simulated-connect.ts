@@ -1,5 +1,6 @@
 /** Lets `simulate()` answer the `connect()` and `open()` of a simulated program, without the client importing the simulator. */
 
+import type { RequestLimits } from '../machine/validate.ts';
 import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { RetentionPolicy } from '../api/member-status.ts';
 import type { StoreNodeOptions } from '../machine/node.ts';
@@ -20,6 +21,7 @@ export interface OpenSettings extends Pick<StoreNodeOptions, 'reads' | 'timing' 
   readonly directory: string | null;
   readonly cluster: ReadonlyMap<string, Endpoint> | null;
   readonly keepHistory: RetentionPolicy | undefined;
+  readonly requestLimits: RequestLimits | undefined;
   readonly memoryBytes: number;
   readonly signal: AbortSignal | undefined;
   readonly timeoutMs: number | undefined;

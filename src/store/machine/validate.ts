@@ -12,6 +12,7 @@ import {
 import type { LeaseKeepAliveRequest, LeasesRequest, LeaseTimeToLiveRequest } from '../api/lease_pb.ts';
 import { touchesNoKeys } from '../api/read-write-set.ts';
 import { refuse } from '../api/refusal.ts';
+import { REQUEST_BYTES_DEFAULT, REQUEST_BYTES_HIGHEST } from '../api/request-size.ts';
 import { TTL_SECONDS_MAX } from './lease/leases.ts';
 import { isInt64 } from './txn/decimal.ts';
 import { isAddition, usesNumbers } from './txn/numbers.ts';
@@ -27,13 +28,14 @@ export interface RequestLimits {
 }
 
 /** etcd's defaults for `--max-request-bytes` and `--max-txn-ops`. */
-export const DEFAULT_REQUEST_LIMITS: RequestLimits = { requestBytesMax: 1.5 * 1024 * 1024, txnOperationsMax: 128 };
-/**
- * No member can be configured to accept more. The size keeps a log entry, and an event with its previous value, well
- * within the 64 MiB of a message between members. A transaction's operations are executed in one step, during which the
- * member sends no heartbeats.
- */
-export const HIGHEST_REQUEST_LIMITS: RequestLimits = { requestBytesMax: 16 * 1024 * 1024, txnOperationsMax: 4_096 };
+export const DEFAULT_REQUEST_LIMITS: RequestLimits = { requestBytesMax: REQUEST_BYTES_DEFAULT, txnOperationsMax: 128 };
+/** No member can be configured to accept more. */
+export const HIGHEST_REQUEST_LIMITS: RequestLimits = { requestBytesMax: REQUEST_BYTES_HIGHEST, txnOperationsMax: 4_096 };
+
+/** Returns the default limits with another size. */
+export function requestLimitsOf(requestBytesMax: number): RequestLimits {
+  return { ...DEFAULT_REQUEST_LIMITS, requestBytesMax };
+}
 
 /**
  * Validates a request and encodes it as a command for the log. Commands are not validated again when they are executed.

@@ -35,6 +35,7 @@ import {
   REQUEST_REPLY_FLAGS,
   type RequestReplyFlags,
 } from '../../flags/request-reply.ts';
+import { parseRequestLimits, REQUEST_SIZE_FLAG } from '../../flags/request-size.ts';
 import { DEFAULT_ENDPOINT, parseConnectOptions } from '../../flags/store-access.ts';
 import { parseTiming, TIMING_FLAGS } from '../../flags/timing.ts';
 import { clientWords, readSecurity, SECURITY_FLAGS, securityWords } from '../../flags/tls.ts';
@@ -89,6 +90,7 @@ export const serve: Command = {
     ...DOMAIN_FLAGS,
     ...MAINTENANCE_FLAGS,
     ...MEMORY_FLAG,
+    ...REQUEST_SIZE_FLAG,
     ...TIMING_FLAGS,
     ...REQUEST_LOG_FLAGS,
     'watch-progress-interval': {
@@ -138,6 +140,7 @@ Example:
     const domains = parseDomains(given);
     const timing = parseTiming(given);
     const memoryBytes = parseMemory(given.text('memory'), '--memory', terminal);
+    const requestLimits = parseRequestLimits(given);
     const console = memberConsole(parseConsoleMode(given));
     const security = readSecurity(given);
     const { tls, allowedHosts } = security;
@@ -180,6 +183,7 @@ Example:
       ...security,
       memoryBytes,
       hasDefaultMemory: given.text('memory') === undefined,
+      requestLimits,
       tokenTtlMs,
       audit,
       slowRequestMs,

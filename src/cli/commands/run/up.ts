@@ -1,4 +1,5 @@
 import { extname, resolve } from 'node:path';
+import { parseRequestLimits, REQUEST_SIZE_FLAG } from '../../flags/request-size.ts';
 import { fileURLToPath } from 'node:url';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
@@ -50,6 +51,7 @@ export const up: Command = {
     ...REQUEST_REPLY_FLAGS,
     ...ADVERTISE_FLAG,
     ...MAINTENANCE_FLAGS,
+    ...REQUEST_SIZE_FLAG,
   }),
   notes: `
 A majority of the members must be running: 3 members tolerate one failure, and 5 tolerate two. Members are
@@ -103,11 +105,13 @@ async function servingOf(given: Arguments): Promise<LocalServing> {
   readSecurity(given).tls?.credentials.requireMember(LOCAL_HOST);
   const read = await parseRequestReply(given, LOCAL_HOST, advertisedHost(given));
   parseMaintenance(given);
+  parseRequestLimits(given);
   parseConsoleMode(given);
   parseMonitoredNamespaces(given.text('monitored-namespaces'), '--monitored-namespaces');
   const flags = Object.keys({
     ...REQUEST_REPLY_FLAGS,
     ...MAINTENANCE_FLAGS,
+    ...REQUEST_SIZE_FLAG,
     ...ADVERTISE_FLAG,
     ...CONSOLE_FLAG,
     ...MONITORED_NAMESPACES_FLAG,

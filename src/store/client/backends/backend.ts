@@ -30,6 +30,8 @@ export interface Backend {
   readonly isEmbedded?: boolean;
   /** Whether `open()` runs the store without a cluster, in this process or in another that shares the directory. */
   readonly isStandalone?: boolean;
+  /** The store's limit on the size of a request. Undefined if it is not known, as for etcd. */
+  readonly requestBytesMax?: number | undefined;
   call<Request extends ClientRequest>(
     request: Request,
     signal: AbortSignal | undefined,

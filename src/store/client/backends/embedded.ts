@@ -8,6 +8,7 @@ import { CertificateError } from '../../../runtimes/host/tls/certificates.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
+import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { BackupSettings } from '../../backup/hosted-follower.ts';
@@ -36,7 +37,7 @@ export type { Occasion };
 
 export type MemberSettings = Pick<
   ServerOptions,
-  'keepHistory' | 'memoryBytes' | 'hasDefaultMemory' | 'reads' | 'timing' | 'monitoredNamespaces'
+  'keepHistory' | 'memoryBytes' | 'hasDefaultMemory' | 'requestLimits' | 'reads' | 'timing' | 'monitoredNamespaces'
 >;
 
 interface StartOptions extends MemberSettings, Pick<ServerOptions, 'signal'> {
@@ -123,6 +124,10 @@ export class EmbeddedBackend implements Backend {
         ? new InUseError(`${failure.message}. ${SHARING_ADVICE}`, { cause: error })
         : failure;
     }
+  }
+
+  get requestBytesMax(): number {
+    return this.#member.requestLimits?.requestBytesMax ?? REQUEST_BYTES_DEFAULT;
   }
 
   call<Request extends ClientRequest>(

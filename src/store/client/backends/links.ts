@@ -9,6 +9,7 @@ import {
 } from '../../api/calls/native-messages.ts';
 import type { RandomSource } from '../../api/calls/pending-calls.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
+import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { Clock } from '../kv/clock.ts';
 import { RefusedError } from '../kv/errors.ts';
 import { inBackground } from '../kv/traces.ts';
@@ -71,6 +72,8 @@ interface Link {
   channel: NativeChannel | null;
   /** The member at this address, or null until it has sent its view on the current connection. */
   member: Address | null;
+  /** The member's limit on the size of a request. */
+  requestBytesMax: number;
   /** Whether a member of this cluster has responded at this address. */
   isVerified: boolean;
   /**
@@ -127,6 +130,8 @@ export class Links {
    * `renew` uses it to see whether that has happened since a request was sent.
    */
   renewals = 0;
+  /** The lowest limit on the size of a request among the connected members, or among those that last were. */
+  requestBytesMax: number = REQUEST_BYTES_DEFAULT;
   readonly choice: MemberChoice;
   readonly #given: readonly string[];
   readonly #discovers: boolean;
@@ -200,6 +205,11 @@ export class Links {
     return stale.length > 0;
   }
 
+  /** Returns whether a request is so large that the member might close the connection instead of refusing it. */
+  isTooLargeFor(to: Address, bytes: number): boolean {
+    return bytes > REQUEST_BYTES_DEFAULT && bytes > (this.#reachable.get(to)?.requestBytesMax ?? bytes);
+  }
+
   send(to: Address, message: ToMember): void {
     const channel = this.#reachable.get(to)?.channel;
     if (channel && channel.backlogBytes < BACKLOG_BYTES_MAX) channel.send(message);
@@ -221,6 +231,7 @@ export class Links {
       token: '',
       channel: null,
       member: null,
+      requestBytesMax: REQUEST_BYTES_DEFAULT,
       isVerified: false,
       failures: 0,
       tlsFailure: null,
@@ -310,7 +321,8 @@ export class Links {
   #onView(link: Link, view: View): void {
     if (view.clusterId !== this.#clusterId && !this.#adopt(link, view.clusterId)) return;
     if (link.member === null || !link.isVerified) {
-      Object.assign(link, { member: address(view.name), isVerified: true, failures: 0 });
+      const { requestBytesMax = REQUEST_BYTES_DEFAULT } = view;
+      Object.assign(link, { member: address(view.name), requestBytesMax, isVerified: true, failures: 0 });
       this.protocol = 'native';
       this.#changed();
     }
@@ -358,6 +370,8 @@ export class Links {
     for (const link of this.#links.values()) {
       if (link.member !== null && !this.#reachable.has(link.member)) this.#reachable.set(link.member, link);
     }
+    if (this.#reachable.size > 0)
+      this.requestBytesMax = Math.min(...this.#reachable.values().map((link) => link.requestBytesMax));
     this.choice.setMembers(
       Array.from(this.#reachable, ([member, { at }]) => ({ member, isGiven: this.#given.includes(at) })),
     );

@@ -33,6 +33,10 @@ export class PrefixedBackend implements Backend {
     assert(!isUnbounded(prefixEnd(prefix)), 'a prefix must have an end');
   }
 
+  get requestBytesMax(): number | undefined {
+    return this.#backend.requestBytesMax;
+  }
+
   call<Request extends ClientRequest>(
     request: Request,
     signal: AbortSignal | undefined,

@@ -8,6 +8,7 @@ import type { Thread } from '../../../runtimes/host/thread.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import { type StoreRefusal, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
+import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { isIdempotent } from '../../machine/validate.ts';
@@ -68,6 +69,7 @@ Reflect.set(globalThis, STARTING, starting);
 export class ThreadedBackend implements Backend {
   readonly isEmbedded = true;
   readonly clock: Clock = localClock;
+  readonly requestBytesMax: number;
   readonly #thread: Thread;
   readonly #pending = new Map<number, PendingRequest>();
   #next = 1;
@@ -77,6 +79,7 @@ export class ThreadedBackend implements Backend {
   #ended: Error | null = null;
 
   private constructor(options: ThreadOptions) {
+    this.requestBytesMax = options.requestLimits?.requestBytesMax ?? REQUEST_BYTES_DEFAULT;
     this.#thread = startNodeThread('member', {
       name: `member ${options.name}`,
       data: options,

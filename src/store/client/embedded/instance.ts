@@ -31,6 +31,7 @@ export interface InstanceOptions extends Pick<Instance, 'name' | 'cluster' | 'on
   readonly keepHistory?: MemberOptions['keepHistory'];
   readonly memoryBytes?: MemberOptions['memoryBytes'];
   readonly hasDefaultMemory?: boolean;
+  readonly requestLimits?: MemberOptions['requestLimits'];
   readonly consensus?: Pick<MemberOptions, 'reads' | 'timing' | 'hashCheckIntervalMs' | 'domain' | 'leaderDomain'>;
   readonly console?: ConsoleSettings;
   readonly metrics?: Endpoint | null;
@@ -87,6 +88,7 @@ async function localRuntime(
         keepHistory: options.keepHistory,
         memoryBytes: options.memoryBytes,
         hasDefaultMemory: options.hasDefaultMemory,
+        requestLimits: options.requestLimits,
         monitoredNamespaces: options.monitoredNamespaces,
         onLog: (line, fields) => {
           if (isWarningEvent(fields?.event)) options.onWarning(line, fields.event);

@@ -18,7 +18,8 @@ import {
   type LeasesRequest,
   LeaseTimeToLiveRequest,
 } from '../../api/lease_pb.ts';
-import { isRefused } from '../../api/refusal.ts';
+import { isRefused, MESSAGES } from '../../api/refusal.ts';
+import { describeRequestLimit } from '../../api/request-size.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { compact } from '../../machine/requests.ts';
 import { findDuplicateKey } from '../../machine/txn/overlap.ts';
@@ -373,7 +374,7 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
       response.then(
         (result) => {
           this.#end(id, stopListening);
-          if (isRefused(result)) fail(new RefusedError(result.code, result.message));
+          if (isRefused(result)) fail(this.#toError(result));
           else resolve(result);
         },
         (error) => {
@@ -382,6 +383,12 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
         },
       );
     });
+  }
+
+  /** etcd's text for a request that is too large names neither the limit nor its setting. */
+  #toError({ code, message }: StoreRefusal): RefusedError {
+    if (message !== MESSAGES.requestTooLarge) return new RefusedError(code, message);
+    return new RefusedError(code, `${message}: ${describeRequestLimit(this.#backend.requestBytesMax)}`);
   }
 
   #end(id: number, stopListening: (() => void) | undefined): void {

@@ -1,5 +1,5 @@
 import { assert } from '../../../kernel/assert.ts';
-import type { Operation, OperationResponse, TxnRequest } from '../../api/kv_pb.ts';
+import type { OperationResponse, TxnRequest } from '../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
 import { type Bytes, describe, toKey } from './bytes.ts';
 import { getRequest, type RawKeyValue, type ReadSender } from './direct-reads.ts';
@@ -7,7 +7,7 @@ import { InvalidArgumentError, RefusedError } from './errors.ts';
 import { op, wholeNumber } from './operations.ts';
 import { GET_OPTIONS, type GetOptions, type ReadOptions } from './options/call-options.ts';
 import { warnOfUnknownOptions } from './options/unknown-options.ts';
-import { inGroups, isTooLarge } from './transact/commit-if.ts';
+import { isTooLarge, nested } from './transact/commit-if.ts';
 
 /** Bytes of keys per request, well below the request size limit. */
 const BATCH_BYTES_MAX = 512 * 1024;
@@ -47,10 +47,9 @@ async function readAtOnce(
   keys: readonly Uint8Array[],
   options: ReadOptions,
 ): Promise<(RawKeyValue | null)[]> {
-  const nest = (operations: readonly Operation[]) => inGroups(operations).map((success) => op.txn({ success }));
   const found = (response: OperationResponse): (RawKeyValue | null)[] =>
     response.type === 'txn' ? response.responses.flatMap(found) : [firstKeyOf(response)];
-  const success = nest(nest(keys.map((key) => op.get(key))));
+  const success = nested(nested(keys.map((key) => op.get(key))));
   return found(await store.sendRead(op.txn({ success }), options));
 }
 

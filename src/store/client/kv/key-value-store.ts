@@ -148,8 +148,8 @@ export interface KeyValueStore {
    * Runs `body` as a serializable transaction with optimistic concurrency control. All reads see one snapshot. Writes
    * are buffered, and committed atomically after `body` returns. If a key that was read has changed by then, nothing is
    * written and `body` is retried, so it must have no other side effects. The same holds if a key was added to, changed
-   * in or deleted from a range that was read. A transaction can write up to 1,024 keys, jobs and messages. The keys
-   * that it has read are sent with the writes, and must fit into the same request of 1.5 MiB. Queues, collections and
+   * in or deleted from a range that was read. A transaction can write up to 20,000 keys, jobs and messages. The keys
+   * that it has read are sent with the writes, and must fit into the same request, of 1.5 MiB by default. Queues, collections and
    * topics take part through their `in(tx)`. Calls that conflict take turns.
    *
    * @example

@@ -65,6 +65,10 @@ export class SharedBackend implements Backend {
     return this.#ownership.isOwner;
   }
 
+  get requestBytesMax(): number | undefined {
+    return this.#native.requestBytesMax;
+  }
+
   /** Resolves once an owner has responded, and so has reported the store's format. */
   async connect(signal: AbortSignal | undefined): Promise<void> {
     this.#native.connect();

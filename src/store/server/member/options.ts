@@ -73,7 +73,7 @@ export interface MemberOptions extends Security, MaintenanceOptions, DomainSetti
   /** Interval of the progress notifications for idle watches that ask for them. Default: one minute. */
   readonly watchProgressIntervalMs?: number | undefined;
   /** Limits on the requests that this member accepts. Default: etcd's defaults. */
-  readonly requestLimits?: RequestLimits;
+  readonly requestLimits?: RequestLimits | undefined;
   /** The memory from which caches and buffers are sized; see `memory/plan.ts`. Default: 2 GiB. */
   readonly memoryBytes?: number | undefined;
   /** Whether nobody chose `memoryBytes`. Only a container's limit then bounds a watch response. */

@@ -1,4 +1,5 @@
 import { type Address, address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
+import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { Message } from '../../../kernel/process.ts';
 import { isError } from '../../../kernel/realms.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
@@ -50,6 +51,7 @@ export interface Opener {
 export class EmbeddedMember implements Backend {
   readonly isEmbedded = true;
   readonly clock: Clock;
+  readonly requestBytesMax: number;
   readonly member: RunningMember;
   /** Undefined without a cluster, and once the member has stopped. */
   port: number | undefined;
@@ -64,6 +66,7 @@ export class EmbeddedMember implements Backend {
     const { program, incarnation } = opener;
     this.clock = incarnation.clock;
     this.port = options.cluster?.get(options.name)?.port;
+    this.requestBytesMax = options.requestLimits?.requestBytesMax ?? REQUEST_BYTES_DEFAULT;
     this.#options = options;
     this.#directory = directory;
     this.#opener = opener;

@@ -20,8 +20,14 @@ const { txnOperationsMax } = DEFAULT_REQUEST_LIMITS;
 const FAN_OUT = Math.floor(txnOperationsMax / 3);
 /** The part of the limit that is left for the lists within a write, such as those that add a job to a group. */
 const NESTED_OPERATIONS_MAX = 16;
-/** More writes are sent as one list, which the store refuses unless its limit was raised. */
-export const WRITES_MAX = 1_024;
+/** Three levels hold this many writes. More take two further levels, and a lower fan-out leaves space for the compares' lists. */
+const SHALLOW_WRITES_MAX = 1_024;
+const DEEP_FAN_OUT = 20;
+/**
+ * A member executes a transaction without pauses for other work, so this bounds how long it holds up other calls. More
+ * writes are sent as one list, which the store refuses unless it is an etcd whose limit was raised that far.
+ */
+export const WRITES_MAX = 20_000;
 
 /** Applies `writes` if all `compares` hold, and returns whether they did. */
 export async function commitIf(
@@ -62,11 +68,18 @@ export async function readIf(
 
 /** Returns operations that apply `writes`, and make the store refuse the whole request unless all `compares` hold. */
 export function guarded(compares: readonly Compare[], writes: readonly Operation[]): Operation[] {
-  const checks = inGroups(compares).map((group) =>
+  const checks = inGroups(compares, FAN_OUT).map((group) =>
     op.txn({ compares: group, failure: [op.get(group[0].key, { revision: Number.MAX_SAFE_INTEGER })] }),
   );
   const operations = [...checks, ...writes];
-  return writes.length > WRITES_MAX ? operations : inGroups(operations).map((group) => op.txn({ success: group }));
+  if (writes.length > WRITES_MAX) return operations;
+  if (writes.length <= SHALLOW_WRITES_MAX) return nested(operations);
+  return nested(nested(nested(operations, DEEP_FAN_OUT), DEEP_FAN_OUT), DEEP_FAN_OUT);
+}
+
+/** Returns a shorter list with the same effect, in which each transaction has up to `fanOut` of the operations. */
+export function nested(operations: readonly Operation[], fanOut: number = FAN_OUT): Operation[] {
+  return inGroups(operations, fanOut).map((success) => op.txn({ success }));
 }
 
 /** etcd checks puts before reads, so the increment of a key that has been deleted is refused before its guard is. */
@@ -79,8 +92,8 @@ export function isTooLarge(error: unknown): boolean {
   return error instanceof RefusedError && (error.code === 'requestTooLarge' || error.code === 'tooManyOperations');
 }
 
-export function inGroups<T>(items: readonly T[]): [T, ...T[]][] {
+function inGroups<T>(items: readonly T[], size: number): [T, ...T[]][] {
   return items.flatMap((first, at): [T, ...T[]][] =>
-    at % FAN_OUT === 0 ? [[first, ...items.slice(at + 1, at + FAN_OUT)]] : [],
+    at % size === 0 ? [[first, ...items.slice(at + 1, at + size)]] : [],
   );
 }

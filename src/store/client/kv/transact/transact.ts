@@ -25,8 +25,9 @@ export type { OpenTransaction } from './open-transaction.ts';
 
 export const TRANSACT_OPTIONS: OptionNames<TransactOptions> = { if: true, signal: true };
 
-const SHARDED_LIMIT =
-  'A sharded store also allows only 4096 compares and operations in all: a read takes one, and a job three or more';
+const OTHER_LIMITS =
+  'a sharded store allows only 4096 compares and operations in all, where a read takes one and a job three or more, ' +
+  'and no setting changes that. Other stores allow 30000 reads, unless --max-txn-ops is below 128';
 
 interface RunOptions<R> extends TransactOptions {
   /**
@@ -221,10 +222,13 @@ function queueOf(store: KeyValueStore): TurnQueue {
 
 function explainLimit(error: unknown, reads: number, writes: number): unknown {
   if (!(error instanceof RefusedError && isTooLarge(error))) return error;
-  const limits = `a transaction can have ${WRITES_MAX} writes (keys, index keys, jobs and messages) and 1.5 MiB`;
-  const excess = error.code === 'requestTooLarge' ? 'is too large' : 'has too many operations';
-  const size = `this one has ${writes} writes and ${reads} reads. Nothing was written; split it`;
-  const isOtherLimit = error.code === 'tooManyOperations' && writes <= WRITES_MAX;
-  const note = isOtherLimit ? `. ${SHARDED_LIMIT}` : '';
-  return withCallerStack(new RefusedError(error.code, `the transaction ${excess}: ${limits}, and ${size}${note}`));
+  const size = `has ${writes} writes and ${reads} reads. Nothing was written; split it`;
+  if (error.code === 'requestTooLarge')
+    return withCallerStack(new RefusedError(error.code, `${error.message}. This transaction ${size}`));
+  const limit =
+    writes > WRITES_MAX
+      ? `a transaction can have ${WRITES_MAX} writes (keys, index keys, jobs and messages), which no setting changes`
+      : OTHER_LIMITS;
+  const message = `the transaction has too many operations: ${limit}. This one ${size}`;
+  return withCallerStack(new RefusedError(error.code, message));
 }

@@ -46,13 +46,15 @@ const WORK_PER_TURN = 2_048;
  */
 export class NativeLimits {
   readonly budget: MemoryBudget<NativeConnection>;
+  readonly frameBytesMax: number;
   readonly waiting: Set<NativeConnection> = new Set();
   /** Reads received in the current second and not yet answered, over all connections. */
   pendingReads = 0;
   #isScheduled = false;
 
   /** @param heldBytesMax  memory budget for partly received frames and unsent responses */
-  constructor(heldBytesMax: number) {
+  constructor(heldBytesMax: number, frameBytesMax: number = FRAME_BYTES_MAX) {
+    this.frameBytesMax = frameBytesMax;
     this.budget = new MemoryBudget(heldBytesMax, (connection) => connection.disconnect('tooMuchMemory'));
   }
 
@@ -99,7 +101,7 @@ export class NativeConnection implements NativeLink {
     this.#limits = limits;
     this.#account = limits.budget.open(this);
     this.#channel = new Channel(socket, {
-      frameBytesMax: FRAME_BYTES_MAX,
+      frameBytesMax: limits.frameBytesMax,
       mayRead: () => this.#mayRead(),
       onBufferedBytes: (bytes) => this.#account.hold(bytes - this.#account.heldBytes),
       onMessages: (messages) => {

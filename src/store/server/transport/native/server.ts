@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { frameBytesMax } from '../../../api/calls/native-messages.ts';
 import { socketOrigin } from '../origin.ts';
 import { NativeConnection, NativeLimits } from './connection.ts';
 import type { NativeAcceptor } from './link.ts';
@@ -11,8 +12,8 @@ export class NativeServer {
   readonly #limits: NativeLimits;
   readonly #ticker: NodeJS.Timeout;
 
-  constructor(service: NativeAcceptor, heldBytesMax: number) {
-    this.#limits = new NativeLimits(heldBytesMax);
+  constructor(service: NativeAcceptor, heldBytesMax: number, requestBytesMax?: number) {
+    this.#limits = new NativeLimits(heldBytesMax, frameBytesMax(requestBytesMax));
     this.#service = service;
     this.#ticker = setInterval(() => {
       for (const { connection } of this.#limits.budget.accounts) connection.onSecond();

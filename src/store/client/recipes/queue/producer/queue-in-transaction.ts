@@ -10,7 +10,7 @@ import type { Addition, AddOptions, DuplicateOption, NewJob } from './new-jobs.t
 export interface QueueInTransaction<T> {
   /** Adds a job, and returns its id. */
   add(value: T, options?: AddOptions & DuplicateOption): string;
-  /** Adds jobs, and returns their ids in the same order. Each counts as one of the transaction's 1,024 writes. */
+  /** Adds jobs, and returns their ids in the same order. Each counts as one of the transaction's 20,000 writes. */
   addMany(jobs: readonly NewJob<T>[], options?: DuplicateOption): string[];
 }
 

@@ -1,0 +1,41 @@
+/** The limit on the size of a request: its default, the bounds of its setting, and how errors name it. */
+import { readSize } from '../../kernel/size.ts';
+
+const KIB = 2 ** 10;
+const MIB = 2 ** 20;
+
+/** etcd's default for `--max-request-bytes`. */
+export const REQUEST_BYTES_DEFAULT: number = 1.5 * MIB;
+/** Keeps a log entry, and an event with its previous value, well within the 64 MiB of a message between members. */
+export const REQUEST_BYTES_HIGHEST: number = 16 * MIB;
+/** A lower setting is probably a number without its unit. `coterie etcd` takes any, as etcd does. */
+const REQUEST_BYTES_LOWEST = 64 * KIB;
+
+/**
+ * Parses the setting of `open()` or `coterie serve`.
+ * @param what  names the option or flag in the error
+ */
+export function readRequestBytesMax(given: string, what: string, Failure: new (message: string) => Error): number {
+  const bytes = readSize(given, what, { min: 0 }, Failure);
+  if (bytes >= REQUEST_BYTES_LOWEST && bytes <= REQUEST_BYTES_HIGHEST) return bytes;
+  const range = `from ${formatLimit(REQUEST_BYTES_LOWEST)} to ${formatLimit(REQUEST_BYTES_HIGHEST)}`;
+  throw new Failure(`${what} must be ${range}, such as 8MiB: got '${given}'`);
+}
+
+/**
+ * Names the limit and its setting, for a `requestTooLarge` error.
+ * @param bytesMax  undefined if the server does not announce its limit
+ */
+export function describeRequestLimit(bytesMax: number | undefined): string {
+  if (bytesMax === undefined)
+    return `the limit is ${formatLimit(REQUEST_BYTES_DEFAULT)} unless the server sets another with --max-request-bytes`;
+  const limit = `the limit is ${formatLimit(bytesMax)}`;
+  if (bytesMax === REQUEST_BYTES_HIGHEST) return `${limit}, the most that maxRequestBytes or --max-request-bytes allows`;
+  const setting = 'maxRequestBytes of open(), or --max-request-bytes on every member';
+  return `${limit}, which ${setting}, raises to at most ${formatLimit(REQUEST_BYTES_HIGHEST)}`;
+}
+
+function formatLimit(bytes: number): string {
+  if (bytes % (MIB / 2) === 0) return `${bytes / MIB} MiB`;
+  return bytes % KIB === 0 ? `${bytes / KIB} KiB` : `${bytes} bytes`;
+}
