@@ -56,13 +56,16 @@ export class FailureDetector {
     this.busyUntilMs = busyMs === undefined || isOwn ? null : nowMs + busyMs;
   }
 
-  /** A large proposal counts as a heartbeat. If it was announced, the gap before it was no outage, and counts in full. */
-  onLargeProposal(nowMs: number, timing: Timing): void {
+  /**
+   * A large proposal counts as a heartbeat. If it was announced, the gap before it was no outage, and counts in full.
+   * @param busyMs  for how long the leader expects to be blocked by its execution
+   */
+  onLargeProposal(nowMs: number, timing: Timing, busyMs?: number): void {
     const gapMs = nowMs - this.heardAtMs;
     const widenedMs = this.busyMs(nowMs) > 0 ? GAPS * gapMs : this.widenedMs(gapMs);
     this.limit(Math.max(this.timeoutMs, widenedMs), timing);
     this.heardAtMs = nowMs;
-    this.busyUntilMs = null;
+    this.busyUntilMs = busyMs === undefined ? null : nowMs + busyMs;
   }
 
   /** Returns for how much longer an announced large proposal explains the leader's silence. */

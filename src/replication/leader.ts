@@ -400,11 +400,21 @@ export class Leader extends Role {
       learner.chosen < term.recoveredThrough && isLarge(Math.min(term.proposedBytes, term.queueBytes));
     const bytesMax = nextBatchBytesMax(term, this.now(), replica);
     if (term.queue.length > 0 && bytesMax > 0 && !mayHoldCopies && !learner.isFlushBehind(limits))
-      return batchOf(takeBatch(term, bytesMax), timeMs, limits.packedCommandsMin, learner.membership.format);
+      return this.nextBatch(term, bytesMax, timeMs, replica);
     const waitMs = learner.machine.wakeAtMs() - timeMs;
     if (waitMs <= 0) return term.proposals.size === 0 ? { type: 'tick', timeMs } : null;
     if (waitMs < Number.POSITIVE_INFINITY) this.setTimer('propose', waitMs);
     return null;
+  }
+
+  private nextBatch(term: Term, bytesMax: number, timeMs: number, { learner, limits, timing }: Replica): Value {
+    const commands = takeBatch(term, bytesMax);
+    for (const command of commands) {
+      if (command.type !== 'execute' || !isLarge(command.body.length)) continue;
+      const executionMs = learner.machine.estimateExecutionMs?.(command.body) ?? 0;
+      if (executionMs > timing.electionMs) term.contact.expectExecution(executionMs - timing.electionMs, this.now());
+    }
+    return batchOf(commands, timeMs, limits.packedCommandsMin, learner.membership.format);
   }
 
   /** Heartbeats queue behind a proposal, so the followers are warned of one that may take long to arrive. */
@@ -413,7 +423,10 @@ export class Leader extends Role {
     const { ballot, timeout } = term;
     const { chosen } = replica.learner;
     if (timeout.isExpensive(bytes, this.now())) this.sendHeartbeat(nodes, replica, Math.ceil(timeout.lengthMs(bytes)));
-    const accept: Accept = { type: 'accept', ballot, slot, value, chosen }; // one object for all members, so it is encoded once
+    const busyMs = term.contact.busyMs(this.now());
+    // One object for all members, so that it is encoded once.
+    const accept: Accept =
+      busyMs > 0 ? { type: 'accept', ballot, slot, value, chosen, busyMs } : { type: 'accept', ballot, slot, value, chosen };
     for (const node of nodes) this.send(this.peer(node), accept, EARLY);
   }
 
@@ -560,12 +573,13 @@ export class Leader extends Role {
     if (this.term?.proposals.size === 0) this.sendHeartbeat(replica.participants(), replica);
   }
 
-  sendHeartbeat(nodes: Iterable<NodeId>, replica: Replica, busyMs = 0): void {
+  sendHeartbeat(nodes: Iterable<NodeId>, replica: Replica, transferMs = 0): void {
     const { term } = this;
     if (term === null) return;
     term.beat += 1;
     const { ballot, beat } = term;
     const { isCutOff } = term.contact;
+    const busyMs = Math.max(transferMs, term.contact.busyMs(this.now()));
     const { chosen, membership } = replica.learner;
     const isFull = !isAcceptQuorum(membership, { has: (voter) => !this.isLowOnSpace(voter, replica) });
     const heartbeat: Heartbeat = {
@@ -630,7 +644,7 @@ export class Leader extends Role {
     const isSilentFor = (ms: number): boolean =>
       awakeSinceMs <= this.now() - ms && !contact.hasHeardQuorumSince(this.now() - ms, replica);
     const wasCutOff = contact.isCutOff;
-    contact.isCutOff = isSilentFor(silenceLimitMs(leaseMs, replica));
+    contact.isCutOff = contact.busyMs(this.now()) === 0 && isSilentFor(silenceLimitMs(leaseMs, replica));
     if (wasCutOff && !contact.isCutOff) this.setTimer('propose', 0);
     const transferMs = timeout.expectedMs(Math.min(proposedBytes, replica.limits.batchBytesMax));
     if (!contact.isCutOff || !isSilentFor(silenceLimitMs(LEASE_MS_MAX, replica) + transferMs)) return true;

@@ -98,6 +98,8 @@ export type Accept = {
   readonly value: Value;
   /** High-water mark: every slot up to this one is chosen. */
   readonly chosen: Slot;
+  /** As in a heartbeat, which may overtake a large proposal. @internal */
+  readonly busyMs?: number;
 };
 export type Accepted = { readonly type: 'accepted'; readonly ballot: Ballot; readonly slot: Slot }; //            2b
 
@@ -119,7 +121,7 @@ export type Heartbeat = {
   readonly waivesLease?: boolean;
   /** The leader hears no quorum, so this heartbeat must not prevent an election. See `quorum-contact.ts`. @internal */
   readonly isCutOff?: boolean;
-  /** A large proposal follows, and may hold up the leader's next message for this long. @internal */
+  /** The transfer or execution of a large proposal may hold up the leader's next message for this long. @internal */
   readonly busyMs?: number;
   readonly chosen: Slot;
   /** No quorum has enough free disk space, so commands that need space must be refused. */

@@ -9,6 +9,9 @@
  *   1. It stops proposing, and marks its heartbeats as `isCutOff`. They no longer restart election timers, so a healthy
  *      majority elects another leader. Members at which the heartbeats arrive late too, as after a stall, ignore the mark.
  *   2. Much later it steps down (Raft's CheckQuorum).
+ *
+ * A command that takes long to execute silences first the leader and then its followers. From its proposal until the
+ * estimated end, the leader takes neither step, and its messages ask the followers to wait as well (`busyMs`).
  */
 import type { NodeId } from '../kernel/address.ts';
 import type { Term } from './leader.ts';
@@ -24,6 +27,8 @@ const SILENT_TIMEOUTS_CHOSEN = 2;
 const LEASE_WIDENING = 1.25;
 /** The lease shrinks by this factor with each heartbeat at which it holds. */
 const LEASE_NARROWING = 0.99;
+/** Bounds by how much a command can delay the failover from a leader that has really stopped. */
+const BUSY_MS_MAX = 4_000;
 
 /** Returns the silence after which a leader with a lease of `leaseMs` considers a member down. */
 export function silenceLimitMs(leaseMs: number, { detector, timing }: Replica): number {
@@ -39,6 +44,18 @@ export class QuorumContact {
   lapse: { readonly sinceMs: number; beats: number } | null = null;
   /** Whether the leader has taken step 1. */
   isCutOff = false;
+  /** Time until which the execution of a command explains any member's silence. */
+  busyUntilMs: number = Number.NEGATIVE_INFINITY;
+
+  /** Records the proposal of a command that may block each member for this much longer than the election timeout. */
+  expectExecution(excessMs: number, nowMs: number): void {
+    this.busyUntilMs = nowMs + Math.max(this.busyMs(nowMs), Math.min(excessMs, BUSY_MS_MAX));
+  }
+
+  /** Returns the time that is left of `busyUntilMs`. */
+  busyMs(nowMs: number): number {
+    return nowMs < this.busyUntilMs ? Math.ceil(this.busyUntilMs - nowMs) : 0;
+  }
 
   /** Returns whether a phase-2 quorum has responded at or after this time. */
   hasHeardQuorumSince(sinceMs: number, { learner }: Replica): boolean {

@@ -418,7 +418,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     if (!this.acceptor.onAccept(from, accept, this)) return;
     this.follow(nodeOf(from));
     if (!this.isLeader && isSameBallot(accept.ballot, this.detector.ballot) && isLarge(sizeOf(accept.value))) {
-      this.detector.onLargeProposal(this.now(), this.timing);
+      this.detector.onLargeProposal(this.now(), this.timing, accept.busyMs);
       this.election.awaitLeader(this);
     }
     this.learnThrough(accept.ballot, accept.chosen, nodeOf(from));

@@ -168,6 +168,7 @@ const messageV4 = union<PeerMessage>({
     slot: ['slot', slotV4],
     value: ['value', valueV4],
     chosen: ['chosen', slotV4],
+    busyMs: ['busyMs', optional(count)],
   },
   accepted: { ballot: ['ballot', ballotV4], slot: ['slot', slotV4] },
   rejected: { promised: ['promised', ballotV4] },

@@ -88,6 +88,13 @@ export interface StateMachine {
   takesRoom(command: Uint8Array): boolean;
 
   /**
+   * Returns a generous estimate of how long a large command blocks a member. The leader announces that time, so that
+   * the silence starts no election. Default: 0.
+   * @internal
+   */
+  estimateExecutionMs?(command: Uint8Array): number;
+
+  /**
    * Builds the response to an executed command from its stored `outcome`. For a retry, later commands may have been
    * executed since, and the response may then say that the result is no longer available. Called only on the leader,
    * and must not change the replicated state. A faulty client can reuse a sequence number, so `outcome` may belong to a

@@ -29,6 +29,7 @@ import {
   type Unfinished,
 } from './outcome.ts';
 import { txn } from './requests.ts';
+import { estimateExecutionMs } from './txn/execution-time.ts';
 import { evaluateReadOnly, isUnevaluated, unevaluatedOutcome } from './txn/read-only.ts';
 import { ResponseBuilder, rangeReader } from './txn/response.ts';
 import { type Change, checkRange, LeasedKeys, Transaction, type TxnRules, type TxnStep } from './txn/transaction.ts';
@@ -185,6 +186,11 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
   takesRoom(command: Uint8Array): boolean {
     const request = decodeCommand(command);
     return request !== null && needsSpace(request);
+  }
+
+  /** @internal */
+  estimateExecutionMs(command: Uint8Array): number {
+    return estimateExecutionMs(command);
   }
 
   private get rules(): TxnRules {

@@ -56,7 +56,9 @@ function collectWrites(operations: readonly Operation[]): Writes | string {
   const puts = new Set<string>();
   const deletes = new SpanSet();
   for (const operation of operations) {
-    if (operation.type === 'delete' && !isUnbounded(operation.end)) deletes.add(spanOf(operation));
+    if (operation.type !== 'delete' || isUnbounded(operation.end)) continue;
+    if (operation.end.length === 0) deletes.keys.add(toByteString(operation.key));
+    else deletes.add(spanOf(operation));
   }
   for (const operation of operations) {
     const duplicate = operation.type === 'txn' ? addNested(operation, puts, deletes) : null;
@@ -87,10 +89,13 @@ function addNested({ success, failure }: TxnRequest, puts: Set<string>, deletes:
 
 /** A set of keys, stored as sorted, disjoint spans. */
 class SpanSet {
+  /** Single keys, of which a transaction may delete thousands. They cost far less here than among the spans. */
+  readonly keys = new Set<string>();
   private readonly spans = new SortedMap<string>();
 
   has(key: string): boolean {
-    const before = this.before(`${key}\0`);
+    if (this.keys.has(key)) return true;
+    const before = this.spans.size === 0 ? null : this.before(`${key}\0`);
     return before !== null && key < before.to;
   }
 
@@ -109,6 +114,8 @@ class SpanSet {
   }
 
   addAll(other: SpanSet): void {
+    for (const key of other.keys) this.keys.add(key);
+    if (other.spans.size === 0) return;
     for (const [from, to] of other.spans.entries()) this.add({ from, to });
   }
 

@@ -9,10 +9,11 @@ const keysOf = (length: number): string[] => Array.from({ length }, (_, at) => `
 
 /** The part of `storeSuite` for transactions with more writes than one list of operations may have. */
 export function largeTransactionsSuite(current: () => Store): void {
-  it('commits 1,024 writes at one revision, and only if none of 1,024 reads has changed', async (t) => {
+  // The larger number needs deeper nesting, and is still within the limit of a sharded store.
+  for (const count of [1_024, 1_099]) it(`commits ${count} writes at one revision, and only if none of as many reads has changed`, async (t) => {
     collectWarnings(t);
     const store = current();
-    const keys = keysOf(1_024);
+    const keys = keysOf(count);
     const changes = [() => store.put('a1023', 'changed')];
     await store.transact(async (tx) => {
       const read = await Promise.all(keys.map((key) => tx.get(key)));
@@ -25,18 +26,18 @@ export function largeTransactionsSuite(current: () => Store): void {
     const stored = (await store.getMany(keys)).filter((kv) => kv !== null);
     assert.deepEqual(
       [stored.length, stored[0]?.version, stored.at(-1)?.valueText, stored.filter(({ lease }) => lease !== 0n).length],
-      [1_023, 1, 'was changed', 11],
+      [count - 1, 1, 'was changed', 11],
     );
     assert.equal(new Set(stored.map(({ modRevision }) => modRevision)).size, 1);
   });
 
-  it('refuses 1,025 writes, or too many bytes, and says what the limits are', async () => {
+  it('refuses 20,001 writes, or too many bytes, and says what the limits are', async () => {
     const store = current();
     const putAll = (count: number, value: string) =>
       store.transact((tx) => keysOf(count).map((key) => tx.put(key, value)));
-    await assert.rejects(putAll(1_025, ''), { code: 'tooManyOperations', message: /1024 writes.*has 1025 writes/ });
+    await assert.rejects(putAll(20_001, ''), { code: 'tooManyOperations', message: /20000 writes.*has 20001 writes/ });
     for (const bytes of [1_600, 5_000]) {
-      const message = /is too large.*1\.5 MiB.*has 1000 writes/;
+      const message = /is too large.*1\.5 MiB.*--max-request-bytes.*has 1000 writes/;
       await assert.rejects(putAll(1_000, 'x'.repeat(bytes)), { code: 'requestTooLarge', message });
     }
     assert.equal(await store.count({ prefix: 'a' }), 0);

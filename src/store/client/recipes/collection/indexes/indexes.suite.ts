@@ -108,18 +108,15 @@ export function indexTests(current: () => Store): void {
     assert.equal(await users.index('team').count(), 2);
   });
 
-  it('a transaction can use all of its 1,024 writes for entries and rows', async () => {
+  it('a transaction can have over 1,024 writes for entries and rows', async () => {
     const users = usersAt('full');
     const putAll = (count: number, domain: string) =>
       current().transact((tx) => {
         for (let at = 0; at < count; at += 1) void users.in(tx).put(`${at}`, { email: `${at}@${domain}` });
       });
     await putAll(342, 'a');
-    await assert.rejects(putAll(342, 'b'), {
-      code: 'tooManyOperations',
-      message: /^the transaction.*index keys.*1026 writes/,
-    });
-    await putAll(341, 'b');
+    await putAll(342, 'b');
+    assert.equal((await users.index('email').get('341@b'))?.key, '341');
     assert.equal((await rowsAt('full')).length, 342);
   });
 

@@ -57,11 +57,10 @@ export function transactionCases(current: () => Store): void {
     assert.deepEqual([(await pay.get('taken'))?.value, (await ship.get(id))?.value], ['old', 'later']);
   });
 
-  it('a transaction adds up to 1,024 jobs, and those of a group in order', async () => {
+  it('a transaction adds 1,024 jobs, and those of a group in order', async () => {
     const store = current();
     const queue = store.queue<number>('tx-group');
     const add = (count: number) => store.transact((tx) => queue.in(tx).addMany(jobs(count)));
-    await assert.rejects(add(1_025), { code: 'tooManyOperations', message: /1024 writes.*has 1025 writes/ });
     const ids = await add(1_024);
     const seen: number[] = [];
     await using _worker = queue.work(({ value }) => void seen.push(value), { concurrency: 3 });
@@ -90,7 +89,7 @@ export function transactionCases(current: () => Store): void {
     assert.deepEqual([(await store.get('tx-count'))?.version, (await next.counts()).delayed], [1, 124]);
   });
 
-  it('job.transact commits 1,024 writes beside small completions, and leaves the job held at 1,025', async (t) => {
+  it('job.transact commits 1,024 writes beside small completions, and leaves the job held at 20,001', async (t) => {
     collectWarnings(t);
     const store = current();
     const queue = store.queue<number>('tx-large', { attempts: 1 });
@@ -107,7 +106,8 @@ export function transactionCases(current: () => Store): void {
       });
     const handler = async (job: Job<number>) => {
       if (job.value <= 1_024) return write(job, job.value);
-      await assert.rejects(write(job, job.value), { code: 'tooManyOperations', message: /has 1025 writes/ });
+      const tooMany = job.transact((tx) => numbers(20_001).map((number) => tx.delete(`tx-large/${number}`)));
+      await assert.rejects(tooMany, { code: 'tooManyOperations', message: /has 20001 writes/ });
       return write(job, 1_024);
     };
     await using _worker = queue.work(handler, { concurrency: counts.length });
