@@ -30,7 +30,10 @@ function afterLargeProposal(names: string, estimateMs: number) {
 }
 
 for (const names of ['abc', 'abcde']) {
-  for (const [estimateMs, isKept] of [[3_000, true], [0, false]] as const) {
+  for (const [estimateMs, isKept] of [
+    [3_000, true],
+    [0, false],
+  ] as const) {
     const verdict = isKept ? 'stays' : 'is replaced without an estimate';
     test(`a leader of ${names.length} that is blocked by a command ${verdict}`, () => {
       const { group, leader, hasKeptLeader } = afterLargeProposal(names, estimateMs);

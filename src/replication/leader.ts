@@ -426,7 +426,9 @@ export class Leader extends Role {
     const busyMs = term.contact.busyMs(this.now());
     // One object for all members, so that it is encoded once.
     const accept: Accept =
-      busyMs > 0 ? { type: 'accept', ballot, slot, value, chosen, busyMs } : { type: 'accept', ballot, slot, value, chosen };
+      busyMs > 0
+        ? { type: 'accept', ballot, slot, value, chosen, busyMs }
+        : { type: 'accept', ballot, slot, value, chosen };
     for (const node of nodes) this.send(this.peer(node), accept, EARLY);
   }
 

@@ -30,7 +30,8 @@ export function describeRequestLimit(bytesMax: number | undefined): string {
   if (bytesMax === undefined)
     return `the limit is ${formatLimit(REQUEST_BYTES_DEFAULT)} unless the server sets another with --max-request-bytes`;
   const limit = `the limit is ${formatLimit(bytesMax)}`;
-  if (bytesMax === REQUEST_BYTES_HIGHEST) return `${limit}, the most that maxRequestBytes or --max-request-bytes allows`;
+  if (bytesMax === REQUEST_BYTES_HIGHEST)
+    return `${limit}, the most that maxRequestBytes or --max-request-bytes allows`;
   const setting = 'maxRequestBytes of open(), or --max-request-bytes on every member';
   return `${limit}, which ${setting}, raises to at most ${formatLimit(REQUEST_BYTES_HIGHEST)}`;
 }

@@ -111,7 +111,16 @@ async function startEmbedded(
     const { metricsListener } = await import('./embedded/metrics-listener.ts');
     listeners.push(metricsListener(request.metrics));
   }
-  const settings = { keepHistory, memoryBytes, requestLimits, monitoredNamespaces, timeoutMs, signal, backup, ...consensus };
+  const settings = {
+    keepHistory,
+    memoryBytes,
+    requestLimits,
+    monitoredNamespaces,
+    timeoutMs,
+    signal,
+    backup,
+    ...consensus,
+  };
   return await EmbeddedBackend.start(directory, name, settings, listeners);
 }
 

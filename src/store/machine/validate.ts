@@ -30,7 +30,10 @@ export interface RequestLimits {
 /** etcd's defaults for `--max-request-bytes` and `--max-txn-ops`. */
 export const DEFAULT_REQUEST_LIMITS: RequestLimits = { requestBytesMax: REQUEST_BYTES_DEFAULT, txnOperationsMax: 128 };
 /** No member can be configured to accept more. */
-export const HIGHEST_REQUEST_LIMITS: RequestLimits = { requestBytesMax: REQUEST_BYTES_HIGHEST, txnOperationsMax: 4_096 };
+export const HIGHEST_REQUEST_LIMITS: RequestLimits = {
+  requestBytesMax: REQUEST_BYTES_HIGHEST,
+  txnOperationsMax: 4_096,
+};
 
 /** Returns the default limits with another size. */
 export function requestLimitsOf(requestBytesMax: number): RequestLimits {

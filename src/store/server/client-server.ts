@@ -28,7 +28,8 @@ export function createClientServer(
     checkHost === null ? undefined : jsonGateway(services.methods, checkHost),
   );
   const grpc = new GrpcServer(services.methods, { http, connections: httpConnections });
-  const native = services.native && new NativeServer(services.native, memory.nativeBytes, services.methods.requestBytesMax);
+  const native =
+    services.native && new NativeServer(services.native, memory.nativeBytes, services.methods.requestBytesMax);
   const connections = new ConnectionSet({ http, grpc, ...(native && { native }) });
   let closed: Promise<void> | null = null;
 

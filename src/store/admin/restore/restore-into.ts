@@ -102,7 +102,7 @@ async function scan(
 function tooLarge(what: string, bytes: number, { requestBytesMax }: RestoreTarget): AdminError {
   return new AdminError(
     `${what} have ${bytes} bytes, but the target accepts ${requestBytesMax} in one request: restore into data ` +
-      "directories with --data, or start the target with a larger --max-request-bytes",
+      'directories with --data, or start the target with a larger --max-request-bytes',
   );
 }
 

@@ -10,26 +10,32 @@ const keysOf = (length: number): string[] => Array.from({ length }, (_, at) => `
 /** The part of `storeSuite` for transactions with more writes than one list of operations may have. */
 export function largeTransactionsSuite(current: () => Store): void {
   // The larger number needs deeper nesting, and is still within the limit of a sharded store.
-  for (const count of [1_024, 1_099]) it(`commits ${count} writes at one revision, and only if none of as many reads has changed`, async (t) => {
-    collectWarnings(t);
-    const store = current();
-    const keys = keysOf(count);
-    const changes = [() => store.put('a1023', 'changed')];
-    await store.transact(async (tx) => {
-      const read = await Promise.all(keys.map((key) => tx.get(key)));
-      await changes.shift()?.();
-      for (const [at, key] of keys.entries()) {
-        if (at === 1) tx.delete(key);
-        else tx.put(key, `was ${read[at]?.valueText}`, at % 100 === 0 ? { ttlMs: HOUR_MS } : {});
-      }
+  for (const count of [1_024, 1_099])
+    it(`commits ${count} writes at one revision, and only if none of as many reads has changed`, async (t) => {
+      collectWarnings(t);
+      const store = current();
+      const keys = keysOf(count);
+      const changes = [() => store.put('a1023', 'changed')];
+      await store.transact(async (tx) => {
+        const read = await Promise.all(keys.map((key) => tx.get(key)));
+        await changes.shift()?.();
+        for (const [at, key] of keys.entries()) {
+          if (at === 1) tx.delete(key);
+          else tx.put(key, `was ${read[at]?.valueText}`, at % 100 === 0 ? { ttlMs: HOUR_MS } : {});
+        }
+      });
+      const stored = (await store.getMany(keys)).filter((kv) => kv !== null);
+      assert.deepEqual(
+        [
+          stored.length,
+          stored[0]?.version,
+          stored.at(-1)?.valueText,
+          stored.filter(({ lease }) => lease !== 0n).length,
+        ],
+        [count - 1, 1, 'was changed', 11],
+      );
+      assert.equal(new Set(stored.map(({ modRevision }) => modRevision)).size, 1);
     });
-    const stored = (await store.getMany(keys)).filter((kv) => kv !== null);
-    assert.deepEqual(
-      [stored.length, stored[0]?.version, stored.at(-1)?.valueText, stored.filter(({ lease }) => lease !== 0n).length],
-      [count - 1, 1, 'was changed', 11],
-    );
-    assert.equal(new Set(stored.map(({ modRevision }) => modRevision)).size, 1);
-  });
 
   it('refuses 20,001 writes, or too many bytes, and says what the limits are', async () => {
     const store = current();
