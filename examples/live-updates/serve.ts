@@ -1,6 +1,6 @@
 /**
  * Live updates in a browser, with server-sent events. Each event's id is a watch cursor. After a disconnect the browser
- * sends the last one as `Last-Event-ID`, and gets exactly what it has missed. Open two tabs, and restart the server.
+ * sends the last one back, and gets exactly what it has missed. Open two tabs, and restart the server.
  *
  *     npm run -s example examples/live-updates/serve.ts [directory] [port]
  */
@@ -12,6 +12,10 @@ import { pipeline } from 'node:stream/promises';
 import { isCoterieError, open } from 'coterie';
 
 const PREFIX = 'votes/';
+/** Well below `keepHistory`, so that a page's cursor stays usable while nobody votes. */
+const PROGRESS_INTERVAL_MS = 60_000;
+/** Proxies close a silent connection, nginx after 60 seconds. */
+const KEEP_ALIVE_INTERVAL_MS = 15_000;
 const [directory = './.coterie-data/live-updates', port = '3000'] = process.argv.slice(2);
 const store = await open(directory, { keepHistory: '1h' });
 const page = await readFile(new URL('index.html', import.meta.url));
@@ -20,9 +24,14 @@ async function* events(after: string | undefined, signal: AbortSignal): AsyncGen
   // The empty id makes the browser forget its cursor together with its state.
   if (!after) yield 'event: reset\nid:\ndata:\n\n';
   try {
-    for await (const { keyText, kv, cursor } of store.watch({ prefix: PREFIX }, { initial: true, after, signal })) {
-      const data = { name: keyText.slice(PREFIX.length), votes: kv?.json() ?? null };
-      yield `id: ${cursor}\ndata: ${JSON.stringify(data)}\n\n`;
+    const options = { initial: true, after, progressIntervalMs: PROGRESS_INTERVAL_MS, signal };
+    for await (const change of store.watch({ prefix: PREFIX }, options)) {
+      if (change.type === 'progress') {
+        yield `event: progress\nid: ${change.cursor}\ndata:\n\n`;
+      } else {
+        const data = { name: change.keyText.slice(PREFIX.length), votes: change.kv?.json() ?? null };
+        yield `id: ${change.cursor}\ndata: ${JSON.stringify(data)}\n\n`;
+      }
     }
   } catch (error) {
     const isUnusableCursor = isCoterieError(error, 'compacted', 'invalidArgument');
@@ -31,11 +40,19 @@ async function* events(after: string | undefined, signal: AbortSignal): AsyncGen
   }
 }
 
-async function sendEvents(request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function sendEvents(after: string | undefined, response: ServerResponse): Promise<void> {
   const closed = new AbortController();
-  response.on('close', () => closed.abort());
-  response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' }).flushHeaders();
-  const after = request.headersDistinct['last-event-id']?.[0];
+  const keepAlive = setInterval(() => response.write(': keep-alive\n\n'), KEEP_ALIVE_INTERVAL_MS);
+  response.on('close', () => {
+    clearInterval(keepAlive);
+    closed.abort();
+  });
+  response.writeHead(200, {
+    'content-type': 'text/event-stream',
+    'cache-control': 'no-store',
+    'x-accel-buffering': 'no', // nginx would otherwise hold the events until its buffer is full
+  });
+  response.flushHeaders();
   // A pipeline takes the next change only when the browser keeps up.
   await pipeline(events(after, closed.signal), response, { end: false }).catch((error) => {
     if (!closed.signal.aborted) throw error;
@@ -50,7 +67,10 @@ async function route(request: IncomingMessage, response: ServerResponse): Promis
       response.setHeader('content-type', 'text/html; charset=utf-8').write(page);
       break;
     case 'GET /events':
-      await sendEvents(request, response);
+      await sendEvents(
+        request.headersDistinct['last-event-id']?.[0] ?? searchParams.get('after') ?? undefined,
+        response,
+      );
       break;
     case 'POST /votes':
       await store.increment(key);

@@ -35,7 +35,7 @@ export type { BackupOptions, SavedBackup, StoreStatus } from '../store/client/ba
 export { type ConnectOptions, connect } from '../store/client/connect.ts';
 export type { OpenConsoleOptions } from '../store/client/console/open-option.ts';
 export type { Bytes } from '../store/client/kv/bytes.ts';
-export type { Change, WatchOptions } from '../store/client/kv/change.ts';
+export type { Change, WatchOptions, WatchProgress, WatchProgressOptions } from '../store/client/kv/change.ts';
 export type { Clock } from '../store/client/kv/clock.ts';
 export type { ConditionResult, DeleteOptions, PutOptions } from '../store/client/kv/conditional-writes.ts';
 export type { SchemaIssue } from '../store/client/kv/errors.ts';

@@ -4,7 +4,7 @@
  */
 export * from './api.ts';
 export type { Occasion } from './closed-time/closed-time.ts';
-export { watchParts } from './keyspace/watch-parts.ts';
+export { goalOnRequest, watchParts } from './keyspace/watch-parts.ts';
 export { prepareLocation, saveBackupAt } from './maintenance/backup-directory.ts';
 export { BackupError, saveBackup, streamBackup } from './maintenance/backup-file.ts';
 export { verifyStream } from './maintenance/backup-stream.ts';

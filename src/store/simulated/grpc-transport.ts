@@ -8,13 +8,13 @@ import { assert } from '../../kernel/assert.ts';
 import { failureFromText } from '../api/calls/status-texts.ts';
 import { status } from '../api/status-codes.ts';
 import { type WatchCreate, type WatchResponse, watchService } from '../api/watch_pb.ts';
-import type { Call, CallOutcome, Endpoint } from '../client/backends/endpoint.ts';
+import type { Call, CallOutcome, Endpoint, OnWatchOpen } from '../client/backends/endpoint.ts';
 import { Failure, type MethodTable } from '../server/transport/call.ts';
 import { MemoryCall } from '../server/transport/memory-call.ts';
 import type { Connection, Connections } from './connection.ts';
 import type { Incarnation } from './incarnation.ts';
 
-/** A call with its only request message. */
+/** A call with its first request message. */
 interface CallRequest {
   readonly path: string;
   readonly headers: ReadonlyMap<string, string>;
@@ -30,6 +30,8 @@ type CallResponse =
 
 export type ClientFrame =
   | { readonly type: 'call'; readonly id: number; readonly request: CallRequest }
+  /** A further message of a watch. */
+  | { readonly type: 'message'; readonly id: number; readonly body: Uint8Array }
   | { readonly type: 'cancel'; readonly id: number }
   | { readonly type: 'ping' };
 
@@ -61,6 +63,7 @@ export function serveGrpc(connections: Connections, methods: MethodTable, port?:
       };
       connection.onMessage = (frame) => {
         if (frame.type === 'call') start(frame.id, frame.request);
+        else if (frame.type === 'message') calls.get(frame.id)?.receive(frame.body);
         else if (frame.type === 'cancel') calls.get(frame.id)?.end(CANCELLED);
         else connection.send({ type: 'pong' });
       };
@@ -170,16 +173,26 @@ export class SimulatedEndpoint implements Endpoint {
     });
   }
 
-  async *watch(request: WatchCreate, signal: AbortSignal, token: string): AsyncGenerator<WatchResponse> {
+  async *watch(
+    request: WatchCreate,
+    signal: AbortSignal,
+    token: string,
+    onOpen?: OnWatchOpen,
+  ): AsyncGenerator<WatchResponse> {
     signal.throwIfAborted();
     if (!this.#isConnected) throw new Error('the connection was lost');
     const { path, request: requestCodec, response: responseCodec } = watchService.watch;
     const headers = tokenHeaders(token).set('hasleader', 'true');
     const unread: CallResponse[] = [];
     let arrived = Promise.withResolvers<void>();
+    const id = this.#nextId;
     const cancelCall = this.#start({ path, headers, body: requestCodec.encode(request), isLast: false }, (response) => {
       unread.push(response);
       arrived.resolve();
+    });
+    onOpen?.(() => {
+      const body = requestCodec.encode({ type: 'progress' });
+      if (this.#calls.has(id)) this.#connection?.send({ type: 'message', id, body });
     });
     const abort = (): void => {
       cancelCall();

@@ -13,6 +13,7 @@ import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { Clock } from '../kv/clock.ts';
 import type { CallOptions } from '../kv/options/call-options.ts';
+import type { OnWatchOpen } from './endpoint.ts';
 
 /** The requests that both Coterie and etcd support. */
 export type EtcdRequest = Exclude<StoreRequest, AuthRequest | IncrementRequest | SetAlarmRequest>;
@@ -38,9 +39,10 @@ export interface Backend {
   ): Promise<ResponseTo<Request> | StoreRefusal>;
   /**
    * Watches through one member until the stream fails.
+   * @param onOpen  is called only if the server can safely be asked for progress notifications
    * @throws UnavailableError  if the caller should watch again from its next revision, possibly on another member
    */
-  watch(request: WatchCreate, signal: AbortSignal): AsyncIterable<WatchResponse>;
+  watch(request: WatchCreate, signal: AbortSignal, onOpen?: OnWatchOpen): AsyncIterable<WatchResponse>;
   status(signal: AbortSignal | undefined): Promise<StoreStatus>;
   /** Reads the permissions of the user who logged in with a password. Resolves with null if no restriction is known. */
   permissions?(signal: AbortSignal): Promise<readonly Permission[] | null>;

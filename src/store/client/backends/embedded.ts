@@ -1,4 +1,5 @@
 import { isError } from '../../../kernel/realms.ts';
+import type { OnWatchOpen } from './endpoint.ts';
 import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { environmentRemedy } from '../../../runtimes/host/environment-errors.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
@@ -143,10 +144,12 @@ export class EmbeddedBackend implements Backend {
     return response;
   }
 
-  async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
+  async *watch(request: WatchCreate, signal: AbortSignal, onOpen?: OnWatchOpen): AsyncGenerator<WatchResponse> {
     server ??= await import('../../server/index.ts');
     try {
-      for await (const part of server.watchParts(this.#member.watches, request, signal)) yield toWatchResponse(part);
+      const { watches } = this.#member;
+      const goal = onOpen && server.goalOnRequest(watches, onOpen);
+      for await (const part of server.watchParts(watches, request, signal, goal)) yield toWatchResponse(part);
     } catch (error) {
       const { error: cause } = this.#failure;
       throw cause === null ? error : watchStopped(cause);

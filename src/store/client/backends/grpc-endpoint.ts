@@ -262,7 +262,7 @@ export class GrpcEndpoint implements Endpoint {
     signal.addEventListener('abort', cancel, { once: true });
     const send = (message: Q): number => {
       const { buffer, byteOffset, length } = method.request.encode(message);
-      call.write(Buffer.from(buffer, byteOffset, length));
+      if (call.writable) call.write(Buffer.from(buffer, byteOffset, length));
       return length;
     };
     const length = send(request);

@@ -14,6 +14,8 @@ import { serializeError } from './thread-errors.ts';
 import type { ThreadMessage, ThreadOptions, ThreadRequest } from './threaded.ts';
 
 interface ActiveWatch {
+  /** Null until the first `next`, whose response reports the watch's progress anyway. */
+  requestProgress: (() => void) | null;
   readonly parts: AsyncIterator<WatchResponse>;
   readonly end: AbortController;
 }
@@ -81,10 +83,16 @@ async function handle(command: ThreadRequest): Promise<unknown> {
       return calls.get(command.call)?.abort();
     case 'watch': {
       const end = new AbortController();
-      const parts = new EmbeddedBackend(member).watch(WatchCreate.decode(command.request), end.signal);
-      watches.set(command.watch, { parts, end });
+      const onOpen = (requestProgress: () => void): void => {
+        watch.requestProgress = requestProgress;
+      };
+      const parts = new EmbeddedBackend(member).watch(WatchCreate.decode(command.request), end.signal, onOpen);
+      const watch: ActiveWatch = { parts, end, requestProgress: null };
+      watches.set(command.watch, watch);
       return null;
     }
+    case 'requestProgress':
+      return watches.get(command.watch)?.requestProgress?.();
     case 'next': {
       const part = await watches.get(command.watch)?.parts.next();
       return part === undefined || part.done ? null : copy(WatchResponse.encode(part.value));

@@ -2,6 +2,7 @@
  * Confines a backend to the keys under a prefix, as etcd's Go package `namespace` does: requests get the prefix, and
  * responses lose it. The key that equals the prefix is outside, because it would be the empty key.
  */
+import type { OnWatchOpen } from './endpoint.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
@@ -50,8 +51,8 @@ export class PrefixedBackend implements Backend {
     );
   }
 
-  async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
-    for await (const response of this.#backend.watch(prefixedRange(this.#prefix, request), signal)) {
+  async *watch(request: WatchCreate, signal: AbortSignal, onOpen?: OnWatchOpen): AsyncGenerator<WatchResponse> {
+    for await (const response of this.#backend.watch(prefixedRange(this.#prefix, request), signal, onOpen)) {
       const events = response.events.map((event) => ({
         ...event,
         kv: event.kv && this.#keyValue(event.kv),

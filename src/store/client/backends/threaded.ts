@@ -1,4 +1,5 @@
 import { printable } from '../../../kernel/text/printable.ts';
+import type { OnWatchOpen } from './endpoint.ts';
 import { dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
 import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
@@ -34,7 +35,7 @@ type ThreadCommand =
   | { readonly type: 'cancel'; readonly call: number }
   | { readonly type: 'watch'; readonly watch: number; readonly request: Uint8Array }
   /** `next` pulls one watch response. The thread reads no further until the next pull, which gives backpressure. */
-  | { readonly type: 'next' | 'unwatch'; readonly watch: number };
+  | { readonly type: 'next' | 'requestProgress' | 'unwatch'; readonly watch: number };
 
 export type ThreadRequest = ThreadCommand & { readonly id: number };
 
@@ -135,12 +136,13 @@ export class ThreadedBackend implements Backend {
     }
   }
 
-  async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
+  async *watch(request: WatchCreate, signal: AbortSignal, onOpen?: OnWatchOpen): AsyncGenerator<WatchResponse> {
     const watch = this.#next;
     const end = (): void => void this.#request({ type: 'unwatch', watch }).catch(() => {}); // if the thread is gone, so is the watch
     signal.addEventListener('abort', end, { once: true });
     try {
       await this.#request({ type: 'watch', watch, request: WatchCreate.encode(request).slice() });
+      onOpen?.(() => void this.#request({ type: 'requestProgress', watch }).catch(() => {}));
       while (!signal.aborted) {
         const part = (await this.#request({ type: 'next', watch })) as Uint8Array | null;
         if (part === null) return;

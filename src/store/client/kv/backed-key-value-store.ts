@@ -29,7 +29,7 @@ import { Backups } from './backups/backups.ts';
 import { toSink } from './backups/sinks.ts';
 import { type Bytes, describe, toText } from './bytes.ts';
 import { rejectForCaller, withCallerStack } from './caller-stack.ts';
-import type { Change, WatchOptions } from './change.ts';
+import type { Change, WatchOptions, WatchProgressOptions } from './change.ts';
 import type { Clock } from './clock.ts';
 import {
   type ConditionResult,
@@ -80,7 +80,7 @@ import type { Transaction, TransactOptions } from './transact/transaction.ts';
 import { hasTtl, SharedLeases } from './ttl.ts';
 import { TxnBuilder } from './txn-builder.ts';
 import { warnOnce } from './warnings.ts';
-import { watchChanges } from './watch.ts';
+import { type WatchItem, watchChanges } from './watch.ts';
 import type { WithCursor } from './watch-cursor.ts';
 import { toWatchSpec, type WatchSpec } from './watch-spec.ts';
 
@@ -145,12 +145,14 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
     return response.count;
   }
 
-  watch(keys: Bytes | Selection, options: WatchOptions = {}): AsyncIterable<WithCursor<Change>> {
+  watch(keys: Bytes | Selection, options: WatchProgressOptions): AsyncIterable<WatchItem>;
+  watch(keys: Bytes | Selection, options?: WatchOptions): AsyncIterable<WithCursor<Change>>;
+  watch(keys: Bytes | Selection, options: WatchOptions = {}): AsyncIterable<WatchItem> {
     const spec = toWatchSpec(this, keys, options);
     return { [Symbol.asyncIterator]: () => this.#watch(spec, options.signal) };
   }
 
-  async *#watch(spec: WatchSpec, signal: AbortSignal | undefined): AsyncGenerator<WithCursor<Change>> {
+  async *#watch(spec: WatchSpec, signal: AbortSignal | undefined): AsyncGenerator<WatchItem> {
     const ended = new AbortController();
     this.#watches.add(ended);
     const changes = watchChanges(this, this.#backend, spec, ended.signal);

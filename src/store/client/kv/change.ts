@@ -23,14 +23,31 @@ export interface WatchOptions extends CallOptions {
   readonly previous?: boolean;
 }
 
+export interface WatchProgressOptions extends WatchOptions {
+  /**
+   * Also yields a `WatchProgress` at this interval, if the store's revision has advanced. Its cursor keeps a watch of
+   * quiet keys resumable, so choose an interval well below `keepHistory`. Default: the watch yields only changes.
+   */
+  readonly progressIntervalMs: number;
+}
+
+/** Reports that a watch has yielded all changes up to a revision, like a bookmark in Kubernetes. */
+export interface WatchProgress {
+  readonly type: 'progress';
+  readonly revision: number;
+  /** Pass this as `after` to resume after that revision. */
+  readonly cursor: string;
+}
+
 /** An option of our own watches, which has the store leave out all puts. */
 export const DELETES_ONLY: unique symbol = Symbol('deletesOnly');
 
-export const WATCH_OPTIONS: OptionNames<WatchOptions> = {
+export const WATCH_OPTIONS: OptionNames<WatchProgressOptions> = {
   initial: true,
   revision: true,
   after: true,
   previous: true,
+  progressIntervalMs: true,
   signal: true,
 };
 

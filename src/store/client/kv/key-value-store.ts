@@ -1,5 +1,5 @@
 import type { Bytes } from './bytes.ts';
-import type { Change, WatchOptions } from './change.ts';
+import type { Change, WatchOptions, WatchProgress, WatchProgressOptions } from './change.ts';
 import type { Clock } from './clock.ts';
 import type { ConditionResult, DeleteOptions, PutOptions } from './conditional-writes.ts';
 import type { KeyValue } from './key-value.ts';
@@ -62,6 +62,12 @@ export interface KeyValueStore {
    * ```
    */
   count(keys: Selection, options?: CountOptions): Promise<number>;
+
+  /** Like `watch` without `progressIntervalMs`, but also yields cursors while the watched keys are quiet. */
+  watch(
+    keys: Bytes | Selection,
+    options: WatchProgressOptions,
+  ): AsyncIterable<(Change & { readonly cursor: string }) | WatchProgress>;
 
   /**
    * Streams the changes to the selected keys, each exactly once and in revision order. The watch starts when iteration

@@ -34,6 +34,29 @@ export function watchCursorsSuite(current: () => Store): void {
     }
   });
 
+  it('yields a cursor for progress after all earlier changes, which outlives a compaction of theirs', async (t) => {
+    const store = current();
+    if ((await store.status()).version === undefined) return t.skip('etcd reports progress only every ten minutes');
+    const { revision: first } = await putAll(KEYS);
+    const { revision: outside } = await store.put('z', '');
+    const changes: string[] = [];
+    let after = '';
+    for await (const item of store.watch(RANGE, { revision: first, progressIntervalMs: 1 })) {
+      if (item.type !== 'progress') {
+        changes.push(item.keyText);
+        continue;
+      }
+      assert.deepEqual(changes, KEYS);
+      after = item.cursor;
+      // The later revisions come after the watch has caught up, and wake no watch of these keys.
+      if (item.revision >= outside + 2) break;
+      await store.put('z', '');
+    }
+    await store.compact(outside + 2);
+    await store.put('end', '');
+    assert.deepEqual((await take(store.watch(RANGE, { after }), 1))[0]?.keyText, 'end');
+  });
+
   it('misses no delete of the revision at which history is compacted', async () => {
     const store = current();
     const { revision } = await putAll(KEYS);

@@ -2,9 +2,9 @@
 import { compareBytes } from '../../api/byte-string.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Bytes, toText } from './bytes.ts';
-import { DELETES_ONLY, WATCH_OPTIONS, type WatchOptions } from './change.ts';
+import { DELETES_ONLY, WATCH_OPTIONS, type WatchProgressOptions } from './change.ts';
 import { InvalidArgumentError } from './errors.ts';
-import { wholeNumber } from './operations.ts';
+import { positive, wholeNumber } from './operations.ts';
 import { warnOfUnknownOptions } from './options/unknown-options.ts';
 import { prefixOf } from './scope.ts';
 import { type Selection, toKeyRange } from './selection.ts';
@@ -18,13 +18,15 @@ export interface WatchSpec {
   readonly isResumed: boolean;
   readonly previous: boolean;
   readonly deletesOnly: boolean;
+  /** Null if the watch yields only changes. */
+  readonly progressIntervalMs: number | null;
   readonly cursors: CursorCodec;
 }
 
 export function toWatchSpec(
   store: object,
   keys: Bytes | Selection,
-  options: WatchOptions & { readonly [DELETES_ONLY]?: boolean },
+  options: Partial<WatchProgressOptions> & { readonly [DELETES_ONLY]?: boolean },
 ): WatchSpec {
   warnOfUnknownOptions('watch', options, WATCH_OPTIONS);
   const { initial = false, previous = false, [DELETES_ONLY]: deletesOnly = false } = options;
@@ -44,5 +46,7 @@ export function toWatchSpec(
     );
   }
   const start = after ?? startOf(initial ? 'initial' : 'events', revision);
-  return { range, start, isResumed: after !== null, previous, deletesOnly, cursors };
+  const intervalMs = options.progressIntervalMs;
+  const progressIntervalMs = intervalMs === undefined ? null : positive(intervalMs, 'progressIntervalMs');
+  return { range, start, isResumed: after !== null, previous, deletesOnly, progressIntervalMs, cursors };
 }

@@ -5,7 +5,7 @@ import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Event, WatchCreate, type WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend } from '../backends/backend.ts';
 import { bytesToJson, toText } from './bytes.ts';
-import type { Change } from './change.ts';
+import type { Change, WatchProgress } from './change.ts';
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
@@ -15,6 +15,7 @@ import { StoppedError, watchStopped } from './stopped.ts';
 import { backgroundIterator } from './traces.ts';
 import { type WithCursor, withCursor } from './watch-cursor.ts';
 import { type Checkpoint, WatchCompactedError, WatchPosition } from './watch-position.ts';
+import { ProgressSchedule } from './watch-progress.ts';
 import type { WatchSpec } from './watch-spec.ts';
 
 /** Initial delay before reconnecting. It doubles after each attempt that gets no response. */
@@ -23,13 +24,15 @@ const BACKOFF_MS_MAX = 1_000;
 /** An embedded store joins a revision's fragments only up to this size, to stay within its memory setting. */
 const EMBEDDED_JOIN_BYTES_MAX = 8 * 2 ** 20;
 
+export type WatchItem = WithCursor<Change> | WatchProgress;
+
 /** Streams changes across reconnects, each once and in order. */
 export function watchChanges(
   store: KeyValueStore,
   backend: Backend,
   watched: WatchSpec,
   signal: AbortSignal,
-): AsyncGenerator<WithCursor<Change>, void> {
+): AsyncGenerator<WatchItem, void> {
   return backgroundIterator(new ChangeStream(store, backend, watched, signal).changes());
 }
 
@@ -44,6 +47,8 @@ class ChangeStream {
    * the differences from this. Null if the watch ends at a compaction instead.
    */
   readonly #known: Map<string, number> | null;
+  /** Null if the watch yields only changes. */
+  readonly #progress: ProgressSchedule | null = null;
   #backoffMs = BACKOFF_MS_MIN;
 
   constructor(store: KeyValueStore, backend: Backend, spec: WatchSpec, signal: AbortSignal) {
@@ -53,9 +58,13 @@ class ChangeStream {
     this.#signal = signal;
     this.#position = new WatchPosition(spec.start);
     this.#known = spec.start.phase === 'initial' && !spec.isResumed ? new Map() : null;
+    if (spec.progressIntervalMs === null) return;
+    const progress = new ProgressSchedule(store.clock, spec.progressIntervalMs, spec.start);
+    signal.addEventListener('abort', () => progress.stop(), { once: true });
+    this.#progress = progress;
   }
 
-  async *changes(): AsyncGenerator<WithCursor<Change>, void> {
+  async *changes(): AsyncGenerator<WatchItem, void> {
     const position = this.#position;
     while (!this.#signal.aborted) {
       try {
@@ -66,6 +75,8 @@ class ChangeStream {
       } catch (error) {
         if (this.#signal.aborted) return;
         this.#recoverFrom(error);
+      } finally {
+        this.#progress?.onStreamEnded();
       }
       await this.#store.clock.wait(this.#backoffMs, this.#signal).catch(() => {});
       this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MS_MAX);
@@ -120,10 +131,10 @@ class ChangeStream {
       fragment: true,
     });
     const joinBytesMax = this.#backend.isEmbedded ? EMBEDDED_JOIN_BYTES_MAX : Number.POSITIVE_INFINITY;
-    return joinFragments(this.#backend.watch(request, this.#signal), joinBytesMax);
+    return joinFragments(this.#backend.watch(request, this.#signal, this.#progress?.onStreamOpen), joinBytesMax);
   }
 
-  *#changesIn(response: WatchResponse): Generator<WithCursor<Change>, void> {
+  *#changesIn(response: WatchResponse): Generator<WatchItem, void> {
     const position = this.#position;
     const { events, fragment, compactRevision } = response;
     this.#backoffMs = BACKOFF_MS_MIN;
@@ -141,7 +152,11 @@ class ChangeStream {
       if (kv === null) yield this.#toChange(new Uint8Array(key), { revision, previous, type: 'delete', kv });
       else yield this.#toChange(kv.key, { revision, previous, type: 'put', kv });
     }
-    if (!fragment) position.passRevision(lastCompleteRevision(response));
+    if (fragment) return;
+    position.passRevision(lastCompleteRevision(response));
+    const { checkpoint } = position;
+    if (!response.created && this.#progress?.takeDue(checkpoint))
+      yield { type: 'progress', revision: checkpoint.revision - 1, cursor: this.#spec.cursors.encode(checkpoint) };
   }
 
   #toChange(key: Uint8Array, fields: ChangeFields): WithCursor<Change> {

@@ -1,4 +1,5 @@
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
+import type { OnWatchOpen } from '../backends/endpoint.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
@@ -88,8 +89,8 @@ export class SharedBackend implements Backend {
     return this.#native.callNatively(request, signal, localClock.now() + this.#timeoutMs).catch(this.#explain);
   }
 
-  watch(request: WatchCreate, signal: AbortSignal): AsyncIterable<WatchResponse> {
-    return this.#native.watch(request, signal);
+  watch(request: WatchCreate, signal: AbortSignal, onOpen?: OnWatchOpen): AsyncIterable<WatchResponse> {
+    return this.#native.watch(request, signal, onOpen);
   }
 
   status(signal: AbortSignal | undefined): Promise<StoreStatus> {

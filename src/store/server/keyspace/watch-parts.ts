@@ -15,6 +15,15 @@ export class WatchGoal {
   }
 }
 
+/** Returns a goal that moves to the store's current revision at each call of the function that `onOpen` receives. */
+export function goalOnRequest(keyspace: KeyspaceWatches, onOpen: (requestProgress: () => void) => void): WatchGoal {
+  const goal = new WatchGoal();
+  const raise = async (): Promise<void> => goal.raise((await keyspace.fetchWatchPosition())?.position ?? 0);
+  // If the revision is not available, the watch reports the one that it has reached.
+  onOpen(() => void raise().catch(() => goal.raise(0)));
+  return goal;
+}
+
 /**
  * Opens a watch and yields its events as they happen, until the signal aborts or the revisions it needs are compacted. A
  * large revision comes in several parts.

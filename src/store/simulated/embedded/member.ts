@@ -1,4 +1,5 @@
 import { type Address, address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
+import type { OnWatchOpen } from '../../client/backends/endpoint.ts';
 import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { Message } from '../../../kernel/process.ts';
 import { isError } from '../../../kernel/realms.ts';
@@ -12,7 +13,7 @@ import { DirectoryError } from '../../client/kv/errors.ts';
 import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
 import { ClosedTime } from '../../server/closed-time/closed-time.ts';
-import { watchParts } from '../../server/keyspace/watch-parts.ts';
+import { goalOnRequest, watchParts } from '../../server/keyspace/watch-parts.ts';
 import { Lifecycle } from '../../server/lifecycle.ts';
 import { RunningMember } from '../../server/member/member.ts';
 import { defineMemberNode } from '../../server/member/node-definition.ts';
@@ -121,9 +122,10 @@ export class EmbeddedMember implements Backend {
     }
   };
 
-  async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
+  async *watch(request: WatchCreate, signal: AbortSignal, onOpen?: OnWatchOpen): AsyncGenerator<WatchResponse> {
     this.#recordRequest(contentOfWatch(request))(OK);
-    for await (const part of watchParts(this.member.watches, request, signal)) {
+    const { watches } = this.member;
+    for await (const part of watchParts(watches, request, signal, onOpen && goalOnRequest(watches, onOpen))) {
       const response = toWatchResponse(part);
       const { events } = response;
       if (events.length > 0) this.#record({ role: 'message', content: contentOfWatchEvents(events) });

@@ -15,7 +15,7 @@ export function largeTransactionsSuite(current: () => Store): void {
       collectWarnings(t);
       const store = current();
       const keys = keysOf(count);
-      const changes = [() => store.put('a1023', 'changed')];
+      const changes = [() => store.put(keys.at(-1) ?? '', 'changed')];
       await store.transact(async (tx) => {
         const read = await Promise.all(keys.map((key) => tx.get(key)));
         await changes.shift()?.();

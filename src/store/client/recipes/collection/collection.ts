@@ -1,4 +1,5 @@
-import type { WatchOptions } from '../../kv/change.ts';
+import type { WatchOptions, WatchProgress, WatchProgressOptions } from '../../kv/change.ts';
+import type { WithCursor } from '../../kv/watch-cursor.ts';
 import { expectedRead } from '../../kv/conditional-writes.ts';
 import { type ReadSender, readKey, readSenderOf } from '../../kv/direct-reads.ts';
 import { getMany } from '../../kv/get-many.ts';
@@ -85,6 +86,10 @@ export interface Collection<Input, Output = Input, Indexes = unknown> extends Bu
    * there is no such index. After an interruption, call it again.
    */
   dropIndex(name: string, options?: CallOptions): Promise<boolean>;
+  /** Like `watch` without `progressIntervalMs`, but also yields cursors while the entries are quiet. */
+  watch(
+    options: WatchProgressOptions & Bounds & InvalidEntryOptions,
+  ): AsyncIterable<(EntryChange<Output> & { readonly type?: undefined; readonly cursor: string }) | WatchProgress>;
   /** Streams changes to the entries within the bounds, with the same guarantees as `Store.watch`. */
   watch(
     options?: WatchOptions & Bounds & InvalidEntryOptions,
@@ -222,8 +227,12 @@ export class StoredCollection<Input, Output, Indexes> implements Collection<Inpu
   }
 
   watch(
+    options: WatchProgressOptions & Bounds & InvalidEntryOptions,
+  ): AsyncIterable<WithCursor<EntryChange<Output>> | WatchProgress>;
+  watch(options?: WatchOptions & Bounds & InvalidEntryOptions): AsyncIterable<WithCursor<EntryChange<Output>>>;
+  watch(
     options: WatchOptions & Bounds & InvalidEntryOptions = {},
-  ): AsyncIterable<EntryChange<Output> & { readonly cursor: string }> {
+  ): AsyncIterable<WithCursor<EntryChange<Output>> | WatchProgress> {
     return { [Symbol.asyncIterator]: () => watchEntries(this.#store, this.#codec, options) };
   }
 

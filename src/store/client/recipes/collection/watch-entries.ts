@@ -1,9 +1,10 @@
 /** Turns the changes to a collection's keys into changes to its entries. */
 import { describe } from '../../kv/bytes.ts';
-import { type Change, WATCH_OPTIONS, type WatchOptions } from '../../kv/change.ts';
+import { type Change, WATCH_OPTIONS, type WatchOptions, type WatchProgress } from '../../kv/change.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
+import type { WatchItem } from '../../kv/watch.ts';
 import { type WithCursor, withCursorOf } from '../../kv/watch-cursor.ts';
 import type { Entry, EntryCodec, InvalidEntryOptions } from './entry-codec.ts';
 import { keyOrdering } from './key-ordering.ts';
@@ -31,7 +32,7 @@ export async function* watchEntries<Output>(
   store: KeyValueStore,
   codec: EntryCodec<unknown, Output>,
   query: WatchOptions & Bounds & InvalidEntryOptions,
-): AsyncGenerator<WithCursor<EntryChange<Output>>> {
+): AsyncGenerator<WithCursor<EntryChange<Output>> | WatchProgress> {
   const { range, options, checkValue } = parseQuery(keyOrdering(codec), WATCH, query);
   const { onInvalid, ...watchOptions } = options;
   if (range.keys === null) {
@@ -40,7 +41,12 @@ export async function* watchEntries<Output>(
   }
   // Request previous values, because a delete event alone does not show whether the key was an entry or a lock's key
   // under the same prefix.
-  for await (const change of store.watch(range.keys, { ...watchOptions, previous: true })) {
+  const changes: AsyncIterable<WatchItem> = store.watch(range.keys, { ...watchOptions, previous: true });
+  for await (const change of changes) {
+    if (change.type === 'progress') {
+      yield change;
+      continue;
+    }
     const entry = await (change.kv === null ? deletedEntry(codec, change) : codec.readListed(change.kv, onInvalid));
     if (entry === null) continue;
     checkValue(entry.value);

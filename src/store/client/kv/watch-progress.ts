@@ -1,0 +1,55 @@
+import type { OnWatchOpen } from '../backends/endpoint.ts';
+import type { Clock } from './clock.ts';
+import type { Checkpoint } from './watch-position.ts';
+
+/**
+ * Decides when a watch with `progressIntervalMs` reports its position. After each interval it asks the member for a
+ * progress notification, and the report follows the stream's next response. So it never overtakes a change.
+ */
+export class ProgressSchedule {
+  readonly #clock: Clock;
+  readonly #intervalMs: number;
+  /** Revision of the latest cursor that was reported, or that the watch was started with. */
+  #reportedRevision: number;
+  /** Null between streams, and if the server cannot be asked. Its periodic notifications then set the pace. */
+  #requestProgress: (() => void) | null = null;
+  #isDue = false;
+  #cancelTimer: () => void;
+
+  constructor(clock: Clock, intervalMs: number, start: Checkpoint) {
+    this.#clock = clock;
+    this.#intervalMs = intervalMs;
+    this.#reportedRevision = start.phase === 'events' ? start.revision : 0;
+    this.#cancelTimer = this.#startInterval();
+  }
+
+  readonly onStreamOpen: OnWatchOpen = (requestProgress) => {
+    this.#requestProgress = requestProgress;
+    if (this.#isDue) requestProgress();
+  };
+
+  onStreamEnded(): void {
+    this.#requestProgress = null;
+  }
+
+  /** Call it when all changes before `checkpoint` are delivered. Returns whether to report it. */
+  takeDue({ revision, count }: Checkpoint): boolean {
+    if (!this.#isDue || count > 0) return false;
+    this.#isDue = false;
+    this.#cancelTimer = this.#startInterval();
+    if (revision <= this.#reportedRevision) return false;
+    this.#reportedRevision = revision;
+    return true;
+  }
+
+  stop(): void {
+    this.#cancelTimer();
+  }
+
+  #startInterval(): () => void {
+    return this.#clock.after(this.#intervalMs, () => {
+      this.#isDue = true;
+      this.#requestProgress?.();
+    });
+  }
+}
