@@ -25,6 +25,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
       nodeFlags: ['--expose-gc'],
     },
     tenants: { question: "Does one tenant's sign-up, index build, export, import or removal slow down the others?" },
+    'large-commit': { question: 'How long does a transaction of thousands of writes hold up other writes?' },
     restore: { question: "How long does a restore from a bucket take, with a day's changes?" },
     startup: { question: 'What do a command, an import and an idle store cost?', peer: 'etcd' },
     shared: { question: 'What does a shared directory cost, and how long does a takeover take?' },

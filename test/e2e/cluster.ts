@@ -22,7 +22,8 @@ export class TestNode extends Subprocess {
   readonly directory: string;
   /** It starts as this program, which may be of another version. */
   program: string = MAIN;
-  readonly #flags: readonly string[];
+  /** The command line of its next start. */
+  flags: readonly string[];
 
   constructor({ name, client, calls }: Listeners, directory: string, flags: readonly string[]) {
     super(name);
@@ -30,12 +31,12 @@ export class TestNode extends Subprocess {
     this.calls = { host: '127.0.0.1', port: calls };
     this.directory = directory;
     const listeners = ['--client', client, ...(TestNode.servesCalls ? ['--request-reply', `${calls}`] : [])];
-    this.#flags = ['serve', '--name', name, '--data', directory, ...listeners, ...flags];
+    this.flags = ['serve', '--name', name, '--data', directory, ...listeners, ...flags];
   }
 
   /** Resolves when the member serves clients. Rejects with its stderr if it ends before. */
   start(): Promise<void> {
-    return starting(this.fork(this.program, this.#flags).ready());
+    return starting(this.fork(this.program, this.flags).ready());
   }
 
   pause(): void {

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
+import { wideTest } from '../seeds.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { eventually } from '../support/until.ts';
-import { TestCluster, TestNode } from './cluster.ts';
+import { TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
 
 const MIB = 2 ** 20;
@@ -53,9 +54,9 @@ test('a cluster takes large requests, and refuses them while one member has a lo
   const follower = await cluster.follower();
   await follower.kill();
   await store.put('missed', LARGE);
-  await using lower = new TestNode({ name: follower.name, client: follower.client, calls: 0 }, follower.directory, []);
-  await lower.start();
-  await using atLower = connect(lower.client, { discover: false, ...PATIENT });
+  follower.flags = follower.flags.slice(0, -2);
+  await follower.start();
+  await using atLower = connect(follower.client, { discover: false, ...PATIENT });
   assert.equal((await atLower.get('missed'))?.value.length, LARGE.length);
   await assert.rejects(atLower.put('large', LARGE), tooLarge('1.5'));
   const isRefused = (error) => error.code === 'requestTooLarge' || Promise.reject(error);
@@ -63,7 +64,7 @@ test('a cluster takes large requests, and refuses them while one member has a lo
   await store.put('small', '');
 });
 
-test('a large entry is restored into a directory, and into a running store only if its limit allows it', async (t) => {
+wideTest('a large entry is restored into a directory, and into a running store only if its limit allows it', async (t) => {
   const directory = temporaryDirectory(t);
   const [backup, data] = [join(directory, 'backup'), join(directory, 'data')];
   {
@@ -78,6 +79,7 @@ test('a large entry is restored into a directory, and into a running store only 
   for (const flags of [[], ['--max-request-bytes', '8MiB']]) {
     const cluster = await TestCluster.start(1, flags);
     t.after(() => cluster.close());
+    assert.equal((await coterie(['shards', 'grow', '--endpoints', cluster.endpoints.join()])).code, 0);
     const { code, stderr } = await coterie(['restore', backup, '--into', cluster.endpoints.join()]);
     await using store = connect(cluster.endpoints, PATIENT);
     if (flags.length === 0) assert.match(stderr, /accepts 1572864 in one request.*--max-request-bytes/);

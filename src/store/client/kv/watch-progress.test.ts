@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { z } from 'zod';
 import { open } from '../../../exports/coterie.ts';
 import { calm } from '../calm.fixture.ts';
 
 test('progress comes at most once in an interval, and not while the store is idle', async () => {
-  await calm(async (store) => {
+  await calm(async (sim) => {
+    const store = sim.connect();
     const stop = new AbortController();
     const revisions: number[] = [];
     const watching = (async () => {
@@ -26,7 +28,7 @@ test('progress comes at most once in an interval, and not while the store is idl
 
 test('a collection in a namespace yields progress, and resumes from it', async () => {
   await using store = await open(':memory:');
-  const notes = store.namespace('tenant/').collection('notes/');
+  const notes = store.namespace('tenant/').collection('notes/', z.number());
   await notes.put('a', 1);
   const { revision } = await store.put('other', '');
   const seen: unknown[] = [];
