@@ -64,28 +64,32 @@ test('a cluster takes large requests, and refuses them while one member has a lo
   await store.put('small', '');
 });
 
-wideTest('a large entry is restored into a directory, and into a running store only if its limit allows it', async (t) => {
-  const directory = temporaryDirectory(t);
-  const [backup, data] = [join(directory, 'backup'), join(directory, 'data')];
-  {
-    await using store = await open(':memory:', { maxRequestBytes: 8 * MIB, ...PATIENT });
-    await store.put('large', LARGE);
-    await store.backup(backup);
-  }
-  assert.equal((await coterie(['restore', backup, '--data', data])).code, 0);
-  await using restored = await open(data);
-  assert.equal((await restored.get('large'))?.value.length, LARGE.length);
+wideTest(
+  'a large entry is restored into a directory, and into a running store only if its limit allows it',
+  {},
+  async (t) => {
+    const directory = temporaryDirectory(t);
+    const [backup, data] = [join(directory, 'backup'), join(directory, 'data')];
+    {
+      await using store = await open(':memory:', { maxRequestBytes: 8 * MIB, ...PATIENT });
+      await store.put('large', LARGE);
+      await store.backup(backup);
+    }
+    assert.equal((await coterie(['restore', backup, '--data', data])).code, 0);
+    await using restored = await open(data);
+    assert.equal((await restored.get('large'))?.value.length, LARGE.length);
 
-  for (const flags of [[], ['--max-request-bytes', '8MiB']]) {
-    const cluster = await TestCluster.start(1, flags);
-    t.after(() => cluster.close());
-    assert.equal((await coterie(['shards', 'grow', '--endpoints', cluster.endpoints.join()])).code, 0);
-    const { code, stderr } = await coterie(['restore', backup, '--into', cluster.endpoints.join()]);
-    await using store = connect(cluster.endpoints, PATIENT);
-    if (flags.length === 0) assert.match(stderr, /accepts 1572864 in one request.*--max-request-bytes/);
-    else assert.deepEqual([code, (await store.get('large'))?.value.length], [0, LARGE.length], stderr);
-  }
-});
+    for (const flags of [[], ['--max-request-bytes', '8MiB']]) {
+      const cluster = await TestCluster.start(1, flags);
+      t.after(() => cluster.close());
+      assert.equal((await coterie(['shards', 'grow', '--endpoints', cluster.endpoints.join()])).code, 0);
+      const { code, stderr } = await coterie(['restore', backup, '--into', cluster.endpoints.join()]);
+      await using store = connect(cluster.endpoints, PATIENT);
+      if (flags.length === 0) assert.match(stderr, /accepts 1572864 in one request.*--max-request-bytes/);
+      else assert.deepEqual([code, (await store.get('large'))?.value.length], [0, LARGE.length], stderr);
+    }
+  },
+);
 
 test('the setting must be a size within its bounds', async () => {
   for (const maxRequestBytes of [16, '17MiB', 'large', 1.5, true, null])

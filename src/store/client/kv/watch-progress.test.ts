@@ -5,8 +5,7 @@ import { open } from '../../../exports/coterie.ts';
 import { calm } from '../calm.fixture.ts';
 
 test('progress comes at most once in an interval, and not while the store is idle', async () => {
-  await calm(async (sim) => {
-    const store = sim.connect();
+  await calm(async ({ store }) => {
     const stop = new AbortController();
     const revisions: number[] = [];
     const watching = (async () => {
