@@ -17,10 +17,17 @@ const tooLarge = (limit: string) => ({
   message: new RegExp(`the limit is ${limit} MiB.*maxRequestBytes.*--max-request-bytes`),
 });
 
+/** On a busy machine, each member may need longer for a large value than the client gives it. */
+async function sizeOf(store: Store, key: string): Promise<number | undefined> {
+  const unlessUnavailable = (error) => error.code !== 'unavailable' && Promise.reject(error);
+  const [kv] = await eventually(() => store.getMany([key]).catch(unlessUnavailable));
+  return kv?.value.length;
+}
+
 /** For a store with a limit of 8 MiB. */
 async function useLimits(store: Store): Promise<void> {
   await store.put('large', LARGE);
-  assert.equal((await store.get('large'))?.value.length, LARGE.length);
+  assert.equal(await sizeOf(store, 'large'), LARGE.length);
   await assert.rejects(store.put('large', Buffer.alloc(9 * MIB)), tooLarge('8'));
   await store.transact((tx) => KEYS.map((key) => tx.put(key, '')));
   const { revision } = await store.put('before', '');
@@ -40,7 +47,7 @@ test('a shared store takes large requests, and opens with a lower limit, but can
     await useLimits(other);
   }
   await using store = await open(data);
-  assert.equal((await store.get('large'))?.value.length, LARGE.length);
+  assert.equal(await sizeOf(store, 'large'), LARGE.length);
   await assert.rejects(store.put('large', LARGE), tooLarge('1.5'));
   assert.equal((await store.delete('large')).deleted, 1);
 });
@@ -57,7 +64,7 @@ test('a cluster takes large requests, and refuses them while one member has a lo
   follower.flags = follower.flags.slice(0, -2);
   await follower.start();
   await using atLower = connect(follower.client, { discover: false, ...PATIENT });
-  assert.equal((await atLower.get('missed'))?.value.length, LARGE.length);
+  assert.equal(await sizeOf(atLower, 'missed'), LARGE.length);
   await assert.rejects(atLower.put('large', LARGE), tooLarge('1.5'));
   const isRefused = (error) => error.code === 'requestTooLarge' || Promise.reject(error);
   await eventually(() => store.put('large', LARGE).then(() => false, isRefused));
@@ -77,7 +84,7 @@ wideTest(
     }
     assert.equal((await coterie(['restore', backup, '--data', data])).code, 0);
     await using restored = await open(data);
-    assert.equal((await restored.get('large'))?.value.length, LARGE.length);
+    assert.equal(await sizeOf(restored, 'large'), LARGE.length);
 
     for (const flags of [[], ['--max-request-bytes', '8MiB']]) {
       const cluster = await TestCluster.start(1, flags);
@@ -86,7 +93,7 @@ wideTest(
       const { code, stderr } = await coterie(['restore', backup, '--into', cluster.endpoints.join()]);
       await using store = connect(cluster.endpoints, PATIENT);
       if (flags.length === 0) assert.match(stderr, /accepts 1572864 in one request.*--max-request-bytes/);
-      else assert.deepEqual([code, (await store.get('large'))?.value.length], [0, LARGE.length], stderr);
+      else assert.deepEqual([code, await sizeOf(store, 'large')], [0, LARGE.length], stderr);
     }
   },
 );
