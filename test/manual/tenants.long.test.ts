@@ -20,6 +20,17 @@ import { connect } from 'coterie';
 const ada = await newUsersOf('acme-copy').index('email').get('ada@example.com');
 assert.equal((await inboxOf('acme-copy').get(ada.key)).value, 'Welcome!');
 
+// A tenant that signs up behind another's backlog.
+await signUp('large', 'large');
+for (let at = 0; at < 10; at += 1) await invite('large', 'large-' + at);
+const smallJob = await signUp('small', 'small');
+const served = [];
+const recorder = welcomes.work((job) => void served.push(job.value.tenant));
+await welcomes.result(smallJob);
+await recorder.close();
+assert.ok(served.indexOf('small') <= 1, 'the jobs ran in this order: ' + served);
+for (const name of ['large', 'small']) await remove(name);
+
 // Removes a tenant after a request has read its account, beside tenants with awkward names.
 for (const name of ['busy', 'busy/users', 'queue']) await signUp(name, name);
 const checked = Promise.withResolvers();
@@ -35,7 +46,9 @@ assert.deepEqual([await usersOf('busy/users').count(), await logins.count()], [1
 await store.close();
 `;
 
-test("the guide's steps copy a tenant with its indexes, and remove one that is still writing", async ({ signal }) => {
+test("the guide's steps copy a tenant with its indexes, let tenants take turns, and remove one that is still writing", async ({
+  signal,
+}) => {
   await using served = await serveMember();
   await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-tenants-'));
   const asCode = (command) => {
