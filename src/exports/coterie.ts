@@ -129,7 +129,12 @@ export type {
 } from '../store/client/recipes/lock/lock.ts';
 export type { JobDetails, JobStatus } from '../store/client/recipes/queue/admin/job-status.ts';
 export type { ResultOptions } from '../store/client/recipes/queue/producer/job-results.ts';
-export type { AddOptions, DuplicateOption, NewJob } from '../store/client/recipes/queue/producer/new-jobs.ts';
+export type {
+  AddOptions,
+  DebounceOption,
+  DuplicateOption,
+  NewJob,
+} from '../store/client/recipes/queue/producer/new-jobs.ts';
 export type { QueueInTransaction } from '../store/client/recipes/queue/producer/queue-in-transaction.ts';
 export type { JobHandler, Queue, QueueOptions, WorkOptions } from '../store/client/recipes/queue/queue.ts';
 export type { JobState } from '../store/client/recipes/queue/records/job-keys.ts';

@@ -4,8 +4,9 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { connect, op, UnavailableError } from '../../src/exports/coterie.ts';
 import { asOutageOf } from '../../src/store/client/kv/outage-errors.ts';
+import { leftovers, steppedWorker } from '../../src/store/client/recipes/queue/producer/debounce.fixture.ts';
 import { unpackRelease } from '../releases/archives.ts';
-import { PATIENCE_MS, until } from '../support/until.ts';
+import { eventually, PATIENCE_MS, until } from '../support/until.ts';
 import { TestCluster } from './cluster.ts';
 
 const EMPTY = { waiting: 0, delayed: 0, active: 0, failed: 0 };
@@ -182,5 +183,48 @@ test('queues beside a client of 0.5', async (t) => {
     await Promise.all(ids.map((id) => queue.result(id)));
     assert.equal(seen.length, values.length);
     assert.deepEqual(seen.filter(isGrouped), values.filter(isGrouped));
+  });
+});
+
+test('queues whose only workers are of 0.7', async (t) => {
+  const release = await unpackRelease('efeaf377');
+  const cluster = await TestCluster.start(1);
+  t.after(() => cluster.close());
+  await using old = release.connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+  await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+
+  await t.test('debounced values run one at a time, the latest runs last, and no key stays', async () => {
+    const queue = store.queue('debounced');
+    const add = (value) => queue.add(value, { debounceKey: 'k' });
+    const theirs = old.queue('debounced', { attempts: 1, groupConcurrency: 4 });
+    await Promise.all([add(1), add(2)]);
+    await using worker = steppedWorker(theirs);
+    const first = await worker.next();
+    const second = await add(3);
+    assert.equal(await add(4), second);
+    // A worker that starts looks for groups that it may have to repair.
+    await theirs.work(() => assert.fail('the successor has started early'), QUIET).close();
+    await queue.add('plain');
+    (await worker.next()).finish();
+    assert.deepEqual([worker.seen, (await theirs.get(first.job.id)).state], [[2, 'plain'], 'active']);
+    first.finish();
+    const failing = await worker.next();
+    const third = await add(5);
+    failing.fail(new Error('no'));
+    (await worker.next()).finish();
+    assert.deepEqual([await theirs.result(first.job.id), await queue.result(third)], [2, 5]);
+    assert.deepEqual([await queue.retry(second), worker.seen], [0, [2, 'plain', 4, 5]]);
+    await eventually(async () => (await leftovers(store, 'debounced')).length === 0, 'the keys to be deleted');
+  });
+
+  await t.test('changeDelay wakes a sleeping worker', async () => {
+    const queue = store.queue('moved');
+    const ids = await queue.addMany([0, 50].map((value) => ({ value, delayMs: HOUR_MS })));
+    await using _worker = old.queue('moved').work(({ value }) => value, QUIET);
+    await queue.result(await queue.add('first'));
+    for (const [index, delayMs] of [0, 50].entries()) {
+      assert.equal(await queue.changeDelay(ids[index], delayMs), true);
+      assert.equal(await queue.result(ids[index]), delayMs);
+    }
   });
 });

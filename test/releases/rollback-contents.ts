@@ -39,6 +39,27 @@ export const CONTENTS: Readonly<Record<string, Contents>> = {
   indexes: { write: writeContents05, verify: verifyContents05 },
   namespaces: { write: writeContents06, verify: verifyContents06 },
   cursors: { writtenSince: 7, verifiedSince: 7, write: writeContents07, verify: verifyContents07 },
+  debounced: {
+    writtenSince: 8,
+    verifiedSince: 7,
+    async write(view) {
+      const queue = view.queue('debounced');
+      const add = (value: number) => queue.add(value, { debounceKey: 'k' });
+      await add(1);
+      const started = Promise.withResolvers<void>();
+      const worker = queue.work(() => new Promise(() => started.resolve()));
+      await started.promise;
+      await view.put('successor', await add(2));
+      await worker.close({ timeoutMs: 0 });
+    },
+    async verify(view) {
+      const queue = view.queue('debounced');
+      const seen: unknown[] = [];
+      await using _worker = queue.work((job) => void seen.push(job.value), { concurrency: 2 });
+      await queue.result((await view.get('successor')).valueText);
+      assert.deepEqual(seen, [1, 2]);
+    },
+  },
   leases: {
     async write(view) {
       await view.put('expiring', '', { ttlMs: MONTH_MS });

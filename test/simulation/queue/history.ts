@@ -1,6 +1,6 @@
 /** What really happened to each job, rebuilt from the store's changes by the key layout in docs/internals/queue.md. */
 import assert from 'node:assert/strict';
-import type { Change } from '../../../src/exports/coterie.ts';
+import type { Change, Store } from '../../../src/exports/coterie.ts';
 
 export const QUEUE = 'q';
 export const DEAD_LETTERS = 'dead';
@@ -47,6 +47,31 @@ export function isUnfinished(state: State | undefined): boolean {
 
 export function stateAt({ steps }: StoredJob, revision: number): State | undefined {
   return steps.findLast((step) => step.revision <= revision)?.state;
+}
+
+/** Calls `apply` with the changes of each revision, and `onChange` as soon as one arrives. Settles only with an error. */
+export function followChanges(
+  store: Store,
+  apply: (changes: readonly Change[]) => void,
+  onChange: (revision: number) => void = () => {},
+): Promise<never> {
+  const { promise, reject } = Promise.withResolvers<never>();
+  let changes: Change[] = [];
+  const flush = (): void => {
+    if (changes.length > 0) apply(changes);
+    changes = [];
+  };
+  const follow = async (): Promise<void> => {
+    for await (const change of store.watch({ prefix: '' }, { revision: 1 })) {
+      if (change.revision !== changes[0]?.revision) flush();
+      // The changes of one revision arrive together.
+      if (changes.length === 0) store.clock.wait(0).then(flush).catch(reject);
+      changes.push(change);
+      onChange(change.revision);
+    }
+  };
+  follow().catch(reject);
+  return promise;
 }
 
 export class History {

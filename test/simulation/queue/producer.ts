@@ -7,7 +7,7 @@ import type { CallKind } from './plan.ts';
 import { codeOf, padding, type Result, type Scenario, type Value } from './scenario.ts';
 
 const STATES = ['waiting', 'delayed', 'active', 'failed'] as const;
-const EXPECTED_ERRORS = ['unavailable', 'unknownOutcome', 'answerGone', 'noSpace', 'compacted'];
+export const EXPECTED_ERRORS = ['unavailable', 'unknownOutcome', 'answerGone', 'noSpace', 'compacted'];
 const VALUE_BYTES = 400_000;
 
 /** Hands out the jobs that producers add. An id is replaced some time after it has completed and become a duplicate. */

@@ -11,7 +11,16 @@ import { Random } from '../../../src/kernel/random.ts';
 import { LIMITS } from '../../../src/store/client/recipes/queue/limits.ts';
 import { retryTransient } from '../../../src/store/client/recipes/retry.ts';
 import { Consumer } from './consumer.ts';
-import { COUNTERS, counterOf, DEAD_LETTERS, describeJob, History, isUnfinished, QUEUE } from './history.ts';
+import {
+  COUNTERS,
+  counterOf,
+  DEAD_LETTERS,
+  describeJob,
+  followChanges,
+  History,
+  isUnfinished,
+  QUEUE,
+} from './history.ts';
 import { drawPlan, type Plan, stuckMs } from './plan.ts';
 import { JobSource, Producer } from './producer.ts';
 import { checkProperties } from './properties.ts';
@@ -123,21 +132,8 @@ async function run(scenario: Scenario, calm: AbortController): Promise<void> {
 
 /** Follows all changes. Returns a function that waits until the history has every earlier write. */
 function recordHistory({ cluster: { store }, history, faults, fail }: Scenario): () => Promise<void> {
-  let changes: Change[] = [];
-  const flush = (): void => {
-    if (changes.length > 0) history.apply(changes[0].revision, changes);
-    changes = [];
-  };
-  const follow = async (): Promise<void> => {
-    for await (const change of store.watch({ prefix: '' }, { revision: 1 })) {
-      if (change.revision !== changes[0]?.revision) flush();
-      // The changes of one revision arrive together.
-      if (changes.length === 0) store.clock.wait(0).then(flush).catch(fail);
-      changes.push(change);
-      faults.observe(change.revision);
-    }
-  };
-  follow().catch(fail);
+  const apply = (changes: readonly Change[]): void => history.apply(changes[0].revision, changes);
+  followChanges(store, apply, (revision) => faults.observe(revision)).catch(fail);
   return async () => {
     const { revision } = await retryTransient(store.clock, undefined, () => store.put('marker', ''));
     while (history.revision < revision) await store.clock.wait(10);

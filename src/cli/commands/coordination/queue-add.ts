@@ -1,6 +1,6 @@
 import { printable } from '../../../kernel/text/printable.ts';
 import { splitLines } from '../../../kernel/text/text-file.ts';
-import type { AddOptions, NewJob } from '../../../store/client/recipes/queue/producer/new-jobs.ts';
+import type { AddOptions, DebounceOption, NewJob } from '../../../store/client/recipes/queue/producer/new-jobs.ts';
 import type { Queue } from '../../../store/client/recipes/queue/queue.ts';
 import { PRIORITY_MAX } from '../../../store/client/recipes/queue/records/job-keys.ts';
 import type { Namespace } from '../../../store/client/store.ts';
@@ -14,7 +14,7 @@ import { reportOutages } from '../../output/outages.ts';
 import type { Terminal } from '../../terminal.ts';
 import { parseDuration, SECOND_MS } from '../../values/duration.ts';
 
-const JOB_FIELDS: readonly string[] = ['value', 'id', 'delayMs', 'priority', 'timeoutMs', 'group'];
+const JOB_FIELDS: readonly string[] = ['value', 'id', 'delayMs', 'priority', 'timeoutMs', 'group', 'debounceKey'];
 
 export const add: Command = {
   name: 'queue add',
@@ -26,6 +26,10 @@ export const add: Command = {
     priority: { value: 'N', help: 'Jobs with a higher priority start first; may be negative (default: 0)' },
     timeout: { value: 'TIME', help: 'Fail an attempt that takes longer than this' },
     group: { value: 'NAME', help: 'Run the jobs of this group one at a time, in the order in which they were added' },
+    'debounce-key': {
+      value: 'KEY',
+      help: 'Replace the value of a waiting or delayed job with this key, if there is one',
+    },
     'dead-letter': { value: 'QUEUE', help: "If the job fails for good, add the job's value to this other queue" },
     wait: { help: 'Wait until the job has ended, and print its result instead of its ID' },
     'with-options': { help: `Each line of stdin is an object with the fields ${JOB_FIELDS.join(', ')}` },
@@ -144,9 +148,10 @@ function asJob(line: unknown, what: string): NewJob<unknown> {
   throw new UsageError(`${what} has the unknown field "${unknown}": the fields are ${JOB_FIELDS.join(', ')}`);
 }
 
-function parseAddOptions(given: Arguments): AddOptions {
+function parseAddOptions(given: Arguments): AddOptions & DebounceOption {
   const id = given.text('id');
   const group = given.text('group');
+  const debounceKey = given.text('debounce-key');
   const priority = given.text('priority');
   const timeoutMs = given.duration('timeout', TIMEOUT);
   if (priority !== undefined && !(/^-?\d+$/.test(priority) && Math.abs(Number(priority)) <= PRIORITY_MAX)) {
@@ -158,8 +163,12 @@ function parseAddOptions(given: Arguments): AddOptions {
       '--priority cannot be combined with --group, whose jobs run in the order in which they were added',
     );
   }
+  if (debounceKey === '') throw new UsageError('--debounce-key must not be empty');
+  if (debounceKey !== undefined && (id ?? group) !== undefined)
+    throw new UsageError(`--debounce-key cannot be combined with ${id === undefined ? '--group' : '--id'}`);
   return {
-    delayMs: parseDelay(given.text('delay') ?? '0'),
+    delayMs: parseDelay(given.text('delay') ?? '0', '--delay'),
+    ...(debounceKey !== undefined && { debounceKey }),
     ...(id !== undefined && { id }),
     ...(group !== undefined && { group }),
     ...(priority !== undefined && { priority: Number(priority) }),
@@ -168,8 +177,8 @@ function parseAddOptions(given: Arguments): AddOptions {
 }
 
 /** A script may compute the delay from a time that has just passed, so a negative one counts as 0. */
-function parseDelay(text: string): number {
+export function parseDelay(text: string, what: string): number {
   const unsigned = text.replace(/^-(?=[\d.])/, '');
-  const delayMs = parseDuration(unsigned, '--delay', { bareMs: SECOND_MS, minMs: 0, maxMs: 3_000_000_000 * SECOND_MS });
+  const delayMs = parseDuration(unsigned, what, { bareMs: SECOND_MS, minMs: 0, maxMs: 3_000_000_000 * SECOND_MS });
   return unsigned === text ? delayMs : 0;
 }

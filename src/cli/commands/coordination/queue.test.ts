@@ -139,6 +139,19 @@ test('groups, duplicates and dead letters, and discard without an id', async (t)
   assert.equal(await printed('queue discard q'), '2\n');
 });
 
+test('debounced jobs, and changing a delay', async (t) => {
+  const { printed, refused } = await setUp(t);
+  await refused('queue add q 1 --debounce-key k --id a', 2, /--debounce-key cannot be combined with --id/);
+  const id = (await printed('queue add q 1 --debounce-key k --delay 1h')).trim();
+  assert.equal(await printed('queue add q - --with-options', '{"value":2,"debounceKey":"k"}'), `${id}\n`);
+  await refused(`queue change-delay q ${id} soon`, 2, /TIME must be a duration/);
+  assert.equal(await printed(`queue change-delay q ${id} 1h30m`), 'due in 90m\n');
+  assert.equal(await printed('queue list q'), `${id}\tdelayed\t0\t2\n`);
+  assert.equal(await printed(`queue change-delay q ${id} 0 --json`), '{"delayMs":0}\n');
+  await refused(`queue change-delay q ${id} 0`, 1, /its state is waiting/);
+  await refused('queue change-delay q other 0', 4, /is not in queue/);
+});
+
 test('queue work says why it waits on a full store', async () => {
   await using served = await serveMember({ quotaBytes: 10_000 });
   await using store = connect(served.address, LONG_TIMEOUT);

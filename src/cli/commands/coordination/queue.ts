@@ -1,3 +1,4 @@
+import { formatDuration } from '../../../kernel/duration.ts';
 import { printable, printableLines } from '../../../kernel/text/printable.ts';
 import type { QueueStatus } from '../../../store/api/calls/queue-stats.ts';
 import { JobError } from '../../../store/client/kv/errors.ts';
@@ -12,7 +13,7 @@ import { columns } from '../../output/columns.ts';
 import { printResult, toJsonLine } from '../../output/json.ts';
 import { printListing } from '../../output/listing.ts';
 import type { Terminal } from '../../terminal.ts';
-import { add, result } from './queue-add.ts';
+import { add, parseDelay, result } from './queue-add.ts';
 import { work } from './queue-work.ts';
 
 const list: Command = {
@@ -122,6 +123,32 @@ Example:
     }),
 };
 
+const changeDelay: Command = {
+  name: 'queue change-delay',
+  summary: 'Run a delayed job now, or move it to another time',
+  arguments: ['QUEUE', 'ID', 'TIME'],
+  flags: DATA_FLAGS,
+  notes: `
+TIME counts from now, such as 90s or 1h30m, and 0 runs the job now. It also works for a job that waits for a
+retry. Exits with 1 if the job is not delayed, and with 4 if the queue has no record of it.
+
+Example:
+
+  $0 queue change-delay mail reminder-ada 0
+`,
+  run(given, terminal) {
+    const [id, delayMs] = [given.at(1), parseDelay(given.at(2), 'TIME')];
+    return withQueue(given, terminal, async (queue) => {
+      const text = delayMs === 0 ? 'due now\n' : `due in ${formatDuration(delayMs)}\n`;
+      if (await queue.changeDelay(id, delayMs)) return printResult(given, terminal, { delayMs }, text);
+      const job = await queue.get(id);
+      if (job === null) throw notFound(given);
+      const advice = job.state === 'failed' ? "; 'queue retry' runs failed jobs again" : '';
+      throw new CommandFailure(`cannot change the delay of job '${id}': its state is ${job.state}${advice}`);
+    });
+  },
+};
+
 const drain: Command = {
   name: 'queue drain',
   summary: 'Empty a queue: remove all its waiting and delayed jobs',
@@ -215,6 +242,7 @@ export const queue: readonly Command[] = [
   get,
   result,
   cancel,
+  changeDelay,
   drain,
   pause,
   resume,

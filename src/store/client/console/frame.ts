@@ -64,7 +64,7 @@ tr:has(+ tr > [colspan]), tr:has(+ tr > [colspan]) td { border: 0; padding-botto
 form { display: inline-block; }
 form[role=search] { display: flex; flex-wrap: wrap; gap: 8px; margin-bottom: 12px; }
 [role=search] input { flex: 1 1 200px; min-width: 0; font-family: ui-monospace, monospace; }
-[role=search] input, button { padding: 5px 10px; border: 1px solid var(--line); border-radius: 6px; background: var(--paper); color: inherit; font-size: 13px; line-height: 1.5; }
+[role=search] input, .actions input, button { padding: 5px 10px; border: 1px solid var(--line); border-radius: 6px; background: var(--paper); color: inherit; font-size: 13px; line-height: 1.5; }
 button { background: var(--raised); font-family: inherit; cursor: pointer; }
 button:hover { border-color: var(--blue); }
 .chips { display: flex; flex-wrap: wrap; gap: 6px; align-items: baseline; max-width: none; }

@@ -1,15 +1,19 @@
 /** The console's writes to queues: on one job, on failed jobs in bulk, and on the queue itself. */
+import { type DurationRule, readDuration } from '../../../kernel/duration.ts';
 import { type Content, html } from '../../../kernel/html/template.ts';
 import { CONSOLE_ACTION } from '../../api/console.ts';
+import { InvalidArgumentError } from '../kv/errors.ts';
 import { keyPrefix } from '../recipes/names.ts';
 import { type DrainCursor, drainQueue } from '../recipes/queue/admin/drain-queue.ts';
 import { discardJob } from '../recipes/queue/admin/remove-job.ts';
 import { retryJob } from '../recipes/queue/admin/retry-job.ts';
 import { LIMITS } from '../recipes/queue/limits.ts';
+import { DELAY_MS_MAX } from '../recipes/queue/producer/new-jobs.ts';
 import type { StateKey } from '../recipes/queue/records/job-keys.ts';
 import { DEFAULT_KEEP_MS, JobOutcomes } from '../recipes/queue/records/job-outcomes.ts';
 import { mayWrite, numberParameter, type PageContext, requiredParameter, type Viewer } from './context.ts';
 import { changeFailedJobs, FAILED_LIMITS } from './failed-jobs.ts';
+import { type Form, valueIn } from './form.ts';
 import type { View } from './frame.ts';
 import { link, type Parameters, url } from './html.ts';
 import { jobUrl, queueKeys, resolveJobId } from './job-links.ts';
@@ -22,12 +26,16 @@ const ACTIONS = {
   retry: { label: 'Retry', notice: 'The job was queued again.' },
   discard: { label: 'Discard', notice: 'The job was deleted.' },
   cancel: { label: 'Cancel', notice: 'The job was cancelled.' },
+  'run-now': { label: 'Run now', notice: 'The job is due now.' },
+  'change-delay': { label: 'Change delay', notice: 'The job has a new due time.' },
   pause: { label: 'Pause', notice: 'The queue was paused.' },
   resume: { label: 'Resume', notice: 'The queue was resumed.' },
   drain: { label: 'Drain', notice: 'Removed #.' },
   'retry-failed': { label: 'Retry all', notice: 'Queued # again.' },
   'discard-failed': { label: 'Discard all', notice: 'Deleted #.' },
 } as const;
+
+const DELAY: DurationRule = { minMs: 0, maxMs: DELAY_MS_MAX };
 
 type QueueAction = keyof typeof ACTIONS;
 
@@ -39,21 +47,32 @@ function mayChangeQueue(viewer: Viewer, name: string): boolean {
   return mayWrite(viewer, prefixSpan(keyPrefix('queue', name)));
 }
 
+interface ButtonOptions {
+  readonly label?: string;
+  readonly question?: string;
+  /** The form's field `value`. */
+  readonly input?: Content;
+}
+
 /** Renders nothing for a viewer who may not change the queue. */
 export function queueButton(
   viewer: Viewer,
   action: QueueAction,
   parameters: Parameters & { readonly name: string },
-  { label = ACTIONS[action].label, question }: { readonly label?: string; readonly question?: string } = {},
+  { label = ACTIONS[action].label, question, input }: ButtonOptions = {},
 ): Content {
   return (
     mayChangeQueue(viewer, parameters.name) &&
-    html`<form method="post" enctype="text/plain" action="${url(CONSOLE_ACTION, { do: action, ...parameters })}"${question !== undefined && html` data-confirm="${question}"`}><button>${label}</button></form> `
+    html`<form method="post" enctype="text/plain" action="${url(CONSOLE_ACTION, { do: action, ...parameters })}"${question !== undefined && html` data-confirm="${question}"`}>${input ?? false}<button>${label}</button></form> `
   );
 }
 
 /** Resolves with the URL of the page to show next, or with a page that continues the action. */
-export async function runQueueAction(context: PageContext, action: QueueAction): Promise<string | View> {
+export async function runQueueAction(
+  context: PageContext,
+  action: QueueAction,
+  readForm: () => Promise<Form>,
+): Promise<string | View> {
   const { store, query } = context;
   const name = requiredParameter(query, 'name');
   const queue = store.queue(name);
@@ -68,7 +87,12 @@ export async function runQueueAction(context: PageContext, action: QueueAction):
     return url('queue', { ...list, notice: action });
   }
   const id = await resolveJobId(context, queueKeys(name));
-  const notice = id !== null && (await queue[action](id)) ? action : 'unchanged';
+  const change = async (id: string): Promise<boolean | number> => {
+    if (action === 'run-now') return queue.changeDelay(id, 0);
+    if (action !== 'change-delay') return queue[action](id);
+    return queue.changeDelay(id, readDuration(valueIn(await readForm()), 'the delay', DELAY, InvalidArgumentError));
+  };
+  const notice = id !== null && (await change(id)) ? action : 'unchanged';
   return id === null || query.has('state') ? url('queue', { ...list, notice }) : jobUrl(name, id, { notice });
 }
 
@@ -83,7 +107,7 @@ async function changeInBulk(
   const [start, before] = [fromCursor(query.get('start') ?? ''), numberParameter(query, 'changed')];
   const outcomes = new JobOutcomes(keys, DEFAULT_KEEP_MS);
   const change = (job: StateKey): Promise<boolean> =>
-    action === 'retry-failed' ? retryJob(store, keys, job) : discardJob(store, keys, outcomes, job);
+    action === 'retry-failed' ? retryJob(store, keys, outcomes, job) : discardJob(store, keys, outcomes, job);
   const step = await changeFailedJobs(store, keys, { group, revision, start }, change);
   const changed = before + step.changed;
   const list = { name, state: 'failed' };

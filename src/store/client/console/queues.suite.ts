@@ -10,7 +10,7 @@ import { prefixSpan } from './key-scan.ts';
 import { COMPLETED_LIMITS } from './pages/completed.ts';
 import { respond } from './respond.ts';
 
-type Visit = (target: string | undefined, method?: string) => Promise<Reply>;
+type Visit = (target: string | undefined, method?: string, text?: string) => Promise<Reply>;
 
 /** Returns the target of the first form with this button. */
 function formOf({ markup }: Reply, label: string): string | undefined {
@@ -29,6 +29,28 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     });
     return getStore().commit({ success });
   };
+
+  it('the console moves a delayed job, and runs it now', async () => {
+    const store = getStore();
+    const queue = store.queue('moved');
+    const later = await queue.add(1, { debounceKey: 'k', delayMs: 3_600_000 });
+    const other = await queue.add(2, { delayMs: 7_200_000 });
+    const page = await visit(jobUrl('moved', later));
+    assert.doesNotMatch(page.text, /group/);
+    const move = /action="([^"]*change-delay[^"]*)"/.exec(page.markup)?.[1]?.replaceAll('&amp;', '&');
+    assert.partialDeepStrictEqual(await visit(move, 'POST', '5'), { status: 400 });
+    const viewer = { store, user: null, readable: null, allowWrites: false };
+    const readOnly = await respond(viewer as never, 'GET', 'job', new URLSearchParams({ name: 'moved', id: later }));
+    assert.doesNotMatch(String(readOnly.body), /Run now|Change delay/);
+    assert.match(String((await visit(move, 'POST', '3h')).headers.location), /notice=change-delay/);
+    assert.deepEqual(await Array.fromAsync(queue.list('delayed'), ({ id }) => id), [other, later]);
+
+    const runNow = formOf(await visit('queue?name=moved&state=delayed'), 'Run now');
+    assert.match(String((await visit(runNow, 'POST')).headers.location), /state=delayed.*notice=run-now/);
+    assert.equal((await queue.get(other))?.state, 'waiting');
+    assert.match(String((await visit(runNow, 'POST')).headers.location), /notice=unchanged/);
+    await store.delete({ prefix: 'queue/moved/' });
+  });
 
   it("the console shows a queue's true state, and who holds its jobs", async () => {
     const store = getStore();

@@ -124,7 +124,7 @@ async function act(context: PageContext, readForm: () => Promise<Form>): Promise
   if (!context.allowWrites) return plain(403, READ_ONLY);
   const action = context.query.get('do');
   const choose = (): [ConsoleSection, () => Promise<string | View>] => {
-    if (isQueueAction(action)) return ['Queues', () => runQueueAction(context, action)];
+    if (isQueueAction(action)) return ['Queues', () => runQueueAction(context, action, readForm)];
     if (action === 'save') return ['Keys', async () => saveKey(context, await readForm())];
     if (action === 'delete') return ['Keys', () => deleteKey(context)];
     if (action === 'revoke') return ['Leases', () => revokeLease(context)];

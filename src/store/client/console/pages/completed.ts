@@ -7,6 +7,7 @@ import { formatTime, note } from '../../../pages/elements.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { keysRead } from '../../kv/results.ts';
 import { firstKeys } from '../../recipes/queue/batches.ts';
+import { chosenGroup } from '../../recipes/queue/records/debounce-keys.ts';
 import { type JobOutcome, outcomeFormat } from '../../recipes/queue/records/job-record.ts';
 import type { Namespace } from '../../store.ts';
 import { link } from '../html.ts';
@@ -75,7 +76,8 @@ function outcomeOrNull(kv: KeyValue): JobOutcome | null {
 }
 
 function completedRow(name: string, id: string, outcome: JobOutcome): Html {
-  const { finishedAtMs, attempts, group, worker, result, error } = outcome;
+  const { finishedAtMs, attempts, worker, result, error } = outcome;
+  const group = chosenGroup(outcome);
   const facts = [
     finishedAtMs !== undefined && html` ${formatTime(new Date(finishedAtMs))} ${took(outcome)}`,
     attempts > 1 && html` · ${attempts} attempts`,

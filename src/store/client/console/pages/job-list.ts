@@ -4,6 +4,8 @@ import { toByteString } from '../../../api/byte-string.ts';
 import { formatTime } from '../../../pages/elements.ts';
 import { toBytes } from '../../kv/bytes.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
+import { hasDelay } from '../../recipes/queue/admin/change-delay.ts';
+import { chosenGroup } from '../../recipes/queue/records/debounce-keys.ts';
 import { isBlank } from '../../recipes/queue/records/job-body.ts';
 import { type StateKey, timeMs } from '../../recipes/queue/records/job-keys.ts';
 import { parseWorkerName } from '../../recipes/queue/worker/worker-name.ts';
@@ -65,14 +67,15 @@ function jobRow(
   list: Parameters,
 ): Html {
   const { id, state } = job;
-  const { attempts, stack, priority, reported, group, deadLetterOf, addedMicros } = job.progress;
+  const { attempts, stack, priority, reported, deadLetterOf, addedMicros } = job.progress;
+  const group = chosenGroup(job.progress);
   const when = { waiting: 'since', delayed: 'due', failed: 'failed' };
   const facts = [
     state === 'active' ? holder(job, isHeld) : `${when[state]} ${formatTime(new Date(timeMs(job)))}`,
     attempts > 0 && html` · ${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`,
     priority !== undefined && html` · priority ${priority}`,
     group !== undefined && html` · group ${inline(group)}`,
-    job.isBlocked && ' · waits for its group',
+    job.isBlocked && ` · waits for ${blockerOf(job)}`,
     deadLetterOf !== undefined && html` · dead letter of ${inline(deadLetterOf.id)} in ${inline(deadLetterOf.queue)}`,
   ];
   // A job that an older release has moved is found only by a search, so the link says where to begin.
@@ -85,18 +88,23 @@ ${error !== null && html`<p class="wrong">${inline(error, ERROR_BYTES_SHOWN)}</p
 ${stack !== undefined && html`<details data-id="${id.slice(0, 200)}"><summary>Stack trace</summary>${block(stack, STACK_BYTES_SHOWN)}</details>`}</div>\n`;
 }
 
-export function jobButtons(
-  context: PageContext,
-  name: string,
-  { id, state }: StateKey,
-  list: Parameters = {},
-): Content {
-  const target = { ...list, ...jobParameters(name, id), name };
-  if (state !== 'failed') return queueButton(context, 'cancel', target, { question: 'Cancel this job?' });
+export function jobButtons(context: PageContext, name: string, job: StateKey, list: Parameters = {}): Content {
+  const target = { ...list, ...jobParameters(name, job.id), name };
+  if (job.state !== 'failed') {
+    return [
+      hasDelay(job) && queueButton(context, 'run-now', target, { question: 'Run this job now?' }),
+      queueButton(context, 'cancel', target, { question: 'Cancel this job?' }),
+    ];
+  }
   return [
     queueButton(context, 'retry', target, { question: 'Retry this job?' }),
     queueButton(context, 'discard', target, { question: 'Delete this failed job?' }),
   ];
+}
+
+/** Names what a blocked job waits for. */
+export function blockerOf({ progress }: StateKey): string {
+  return chosenGroup(progress) === undefined ? 'the previous job of its debounce key' : 'its group';
 }
 
 /** Names the worker of an active job. */

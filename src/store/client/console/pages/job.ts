@@ -9,7 +9,9 @@ import { toBytes, toText } from '../../kv/bytes.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
+import { hasDelay } from '../../recipes/queue/admin/change-delay.ts';
 import { type FoundJob, findJob } from '../../recipes/queue/admin/find-job.ts';
+import { chosenGroup } from '../../recipes/queue/records/debounce-keys.ts';
 import { firstPosition, isBlank } from '../../recipes/queue/records/job-body.ts';
 import { type JobKeys, JobState, type StateKey, timeMs } from '../../recipes/queue/records/job-keys.ts';
 import type { JobHistory, JobOutcome, JobProgress } from '../../recipes/queue/records/job-record.ts';
@@ -17,13 +19,14 @@ import { orRefusal, type PageContext, requiredParameter } from '../context.ts';
 import { errorGroupOf, errorOf } from '../error-groups.ts';
 import type { View } from '../frame.ts';
 import { link, table, url } from '../html.ts';
-import { jobSearch, jobUrl, queueKeys, resolveJobId } from '../job-links.ts';
+import { jobParameters, jobSearch, jobUrl, queueKeys, resolveJobId } from '../job-links.ts';
 import { keyParameters } from '../key-links.ts';
 import { findSubprefixes, readableParts, scanKeys } from '../key-scan.ts';
 import { fromCursor, toCursor } from '../named.ts';
+import { queueButton } from '../queue-actions.ts';
 import { block, inline, unescapeBytes, valueBlock } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';
-import { holder, jobButtons, STACK_BYTES_SHOWN, valueIn, workerLabel } from './job-list.ts';
+import { blockerOf, holder, jobButtons, STACK_BYTES_SHOWN, valueIn, workerLabel } from './job-list.ts';
 
 const VALUE_BYTES_SHOWN = 32 << 10;
 const QUEUES_SEARCHED_MAX = 200;
@@ -120,7 +123,8 @@ async function searchStates(context: PageContext, name: string, id: string): Pro
 
 async function queuedJob(context: PageContext, name: string, job: StateKey, body: KeyValue): Promise<Content> {
   const { state, ownerOrTime, progress } = job;
-  const { attempts, priority = null, group, deadLetterOf, stack, reported } = progress;
+  const { attempts, priority = null, deadLetterOf, stack, reported, dueMicros } = progress;
+  const group = chosenGroup(progress);
   const isHeld = state === 'active' && (await context.store.get(queueKeys(name).worker(ownerOrTime))) !== null;
   const error = errorOf(job);
   const history = { ...progress, ...(state === 'active' && { worker: ownerOrTime }) };
@@ -133,8 +137,9 @@ async function queuedJob(context: PageContext, name: string, job: StateKey, body
     events.push(event(html`Now ${holder(job, isHeld)}`, null, !isHeld && 'The next worker will queue it again.'));
   else {
     if (progress.finishedAtMs !== undefined) events.push(event('Attempt ended', progress.finishedAtMs, took(progress)));
-    const label = state === 'delayed' ? 'Due' : `Waiting${job.isBlocked ? ' for its group' : ''}`;
+    const label = state === 'delayed' ? 'Due' : `Waiting${job.isBlocked ? ` for ${blockerOf(job)}` : ''}`;
     events.push(event(label, timeMs(job)));
+    if (job.isBlocked && dueMicros !== undefined) events.push(event('Due', dueMicros / 1_000));
   }
   const similar =
     state === 'failed' && link(url('queue', { name, state, error: errorGroupOf(job) }), 'Jobs with this error');
@@ -147,13 +152,18 @@ async function queuedJob(context: PageContext, name: string, job: StateKey, body
     'dead letter of':
       deadLetterOf !== undefined && link(jobUrl(deadLetterOf.queue, deadLetterOf.id), inline(deadLetterOf.id)),
   })}
-<div class="heading">${similar}<span class="actions">${jobButtons(context, name, job)}</span></div>
+<div class="heading">${similar}<span class="actions">${hasDelay(job) && delayForm(context, name, job.id)}${jobButtons(context, name, job)}</span></div>
 ${error !== null && errorSection(state === 'failed' ? 'Error' : 'Error of an earlier attempt', error)}
 ${deadLetterOf !== undefined && errorSection('Error of the original job', deadLetterOf.error)}
 ${timeline(events, progress)}
 <div class="heading"><h2>Value</h2><span class="actions">${link(url('key', keyParameters('key', body.key)), 'Key')}</span></div>${valueBlock(valueIn(body), VALUE_BYTES_SHOWN)}
 ${jsonSection('Progress', reported)}
 ${stack !== undefined && html`<h2>Stack trace</h2>${block(stack, STACK_BYTES_SHOWN)}`}`;
+}
+
+function delayForm(context: PageContext, name: string, id: string): Content {
+  const input = html`<input name="value" size="18" aria-label="New delay, from now" placeholder="From now, such as 2h" required> `;
+  return queueButton(context, 'change-delay', { ...jobParameters(name, id), name }, { input });
 }
 
 /** A job's value is deleted together with the write of its outcome, so it is read from history. */
@@ -168,7 +178,8 @@ function removedJob(name: string, outcome: JobOutcome | null, body: KeyValue | n
   const queue = link(url('queue', { name }), inline(name));
   if (outcome === null)
     return [figures({ state: 'completed', queue }), note('The queue kept only the id of this job.')];
-  const { state, attempts, group, result, error, reported, finishedAtMs } = outcome;
+  const { state, attempts, result, error, reported, finishedAtMs } = outcome;
+  const group = chosenGroup(outcome);
   const events = pastEvents(outcome, attempts);
   if (state === 'completed')
     events.push(event(html`<b class="right">Completed</b>`, finishedAtMs ?? null, took(outcome)));

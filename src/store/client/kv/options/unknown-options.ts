@@ -19,6 +19,7 @@ const SYNONYMS: ReadonlyMap<string, readonly string[]> = new Map([
   ['points', ['limit']],
   ['duration', ['windowMs']],
   ['jobid', ['id']],
+  ['deduplication', ['debounceKey']],
   ['limiter', ['rateLimit']],
   ['removeoncomplete', ['keepResultsMs']],
   ['maxbackoffms', ['backoffMaxMs']],

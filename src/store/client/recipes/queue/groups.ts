@@ -3,6 +3,7 @@
  * queue at a time. An admitted job has a slot until it completes, is cancelled or fails for good.
  *
  * Invariant: a group with a blocked job has no free slot, or has a request to check it, or `groupsChecked` is not `CHECKED`.
+ * The group of a debounce key has one slot, whatever the `concurrency`.
  */
 
 import { assert } from '../../../../kernel/assert.ts';
@@ -16,7 +17,8 @@ import { keysRead, type OperationResult } from '../../kv/results.ts';
 import { parseMicros, requeueMicros, sortableTimestamp, wallMicros } from '../names.ts';
 import { commitEach, firstKeys } from './batches.ts';
 import { LIMITS } from './limits.ts';
-import { isUnchanged, type JobKeys, type StateKey } from './records/job-keys.ts';
+import { isDebounceGroup } from './records/debounce-keys.ts';
+import { isUnchanged, type JobKeys, type StateKey, waitingPosition } from './records/job-keys.ts';
 import { type JobProgress, progressFormat } from './records/job-record.ts';
 
 /** The number of the last lane. Each producer whose clock is behind those of the others needs one more lane. */
@@ -47,6 +49,23 @@ export function appendToGroup(
   const requests = keys.groupRequests(group);
   const hasNoRequest = compare.version({ prefix: requests }).equals(0);
   return [...intoLane(0), op.txn({ compares: [hasNoRequest], success: [op.put(requests + id, '')] })];
+}
+
+/** Returns the state key for a job of a group that is known to have no blocked job. */
+export function firstBlockedKey(keys: JobKeys, group: string, id: string, micros: number): string {
+  return `${lanePrefix(keys, group, 0)}${sortableTimestamp(micros)}/${id}`;
+}
+
+/**
+ * Makes sure that `groupsChecked` exists, because only then does its deletion wake a worker. A producer needs this when it
+ * blocks a job behind one that no worker has admitted. Without blocked jobs there is nothing to repair.
+ */
+export function keepGroupsChecked(keys: JobKeys): Operation {
+  const key = keys.groupsChecked;
+  const create = op.txn({ compares: [compare.version(key).equals(0)], success: [op.put(key, '')] });
+  const hasNoBlockedJob = compare.version({ prefix: keys.blocked() }).equals(0);
+  const check = op.txn({ compares: [hasNoBlockedJob], success: [op.put(key, CHECKED)], failure: [create] });
+  return op.txn({ compares: [compare.value(key).equals(CHECKED)], failure: [check] });
 }
 
 /**
@@ -169,8 +188,12 @@ export class Groups {
     return keysRead((await this.#store.commit({ success: [read] })).results[0]);
   }
 
+  #slotCount(group: string): number {
+    return isDebounceGroup(group) ? 1 : this.#concurrency;
+  }
+
   #reads(group: string): Operation[] {
-    const limit = Math.min(this.#concurrency, ADMISSIONS_MAX);
+    const limit = Math.min(this.#slotCount(group), ADMISSIONS_MAX);
     const rangeOf = (lane: number) => ({ prefix: lanePrefix(this.#keys, group, lane) });
     return [
       op.get({ prefix: this.#keys.slots(group) }, { limit: 1, sortBy: 'value', order: 'descend' }),
@@ -185,7 +208,7 @@ export class Groups {
     assert(read?.type === 'txn', `the read of group ${group} has a result of type ${read?.type}`);
     const [slots, requests, ...lanes] = read.results;
     if (keysRead(requests).length === 0) return [];
-    const freeSlots = Math.max(0, this.#concurrency - (slots?.type === 'get' ? slots.count : 0));
+    const freeSlots = Math.max(0, this.#slotCount(group) - (slots?.type === 'get' ? slots.count : 0));
     const oldest = lanes.flatMap(keysRead).sort((a, b) => a.createRevision - b.createRevision || this.#byTime(a, b));
     const jobs = oldest.slice(0, Math.min(freeSlots, ADMISSIONS_MAX)).map((kv) => keys.readLeniently(kv));
     const hasNoNewKey = (prefix: string) => compare.modRevision({ prefix }).lessThan(read.revision + 1);
@@ -222,7 +245,7 @@ export class Groups {
   ): Operation[] {
     const { dueMicros = 0 } = progress;
     const state = dueMicros > wallMicros(this.#store.clock) ? 'delayed' : 'waiting';
-    const time = sortableTimestamp(state === 'delayed' ? dueMicros : micros);
+    const time = state === 'delayed' ? sortableTimestamp(dueMicros) : waitingPosition(micros, progress.priority);
     return [
       op.delete(key),
       op.put(this.#keys.slots(group) + id, String(micros)),

@@ -10,7 +10,8 @@ import { activeTracer, inSpan, markFailed, type Span, startSpan, traceparentOf }
 export interface ProducerSpan {
   /** Undefined if nothing is traced. */
   readonly traceparent: string | undefined;
-  describe(jobs: readonly { readonly id: string }[]): void;
+  /** @param ids  one for each job, or null if that job's id is not known yet */
+  describe(ids: readonly (string | null)[]): void;
 }
 
 /** What a handler's span reads of its `HeldJob`. */
@@ -96,10 +97,10 @@ async function untilHandled(span: Span, job: Attempt, callHandler: () => Promise
 function toProducerSpan(span: Span): ProducerSpan {
   return {
     traceparent: traceparentOf(span),
-    describe(jobs) {
-      const [first] = jobs;
-      if (first !== undefined && jobs.length === 1) span.setAttribute('messaging.message.id', first.id);
-      else span.setAttribute('messaging.batch.message_count', jobs.length);
+    describe(ids) {
+      const [first = null] = ids;
+      if (ids.length !== 1) span.setAttribute('messaging.batch.message_count', ids.length);
+      else if (first !== null) span.setAttribute('messaging.message.id', first);
     },
   };
 }

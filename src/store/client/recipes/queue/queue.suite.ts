@@ -5,8 +5,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { until } from '../../../../../test/support/until.ts';
 import { type Job, op, type Queue, RefusedError, type Store } from '../../../../exports/coterie.ts';
 import type { LockFixture } from '../lock/lock.suite.ts';
+import { changeDelayCases } from './admin/change-delay.suite.ts';
 import { jobControlCases } from './admin/job-control.suite.ts';
 import { groupAndRetryCases } from './groups-and-retries.suite.ts';
+import { debounceCases } from './producer/debounce.suite.ts';
 import { transactionCases } from './producer/transactions.suite.ts';
 
 /** Queues pass this suite on every kind of store. */
@@ -226,6 +228,8 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
     jobControlCases(() => store);
     groupAndRetryCases(() => store);
     transactionCases(() => store);
+    debounceCases(() => store);
+    changeDelayCases(() => store);
 
     it('says what is wrong with a value, a name or a number', async () => {
       assert.throws(() => store.queue(''), { code: 'invalidArgument' });

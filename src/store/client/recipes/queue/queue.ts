@@ -14,6 +14,7 @@ import { joinTransaction } from '../../kv/transact/transact.ts';
 import type { Transaction } from '../../kv/transact/transaction.ts';
 import { warnOnce } from '../../kv/warnings.ts';
 import { keyPrefix } from '../names.ts';
+import { changeDelay } from './admin/change-delay.ts';
 import { type DrainCursor, drainQueue } from './admin/drain-queue.ts';
 import { findJob } from './admin/find-job.ts';
 import { type JobDetails, type JobStatus, toDetails } from './admin/job-status.ts';
@@ -22,9 +23,22 @@ import { cancelJob, discardJob } from './admin/remove-job.ts';
 import { retryJob } from './admin/retry-job.ts';
 import { JobSpans } from './job-spans.ts';
 import { addMany } from './producer/add-many.ts';
+import { Debouncer } from './producer/debounce.ts';
 import { JobResults, type ResultOptions } from './producer/job-results.ts';
-import { type Addition, type AddOptions, type DuplicateOption, type NewJob, NewJobs } from './producer/new-jobs.ts';
-import { addInTransaction, type QueueInTransaction } from './producer/queue-in-transaction.ts';
+import {
+  type AddOptions,
+  type DebounceOption,
+  type DuplicateOption,
+  type NewJob,
+  NewJobs,
+  toDelayMs,
+} from './producer/new-jobs.ts';
+import {
+  addInTransaction,
+  addManyInTransaction,
+  type Destination,
+  type QueueInTransaction,
+} from './producer/queue-in-transaction.ts';
 import { type QueueOptions, type QueueSettings, toSettings, type WorkOptions } from './queue-options.ts';
 import { toId } from './records/job-ids.ts';
 import { JobKeys, JobState, type StateKey } from './records/job-keys.ts';
@@ -42,14 +56,14 @@ export type JobHandler<T, Result = unknown> = (job: Job<T, Result>) => Promise<R
 
 /** A durable job queue with at-least-once delivery. Each job is held by one worker at a time. */
 export interface Queue<T, Result = unknown> {
-  /** Adds a job. Resolves with the job's id once the job is durable. */
-  add(value: T, options?: AddOptions & DuplicateOption & CallOptions): Promise<string>;
+  /** Adds a job. Once it is durable, resolves with the id of the job that will run the value. */
+  add(value: T, options?: AddOptions & DebounceOption & DuplicateOption & CallOptions): Promise<string>;
   /**
    * Adds any number of jobs, and resolves with their ids in the same order. If one is invalid, none is added. They are
    * written in order, in atomic batches of up to 100 jobs and 1 MiB, so a failure may leave the first batches in the
    * queue. Give each job an `id` to make the call safe to repeat.
    */
-  addMany(jobs: readonly NewJob<T>[], options?: DuplicateOption & CallOptions): Promise<string[]>;
+  addMany(jobs: readonly (NewJob<T> & DebounceOption)[], options?: DuplicateOption & CallOptions): Promise<string[]>;
   /**
    * Returns an operation that adds a job as part of a transaction: `store.txn().then(op.put('order/7', 'paid'),
    * mail.adds({ … })).commit()`.
@@ -82,6 +96,11 @@ export interface Queue<T, Result = unknown> {
    */
   cancel(id: string, options?: CallOptions): Promise<boolean>;
   /**
+   * Makes a delayed job due `delayMs` from now, also one that waits for a retry. With 0, it runs as soon as a worker and
+   * its group are free. Resolves with false if the job is not delayed, or does not exist.
+   */
+  changeDelay(id: string, delayMs: number, options?: CallOptions): Promise<boolean>;
+  /**
    * Cancels all jobs that are waiting or delayed at the call, and resolves with their number. Active and
    * failed jobs stay. It works in batches, also on a full store, so a failure may leave some of the jobs in the queue.
    */
@@ -101,7 +120,7 @@ export interface Queue<T, Result = unknown> {
   list(state: JobState, options?: CallOptions): AsyncIterable<JobStatus<T>>;
   /**
    * Puts a failed job at the end of the queue or of its group, and resets its attempts. Without `id`, requeues all failed jobs. Resolves with the number
-   * requeued.
+   * requeued. A job whose `debounceKey` has a newer value is discarded instead.
    */
   retry(id?: string): Promise<number>;
   /**
@@ -126,6 +145,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   readonly #settings: QueueSettings;
   readonly #newJobs: NewJobs;
   readonly #outcomes: JobOutcomes;
+  readonly #destination: Destination;
   readonly #results: JobResults;
   readonly #spans: JobSpans;
 
@@ -135,14 +155,21 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     this.#settings = toSettings(name, options);
     this.#newJobs = new NewJobs(store.clock, this.#keys, this.#settings);
     this.#outcomes = new JobOutcomes(this.#keys, this.#settings.keepResultsMs);
+    this.#destination = { keys: this.#keys, debouncer: new Debouncer(store, this.#keys, this.#outcomes) };
     this.#results = new JobResults(store, this.#keys);
     this.#spans = new JobSpans(name);
   }
 
-  add(value: T, options: AddOptions & DuplicateOption & CallOptions = {}): Promise<string> {
+  add(value: T, options: AddOptions & DebounceOption & DuplicateOption & CallOptions = {}): Promise<string> {
     return this.#spans.send(async (span) => {
-      const { id, txn } = this.#newJobs.one(value, options, span);
+      const { id, txn, debounced } = this.#newJobs.one(value, options, span);
       const onDuplicate = duplicateListener(options);
+      if (debounced !== null) {
+        const { debouncer } = this.#destination;
+        const takenBy = await asWrite(this.#store, 'queue.add()', () => debouncer.add(debounced, options.signal));
+        span.describe([takenBy]);
+        return takenBy;
+      }
       const commit = () => this.#store.commit(txn(), { signal: options.signal });
       if (!(await asWrite(this.#store, 'queue.add()', commit)).succeeded) onDuplicate(id);
       return id;
@@ -153,34 +180,37 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     return this.#spans.send(async (span) => {
       warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
       const additions = this.#newJobs.many(jobs, span);
-      await asWrite(this.#store, 'queue.addMany()', () =>
-        addMany(this.#store, this.#keys, additions, duplicateListener(options), { signal: options.signal }),
+      return await asWrite(this.#store, 'queue.addMany()', () =>
+        addMany(this.#store, this.#destination, additions, duplicateListener(options), { signal: options.signal }),
       );
-      return additions.map(({ id }) => id);
     });
   }
 
   adds(value: T, options: AddOptions = {}): Operation {
-    const { txn } = this.#spans.create((span) => this.#newJobs.one(value, options, span));
+    const { txn, debounced } = this.#spans.create((span) => this.#newJobs.one(value, options, span));
+    if (debounced !== null) {
+      const remedy = 'use queue.in(tx).add() in store.transact() or job.transact()';
+      throw new InvalidArgumentError(`adds() takes no debounceKey, because it cannot read the key's jobs: ${remedy}`);
+    }
     return asHandleOf(this.#store, 'the result of queue.adds()', op.txn(txn()));
   }
 
   in(transaction: Transaction): QueueInTransaction<T> {
     const open = joinTransaction(this.#store, transaction, `queue "${this.#settings.name}"`);
-    const add = (addition: Addition, options: DuplicateOption): string =>
-      addInTransaction(
-        open,
-        this.#keys,
-        addition,
-        options.onDuplicate === undefined ? null : duplicateListener(options),
+    const listener = (options: DuplicateOption) =>
+      options.onDuplicate === undefined ? null : duplicateListener(options);
+    const add = (value: T, options: AddOptions & DuplicateOption = {}) =>
+      this.#spans.create((span) =>
+        addInTransaction(open, this.#destination, this.#newJobs.one(value, options, span), listener(options)),
       );
-    return {
-      add: (value, options = {}) => this.#spans.create((span) => add(this.#newJobs.one(value, options, span), options)),
-      addMany: (jobs, options = {}) => {
-        warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
-        return this.#spans.create((span) => this.#newJobs.many(jobs, span).map((addition) => add(addition, options)));
-      },
+    const addMany = (jobs: readonly NewJob<T>[], options: DuplicateOption = {}) => {
+      warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
+      return this.#spans.create((span) =>
+        addManyInTransaction(open, this.#destination, this.#newJobs.many(jobs, span), listener(options)),
+      );
     };
+    // The compiler cannot tell that only a `debounceKey` makes the result a promise.
+    return { add, addMany } as QueueInTransaction<T>;
   }
 
   work(handler: (job: Job<T, Result>) => unknown, options: WorkOptions<T> = {}): Worker<T, Result> {
@@ -223,6 +253,15 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
     checkWriteOptions('cancel', options, CALL_OPTIONS);
     return cancelJob(this.#store, this.#keys, this.#outcomes, toId(id), options);
+  }
+
+  async changeDelay(id: string, delayMs: number, options: CallOptions = {}): Promise<boolean> {
+    checkWriteOptions('changeDelay', options, CALL_OPTIONS);
+    if (delayMs === undefined)
+      throw new InvalidArgumentError(
+        'changeDelay() needs a delay in milliseconds, or 0 to run the job now: got undefined',
+      );
+    return changeDelay(this.#store, this.#keys, toId(id), toDelayMs(delayMs), options);
   }
 
   async drain(options: CallOptions = {}): Promise<number> {
@@ -277,7 +316,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   retry(id?: string): Promise<number> {
-    return this.#resolveFailed(id, (job) => retryJob(this.#store, this.#keys, job));
+    return this.#resolveFailed(id, (job) => retryJob(this.#store, this.#keys, this.#outcomes, job));
   }
 
   async discard(...given: [id?: string]): Promise<number> {

@@ -95,7 +95,7 @@ async function unclaimedAt(
     .filter((job) => job.revision > revision)
     .map(({ id }) => op.get(keys.body(id), { keysOnly: true }));
   const bodies = (await commitEach(store, reads, options)).flatMap(keysRead);
-  const old = new Set(bodies.filter((body) => body.createRevision <= revision).map(({ keyText }) => keyText));
+  const old = new Set(bodies.filter((body) => body.modRevision <= revision).map(({ keyText }) => keyText));
   const wasUnclaimed = async ({ id, progress }: StateKey): Promise<boolean> => {
     if (progress.attempts === 0 && progress.startedAtMs === undefined && progress.error === undefined) return true;
     try {

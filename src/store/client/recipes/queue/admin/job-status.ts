@@ -1,6 +1,7 @@
 /** Jobs as `Queue.list` and `Queue.get` describe them. */
 import { inspect } from 'node:util';
 import type { KeyValue } from '../../../kv/key-value.ts';
+import { chosenGroup } from '../records/debounce-keys.ts';
 import type { JobState, StateKey } from '../records/job-keys.ts';
 import type { FailedJob, JobHistory } from '../records/job-record.ts';
 import { parseWorkerName } from '../worker/worker-name.ts';
@@ -49,7 +50,8 @@ export type JobDetails<T, Result = unknown> =
     } & Partial<Omit<JobStatus<undefined>, 'id' | 'state'>>);
 
 export function toStatus<T>({ id, state, ownerOrTime, progress }: StateKey, body: KeyValue): JobStatus<T> {
-  const { attempts, error = null, stack, priority, reported, group, deadLetterOf } = progress;
+  const { attempts, error = null, stack, priority, reported, deadLetterOf } = progress;
+  const group = chosenGroup(progress);
   const status = {
     ...{ id, state, value: body.json() as T, attempts, error },
     ...(priority !== undefined && { priority }),
@@ -64,7 +66,8 @@ export function toDetails<T, Result>(id: string, job: FoundJob): JobDetails<T, R
   if (job.type === 'queued') return toStatus<T>(job.stateKey, job.body);
   if (job.type !== 'removed') return null;
   if (job.outcome === null) return { id, state: 'completed' };
-  const { state, attempts, result, reported, group } = job.outcome;
+  const { state, attempts, result, reported } = job.outcome;
+  const group = chosenGroup(job.outcome);
   if (state === 'discarded') return null;
   const details = {
     ...{ id, state, attempts },

@@ -43,7 +43,16 @@ export function discardJob(
   outcomes: JobOutcomes,
   job: StateKey,
 ): Promise<boolean> {
-  return remove(store, keys, job, [outcomes.put(job, { state: 'discarded', error: String(job.progress.error) })], {});
+  return remove(store, keys, job, [discardedOutcome(outcomes, job)], {});
+}
+
+/** Like `discardJob`, as part of another transaction. */
+export function discarding(keys: JobKeys, outcomes: JobOutcomes, job: StateKey): Operation {
+  return op.txn(removal(keys, job, [discardedOutcome(outcomes, job)]));
+}
+
+function discardedOutcome(outcomes: JobOutcomes, job: StateKey): Operation {
+  return outcomes.put(job, { state: 'discarded', error: String(job.progress.error) });
 }
 
 /** Cancels waiting and delayed jobs, except those that have changed. Resolves with the number cancelled. */

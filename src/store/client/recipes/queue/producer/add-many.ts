@@ -7,54 +7,79 @@ import { compare, op } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
 import { asOutageOf } from '../../../kv/outage-errors.ts';
 import { isTooLarge } from '../../../kv/transact/commit-if.ts';
+import { type OpenTransaction, retryOnConflict } from '../../../kv/transact/transact.ts';
 import { BatchSize } from '../../batch-size.ts';
 import { bytesOf, countFitting } from '../batches.ts';
 import type { JobKeys } from '../records/job-keys.ts';
 import { isOutcomeUnknown } from '../worker/worker-errors.ts';
+import { withLaterValue } from './debounce.ts';
 import type { Addition } from './new-jobs.ts';
+import { addManyInTransaction, type Destination } from './queue-in-transaction.ts';
 
 /** These stay below etcd's default limits of 128 operations and 1.5 MiB per request. */
 const BATCH_JOBS_MAX = 100;
 const BATCH_BYTES_MAX = 1024 * 1024;
 
-/** Of several jobs with one id, the first is added. Calls `onDuplicate` for the others, and for ids that are taken. */
+/**
+ * Resolves with the ids. Of several jobs with one id, the first is added. Calls `onDuplicate` for the others, and for ids
+ * that are taken. Of several jobs with one debounce key, the first is added with the value of the last.
+ */
 export async function addMany(
   store: KeyValueStore,
-  keys: JobKeys,
+  destination: Destination,
   additions: readonly Addition[],
   onDuplicate: (id: string) => void,
   options: CallOptions,
-): Promise<void> {
-  const distinct = new Map<string, Addition>();
-  const repeated: string[] = [];
-  for (const addition of additions) {
-    if (distinct.has(addition.id)) repeated.push(addition.id);
-    else distinct.set(addition.id, addition);
-  }
-  const jobs = [...distinct.values()];
+): Promise<string[]> {
+  const { jobs, repeatedIds } = withoutRepeats(additions);
   const size = new BatchSize(BATCH_JOBS_MAX);
+  /** The ids that the store has decided, by the group of the debounce key. */
+  const debouncedIds = new Map<string | undefined, string | undefined>();
   let isSizeChecked = false;
   for (let first = 0; first < jobs.length; ) {
     const next = jobs.slice(first, first + size.items);
     const operations = next.map(({ txn }) => op.txn(txn()));
-    const success = operations.slice(0, countFitting(operations, size.items, bytesOf, BATCH_BYTES_MAX));
-    if (!isSizeChecked && success.length < jobs.length) {
-      await checkLargest(store, keys, additions, options);
+    const batch = next.slice(0, countFitting(operations, size.items, bytesOf, BATCH_BYTES_MAX));
+    if (!isSizeChecked && batch.length < jobs.length) {
+      await checkLargest(store, destination.keys, additions, options);
       isSizeChecked = true;
       continue;
     }
     try {
-      const { results } = await store.commit({ success }, options);
-      for (const [index, { id }] of next.entries()) {
-        const result = results[index];
-        if (result?.type === 'txn' && !result.succeeded) onDuplicate(id);
+      if (batch.some(({ debounced }) => debounced !== null)) {
+        const add = async (transaction: OpenTransaction) =>
+          addManyInTransaction(transaction, destination, batch, onDuplicate);
+        const ids = await retryOnConflict(store, add, options);
+        for (const [index, { debounced }] of batch.entries())
+          if (debounced !== null) debouncedIds.set(debounced.group, ids[index]);
+      } else {
+        const { results } = await store.commit({ success: operations.slice(0, batch.length) }, options);
+        for (const [index, { id }] of batch.entries()) {
+          const result = results[index];
+          if (result?.type === 'txn' && !result.succeeded) onDuplicate(id);
+        }
       }
-      first += success.length;
+      first += batch.length;
     } catch (error) {
-      if (!size.halveIfTooLarge(error, success.length)) throw error;
+      if (!size.halveIfTooLarge(error, batch.length)) throw error;
     }
   }
-  for (const id of repeated) onDuplicate(id);
+  for (const id of repeatedIds) onDuplicate(id);
+  return additions.map(({ id, debounced }) => debouncedIds.get(debounced?.group) ?? id);
+}
+
+function withoutRepeats(additions: readonly Addition[]): { jobs: Addition[]; repeatedIds: string[] } {
+  const distinct = new Map<string, Addition>();
+  const repeatedIds: string[] = [];
+  for (const addition of additions) {
+    const { id, debounced } = addition;
+    const name = debounced === null ? `id ${id}` : `key ${debounced.group}`;
+    const earlier = distinct.get(name);
+    if (earlier === undefined) distinct.set(name, addition);
+    else if (earlier.debounced === null || debounced === null) repeatedIds.push(id);
+    else distinct.set(name, { ...addition, debounced: withLaterValue(earlier.debounced, debounced) });
+  }
+  return { jobs: [...distinct.values()], repeatedIds };
 }
 
 /** Only the store knows its size limit. So the largest job is sent first, under a condition that never holds. */

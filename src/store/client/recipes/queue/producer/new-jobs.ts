@@ -16,10 +16,12 @@ import { warnOnce } from '../../../kv/warnings.ts';
 import { distinctMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { appendToGroup } from '../groups.ts';
 import type { ProducerSpan } from '../job-spans.ts';
-import { toBody } from '../records/job-body.ts';
+import { chosenGroup, debounceGroup, debounceIdPrefix } from '../records/debounce-keys.ts';
+import { largeBodyBytes, toBody } from '../records/job-body.ts';
 import { generateId, toId } from '../records/job-ids.ts';
 import { type JobKeys, PRIORITY_MAX, waitingPosition } from '../records/job-keys.ts';
 import type { FailedJob, JobProgress } from '../records/job-record.ts';
+import type { DebouncedJob } from './debounce.ts';
 
 export interface AddOptions {
   /**
@@ -41,6 +43,15 @@ export interface AddOptions {
   readonly group?: string;
 }
 
+export interface DebounceOption {
+  /**
+   * Merges the jobs with this key, so that a burst runs once, and the latest value runs last. A job that is waiting or
+   * delayed takes the new value, and keeps its id, due time and options. If the key's job is running, one more job starts
+   * after it. It cannot be combined with `id` or `group`.
+   */
+  readonly debounceKey?: string;
+}
+
 /** A job for `Queue.addMany`. */
 export interface NewJob<T> extends AddOptions {
   readonly value: T;
@@ -56,19 +67,28 @@ export interface Addition {
   readonly isIdGenerated: boolean;
   /** Call this just before sending, because a job of a group gets its position then. It succeeds if the id is new. */
   txn(): Txn;
+  /** Null without a `debounceKey`. Otherwise a `Debouncer` adds the job and decides its id, and `txn` only shows its size. */
+  readonly debounced: DebouncedJob | null;
 }
 
-const JOB_OPTIONS: OptionNames<AddOptions> = { id: true, delayMs: true, priority: true, timeoutMs: true, group: true };
-const ADD_OPTIONS: OptionNames<AddOptions & DuplicateOption & CallOptions> = {
+type JobOptions = AddOptions & DebounceOption;
+
+const JOB_OPTIONS: OptionNames<JobOptions> = {
+  id: true,
+  delayMs: true,
+  priority: true,
+  timeoutMs: true,
+  group: true,
+  debounceKey: true,
+};
+const ADD_OPTIONS: OptionNames<JobOptions & DuplicateOption & CallOptions> = {
   ...JOB_OPTIONS,
   onDuplicate: true,
   signal: true,
 };
-const NEW_JOB_FIELDS: OptionNames<NewJob<unknown>> = { value: true, ...JOB_OPTIONS };
+const NEW_JOB_FIELDS: OptionNames<NewJob<unknown> & DebounceOption> = { value: true, ...JOB_OPTIONS };
 
-const DELAY_MS_MAX = 100 * 365 * 86_400_000;
-/** A larger value has its size in the state key, so that workers can bound the response to a claim. */
-const SMALL_BODY_BYTES_MAX = 4 * 1024;
+export const DELAY_MS_MAX: number = 100 * 365 * 86_400_000;
 
 /** The queue options that a job carries. */
 type CarriedOptions = Pick<JobProgress, 'keepResultsMs' | 'deadLetter'>;
@@ -87,10 +107,10 @@ export class NewJobs {
     this.#carried = { keepResultsMs, deadLetter };
   }
 
-  one(value: unknown, options: AddOptions, span: ProducerSpan): Addition {
+  one(value: unknown, options: JobOptions, span: ProducerSpan): Addition {
     warnOfAddMistakes(value, options);
     const addition = this.#build(toJson(value, "a job's value"), options, span);
-    span.describe([addition]);
+    span.describe([knownId(addition)]);
     return addition;
   }
 
@@ -98,12 +118,14 @@ export class NewJobs {
     if (!Array.isArray(jobs))
       throw new InvalidArgumentError(`addMany() takes an array such as [{ value }]: got ${describe(jobs)}`);
     const additions = Array.from(jobs, (job, index) => this.#buildAt(job, index, span));
-    span.describe(additions);
+    span.describe(additions.map(knownId));
     return additions;
   }
 
   /** The id is new, so the writes need no compare. Nesting them in one would count towards the limit on operations. */
-  deadLetter(json: string, { group, traceparent }: JobProgress, deadLetterOf: FailedJob): readonly Operation[] {
+  deadLetter(json: string, progress: JobProgress, deadLetterOf: FailedJob): readonly Operation[] {
+    const { traceparent } = progress;
+    const group = chosenGroup(progress);
     const addition = this.#build(json, group === undefined ? {} : { group }, { traceparent, deadLetterOf });
     return op.txn(addition.txn()).success;
   }
@@ -121,7 +143,7 @@ export class NewJobs {
     }
   }
 
-  #build(json: string, options: AddOptions, { traceparent, deadLetterOf }: Origin): Addition {
+  #build(json: string, options: JobOptions, { traceparent, deadLetterOf }: Origin): Addition {
     const { id: chosenId = null, priority = 0, timeoutMs } = options;
     const delayMs = toDelayMs(options.delayMs);
     if (chosenId === '') throw new InvalidArgumentError("a job's id must not be empty: omit id to generate one");
@@ -134,6 +156,7 @@ export class NewJobs {
       const reason = 'because the jobs of a group run in the order in which they were added';
       throw new InvalidArgumentError(`a job with a group must have no priority, ${reason}: got ${priority}`);
     }
+    const debounceKey = validDebounceKey(options);
     const keys = this.#keys;
     const [addedMicros, positionMicros] = [wallMicros(this.#clock), distinctMicros(this.#clock)];
     const micros = delayMs === 0 ? positionMicros : addedMicros + delayMs * 1_000;
@@ -149,8 +172,8 @@ export class NewJobs {
       group,
       deadLetterOf,
       traceparent,
-      bodyBytes: body.value.length > SMALL_BODY_BYTES_MAX ? body.value.length : undefined,
-      dueMicros: group !== undefined && delayMs > 0 ? micros : undefined,
+      bodyBytes: largeBodyBytes(body.value),
+      dueMicros: (group ?? debounceKey) !== undefined && delayMs > 0 ? micros : undefined,
     };
     const enqueue = (): Operation[] => {
       if (group !== undefined) return appendToGroup(keys, group, id, progress, distinctMicros(this.#clock));
@@ -161,8 +184,37 @@ export class NewJobs {
       return progress.deadLetter === undefined ? [put] : keys.withIndex(id, put);
     };
     const txn = () => ({ compares: [compare.version(body.key).equals(0)], success: [body, ...enqueue()] });
-    return { id, isIdGenerated: chosenId === null, txn };
+    const debounced =
+      debounceKey === undefined ? null : toDebounced(debounceKey, { json, id, micros: positionMicros, progress });
+    return { id, isIdGenerated: chosenId === null, txn, debounced };
   }
+}
+
+function validDebounceKey({
+  debounceKey,
+  id = null,
+  group,
+}: { readonly [Name in keyof JobOptions]?: unknown }): string | undefined {
+  if (debounceKey === undefined) return undefined;
+  const key = toId(debounceKey, 'debounceKey');
+  if (id !== null) {
+    const reason = 'because an id would drop the later values';
+    throw new InvalidArgumentError(`a job with a debounceKey must have no id, ${reason}: got ${describe(id)}`);
+  }
+  if (group !== undefined) {
+    const reason = 'because a new value would overtake the jobs that were added before it';
+    throw new InvalidArgumentError(`a job with a debounceKey must have no group, ${reason}: got ${describe(group)}`);
+  }
+  return key;
+}
+
+function toDebounced(key: string, job: Omit<DebouncedJob, 'group' | 'idPrefix'>): DebouncedJob {
+  const [group, idPrefix] = [debounceGroup(key), debounceIdPrefix(key)];
+  return { ...job, group, idPrefix, id: idPrefix + job.id, progress: { ...job.progress, group } };
+}
+
+function knownId({ id, debounced }: Addition): string | null {
+  return debounced === null ? id : null;
 }
 
 /** Accepts the difference of two times, such as `due - Date.now()`, which may be negative or have a fraction. */
@@ -189,7 +241,7 @@ function warnOfAddMistakes(value: unknown, options: AddOptions): void {
   const ignored = fields.length === 0 ? '' : `, and ignores ${fields.map((name) => `"${name}"`).join(', ')}`;
   const message =
     `add(value, options) takes no job name: it stores the first argument as the job's value${ignored}. ` +
-    'Write add({ name, data }); the options are id (which deduplicates jobs), group, delayMs, priority, timeoutMs, onDuplicate and signal';
+    'Write add({ name, data }); the options are id (which deduplicates jobs), debounceKey, group, delayMs, priority, timeoutMs, onDuplicate and signal';
   warnOnce('unknownOption', `add with a name ${fields[0]}`, message);
 }
 

@@ -1,7 +1,12 @@
 import { op } from '../../../kv/operations.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import type { JobKeys } from '../records/job-keys.ts';
-import type { Addition, AddOptions, DuplicateOption, NewJob } from './new-jobs.ts';
+import type { Debouncer } from './debounce.ts';
+import type { Addition, AddOptions, DebounceOption, DuplicateOption, NewJob } from './new-jobs.ts';
+
+interface NotDebounced {
+  readonly debounceKey?: undefined;
+}
 
 /**
  * A queue as part of a transaction. Like `tx.put`, its calls are buffered: the jobs are added if and when the transaction
@@ -9,18 +14,31 @@ import type { Addition, AddOptions, DuplicateOption, NewJob } from './new-jobs.t
  */
 export interface QueueInTransaction<T> {
   /** Adds a job, and returns its id. */
-  add(value: T, options?: AddOptions & DuplicateOption): string;
+  add(value: T, options?: AddOptions & DuplicateOption & NotDebounced): string;
+  /** With a `debounceKey` the id is a promise, because the transaction first reads the key's jobs. */
+  add(value: T, options: AddOptions & DuplicateOption & Required<DebounceOption>): Promise<string>;
+  add(value: T, options: AddOptions & DuplicateOption & DebounceOption): string | Promise<string>;
   /** Adds jobs, and returns their ids in the same order. Each counts as one of the transaction's 20,000 writes. */
-  addMany(jobs: readonly NewJob<T>[], options?: DuplicateOption): string[];
+  addMany(jobs: readonly (NewJob<T> & NotDebounced)[], options?: DuplicateOption): string[];
+  /** Returns a promise if any job has a `debounceKey`. */
+  addMany(jobs: readonly (NewJob<T> & DebounceOption)[], options?: DuplicateOption): string[] | Promise<string[]>;
+}
+
+/** The queue that jobs are added to. */
+export interface Destination {
+  readonly keys: JobKeys;
+  readonly debouncer: Debouncer;
 }
 
 /** Of several jobs with one id, the first is added. Returns the job's id. */
 export function addInTransaction(
   transaction: OpenTransaction,
-  keys: JobKeys,
-  { id, isIdGenerated, txn }: Addition,
+  { keys, debouncer }: Destination,
+  { id, isIdGenerated, txn, debounced }: Addition,
   onDuplicate: ((id: string) => void) | null,
-): string {
+): string | Promise<string> {
+  transaction.checkOpen();
+  if (debounced !== null) return transaction.waitFor(debouncer.addIn(transaction, debounced));
   // A generated id is new. Without its compare, the most jobs that a transaction may add also fit a sharded store's limit.
   const isFirst = transaction.append(keys.body(id), () => op.txn({ ...txn(), ...(isIdGenerated && { compares: [] }) }));
   if (onDuplicate === null) return id;
@@ -30,4 +48,15 @@ export function addInTransaction(
   };
   void transaction.waitFor(report());
   return id;
+}
+
+/** Like `addInTransaction` for each job. */
+export function addManyInTransaction(
+  transaction: OpenTransaction,
+  destination: Destination,
+  additions: readonly Addition[],
+  onDuplicate: ((id: string) => void) | null,
+): string[] | Promise<string[]> {
+  const ids = additions.map((addition) => addInTransaction(transaction, destination, addition, onDuplicate));
+  return ids.every((id) => typeof id === 'string') ? ids : transaction.waitFor(Promise.all(ids));
 }

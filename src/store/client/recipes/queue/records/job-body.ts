@@ -9,6 +9,8 @@ import type { KeyValue } from '../../../kv/key-value.ts';
 import { microsInId } from './job-ids.ts';
 import { PRIORITY_MAX } from './job-keys.ts';
 
+const SMALL_BODY_BYTES_MAX = 4 * 1024;
+
 /** Where a job was first queued. It is only a hint, because retries move the job. */
 export interface FirstPosition {
   readonly micros: number;
@@ -25,6 +27,11 @@ export function firstPosition(id: string, body: Pick<KeyValue, 'valueText'>): Fi
   const micros = time === undefined ? microsInId(id) : fromWhitespace(time);
   const priority = shiftedPriority === undefined ? 0 : fromWhitespace(shiftedPriority) - PRIORITY_MAX;
   return Number.isInteger(micros) && micros >= 0 ? { micros, priority } : null;
+}
+
+/** A large body has its size in the state key, so that workers can bound the response to a claim. */
+export function largeBodyBytes({ length }: Uint8Array): number | undefined {
+  return length > SMALL_BODY_BYTES_MAX ? length : undefined;
 }
 
 /** Returns the JSON text of a body, without its position. */

@@ -57,13 +57,17 @@ export class JobKeys extends QueueKeys {
   }
 
   /** Like `put`, and records the key in the index. For every position but a job's first one and an active one. */
-  putIndexed(state: JobState, time: string, id: string, progress: JobProgress): Operation[] {
+  putIndexed(state: JobState, time: string, id: string, progress: JobProgress): PutRequest[] {
     return this.withIndex(id, this.put(state, time, id, progress));
   }
 
+  withIndex(id: string, put: PutRequest): PutRequest[] {
+    return this.isQueue ? [put, this.putIndex(id, put.key)] : [put];
+  }
+
   /** The index holds the state key without the queue's prefix, so that the queue's keys can be copied. */
-  withIndex(id: string, put: PutRequest): Operation[] {
-    return this.isQueue ? [put, op.put(this.index(id), put.key.subarray(this.prefix.length))] : [put];
+  putIndex(id: string, stateKey: Uint8Array): PutRequest {
+    return op.put(this.index(id), stateKey.subarray(this.prefix.length));
   }
 
   /** Returns the state key that the value of an index key names. */

@@ -1,5 +1,5 @@
 /** The records that jobs leave when they are removed from a queue. Each is written in the transaction that removes the job. */
-import type { Operation } from '../../../../api/kv_pb.ts';
+import type { Operation, PutRequest } from '../../../../api/kv_pb.ts';
 import { toJson } from '../../../kv/json-value.ts';
 import { op } from '../../../kv/operations.ts';
 import { trustingClocks } from '../../../kv/ttl.ts';
@@ -54,6 +54,14 @@ export class JobOutcomes {
     const outcome = { state, attempts, result, error, reported, group, addedMicros, startedAtMs, finishedAtMs, worker };
     const ttlMs = this.#keepMs(job) || DEFAULT_KEEP_MS;
     return trustingClocks(op.put(this.#keys.outcome(job.id), outcomeFormat.write(outcome), { ttlMs }));
+  }
+
+  /**
+   * Marks an unfinished debounced job whose key has a newer value. No reader looks at an outcome while its job has a body,
+   * and every release overwrites or deletes the outcome when it removes the job.
+   */
+  supersede(id: string): PutRequest {
+    return op.put(this.#keys.outcome(id), outcomeFormat.write({ state: 'cancelled', attempts: 0 }));
   }
 
   /** The outcome of the empty id applies to all jobs that its revision has removed. Only a waiting `result()` reads it. */

@@ -16,6 +16,7 @@ import type { Transaction } from '../../../../kv/transact/transaction.ts';
 import { untilAborted } from '../../../../kv/until-aborted.ts';
 import { retryTransient } from '../../../retry.ts';
 import { toDelayMs } from '../../producer/new-jobs.ts';
+import { chosenGroup, isDebounceGroup } from '../../records/debounce-keys.ts';
 import type { StateKey } from '../../records/job-keys.ts';
 import { chargedAttempts, type FailedJob, hasCrashedForGood, type OutageStreak } from '../../records/job-record.ts';
 import type { Job } from '../job.ts';
@@ -88,7 +89,7 @@ export class HeldJob<T> implements Job<T> {
     this.#body = body ?? 'null';
     this.claimedAtMs = context.store.clock.now();
     this.hasValue = body !== null;
-    this.group = stateKey.progress.group;
+    this.group = chosenGroup(stateKey.progress);
     this.deadLetterOf = stateKey.progress.deadLetterOf;
     this.id = stateKey.id;
     this.attempt = stateKey.progress.attempts;
@@ -164,7 +165,7 @@ export class HeldJob<T> implements Job<T> {
     this.#requireNotEnded();
     const commit = async (compares: readonly Compare[], writes: readonly Operation[], result: R): Promise<boolean> => {
       try {
-        const operations = guarded(compares, writes);
+        const operations = guarded(compares, this.#withoutOwnMark(writes));
         await this.#endByHandler({ type: 'completed', result }, { operations, guards: compares });
         return true;
       } catch (error) {
@@ -363,6 +364,13 @@ export class HeldJob<T> implements Job<T> {
   #requireUnfenced(): void {
     this.#checkDeadline?.();
     if (this.#state.fence !== null) throw this.#state.fence;
+  }
+
+  /** An add for the job's own debounce key marks the job as superseded, in the key that its completion writes too. */
+  #withoutOwnMark(writes: readonly Operation[]): readonly Operation[] {
+    if (!isDebounceGroup(this.#stateKey.progress.group)) return writes;
+    const mark = toKey(this.#context.keys.outcome(this.id));
+    return writes.filter((write) => write.type !== 'put' || compareBytes(write.key, mark) !== 0);
   }
 
   /** The job still has its id when the operations run, so a successor with that id would be dropped as a duplicate. */

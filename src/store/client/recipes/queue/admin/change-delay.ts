@@ -1,0 +1,47 @@
+import type { Operation } from '../../../../api/kv_pb.ts';
+import type { Clock } from '../../../kv/clock.ts';
+import type { KeyValueStore } from '../../../kv/key-value-store.ts';
+import { op } from '../../../kv/operations.ts';
+import type { CallOptions } from '../../../kv/options/call-options.ts';
+import { sortableTimestamp, wallMicros } from '../../names.ts';
+import { frontPosition, isUnchanged, type JobKeys, type StateKey } from '../records/job-keys.ts';
+import { progressFormat } from '../records/job-record.ts';
+import { findJob } from './find-job.ts';
+
+/** Whether a job has a due time. One that waits for its group keeps that time until it is admitted. */
+export function hasDelay({ state, isBlocked, progress }: StateKey): boolean {
+  return state === 'delayed' || (isBlocked && progress.dueMicros !== undefined);
+}
+
+/** Makes a job due in `delayMs`. Resolves with false if it has no delay, for example because a worker was faster. */
+export async function changeDelay(
+  store: KeyValueStore,
+  keys: JobKeys,
+  id: string,
+  delayMs: number,
+  { signal }: CallOptions,
+): Promise<boolean> {
+  for (;;) {
+    const found = await findJob(store, keys, id, { signal }, ['delayed']);
+    if (found.type !== 'queued' || !hasDelay(found.stateKey)) return false;
+    const success = withDelay(store.clock, keys, found.stateKey, delayMs);
+    if ((await store.commit({ compares: [isUnchanged(found.stateKey)], success }, { signal })).succeeded) return true;
+  }
+}
+
+/** Workers of every release watch the keys that this writes, so it also wakes them. */
+function withDelay(clock: Clock, keys: JobKeys, job: StateKey, delayMs: number): Operation[] {
+  const { key, id, progress } = job;
+  const dueMicros = wallMicros(clock) + 1_000 * delayMs;
+  // The key stays, because its create revision is the job's position in its group.
+  if (job.isBlocked)
+    return [op.put(key, progressFormat.write({ ...progress, dueMicros: delayMs === 0 ? undefined : dueMicros }))];
+  const time = sortableTimestamp(dueMicros);
+  if (delayMs === 0) {
+    // Straight to `waiting/`, because a worker whose clock is behind would not find the job due yet.
+    const position = frontPosition(time, progress.priority);
+    return [op.delete(key), ...keys.putIndexed('waiting', position, id, { ...progress, isPostponed: undefined })];
+  }
+  // A transaction cannot delete a key and put it too.
+  return time === job.ownerOrTime ? [] : [op.delete(key), ...keys.putIndexed('delayed', time, id, progress)];
+}
