@@ -72,10 +72,10 @@ for (const [lab, name, kills] of [
   ['consensus', 'paxos', 2],
   ['consensus', 'go', 2],
   ['consensus', 'java', 2],
-  ['sharding', 'typescript', 3],
+  ['sharding', 'typescript', 2],
 ]) {
   const skip = name !== 'paxos' && skipFor(name);
-  wideTest(`the ${name} solution of ${lab} runs for real, with ${kills} kills`, { skip }, async (t) => {
+  wideTest(`the ${name} solution of ${lab} passes a real run with --kills ${kills}`, { skip }, async (t) => {
     await assertPasses(t, await solution(t, lab, name), kills);
   });
 }
@@ -83,11 +83,12 @@ for (const [lab, name, kills] of [
 for (const [lab, name, kills, what, edit] of [
   ['primary-backup', 'typescript', 1, 'does not execute at the backup', ['execute(state.store, body.call);', '']],
   ['consensus', 'raft', 2, 'ignores its records', ['for (const record of records)', 'for (const record of [])']],
-  ['sharding', 'typescript', 2, 'ignores its records', ['for (const record of records)', 'for (const record of [])']],
+  ['sharding', 'typescript', 1, 'moves a shard without its values', ['] = shard;', '] = { ...shard, values: {} };']],
 ]) {
   wideTest(`${lab}: a solution that ${what} is caught in a real run, and its history is kept`, {}, async (t) => {
     const directory = await solution(t, lab, name, [edit]);
-    const { code, output } = await run(t, directory, { '--kills': kills, '--reply-timeout': '60' });
+    // In lab 4, shards move every 3 seconds.
+    const { code, output } = await run(t, directory, { '--kills': kills, '--seconds': '10' });
     assert.equal(code, 1, output);
     assert.match(output, /^linearizability: not linearizable .*\nlongest linearizable prefix/m);
     assert(readHistory(readFileSync(join(directory, 'failures', 'run.jsonl'), 'utf8')).length > 0);

@@ -52,7 +52,7 @@ function conclusion({ lab, plan, record, verdict }: RunReport): string {
   const history = `${counted(completedIn(record), 'operation')} completed, with ${counted(kills, 'kill')}`;
   switch (verdict.result) {
     case 'passed': {
-      const hint = kills === 0 && plan.nextKill !== undefined ? 'To kill and restart nodes, add --kills 3.\n' : '';
+      const hint = kills === 0 && plan.nextKill !== undefined ? 'To kill and restart nodes, add --kills 2.\n' : '';
       return `${lab.name}: passed; ${history}, and the history is linearizable. A real run gives no points.\n${hint}`;
     }
     case 'failed': {

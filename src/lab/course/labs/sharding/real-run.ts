@@ -4,25 +4,22 @@ import { kv } from '../../key-value.ts';
 import type { Body } from '../../lab.ts';
 import type { Kill, RealCluster, RealRun } from '../../real-run/definition.ts';
 import { randomOperation } from '../../real-run/key-value-load.ts';
-import { admin, SHARDS } from './configuration.ts';
-import { ALL_CLIENTS, CONTROLLER, nodesWith, OPERATOR, readAll, SETTLE_MS, serversOf } from './scenario.ts';
-import { INITIAL, plainKey, transaction, transactionalKey } from './service.ts';
+import { admin } from './configuration.ts';
+import { ALL_CLIENTS, CONTROLLER, GROUPS, OPERATOR, readAll, SETTLE_MS, SINGLE_SERVERS } from './scenario.ts';
+import { plainKey, transaction, transactionalKey } from './service.ts';
 
-/** Two groups of three, because every node takes two processes. */
-const GROUPS = INITIAL.members;
-const SERVERS = GROUPS.flatMap((group) => serversOf(group, 3));
-const CONTROLLERS = serversOf(CONTROLLER, 3);
-/** Two shards of each group, in the first configuration. */
+/** Two shards each of g1 and g2, in the first configuration. */
 const USED_SHARDS = [0, 4, 5, 9];
 const TRANSACTION_SHARE = 0.2;
 
-/** Yields a leave, a join and a move in turn, none of which is refused. */
+/** Lets g3 join, and then yields a leave, a join and a move in turn. None of them is refused. */
 function* changes(random: Random): Generator<Body, never> {
+  yield admin.join('g3');
   for (;;) {
     const group = random.pick(GROUPS);
     yield admin.leave(group);
     yield admin.join(group);
-    yield admin.move(random.pick(SHARDS), random.pick(GROUPS));
+    yield admin.move(random.pick(USED_SHARDS), random.pick(GROUPS));
   }
 }
 
@@ -43,16 +40,16 @@ function* requests(client: NodeId, random: Random): Iterator<Body> {
   }
 }
 
-/** Tests a failover in a group, a recovery from the disks, and a failover of the controller, in turn. */
+/** A group has no other server, so it recovers only by a restart. */
 function nextKill(cluster: RealCluster, index: number): Kill {
-  if (index % 3 === 1)
-    return { nodes: [...CONTROLLERS, ...SERVERS], description: 'all controllers and servers', staysAvailable: false };
-  const [role, candidates] = index % 3 === 0 ? ['server', SERVERS] : ['controller', CONTROLLERS];
-  return { nodes: [cluster.busiest(candidates)], description: `the busiest ${role}`, staysAvailable: true };
+  const kill = (nodes: readonly NodeId[], description: string): Kill => ({ nodes, description, staysAvailable: false });
+  if (index % 2 === 1) return kill([CONTROLLER, ...GROUPS], 'the controller and all groups');
+  return kill([cluster.busiest(GROUPS)], 'the busiest group');
 }
 
 export const realRun: RealRun = {
-  nodes: nodesWith(3, GROUPS),
+  // With three replicas each, heartbeats and retries alone can saturate a small machine.
+  nodes: SINGLE_SERVERS,
   clients: ALL_CLIENTS,
   requests,
   reads: [...USED_SHARDS.map((shard) => kv.get(plainKey(shard))), readAll(USED_SHARDS), admin.query()],

@@ -76,7 +76,7 @@ export function partitionByKey(model: Lab['model'], requests: readonly Body[]): 
     ...model,
     partition(request) {
       if (isAdministrative(request)) return 'configuration';
-      return request.type === 'transaction' || shared.has(request['key']) ? 'keys' : `key ${request['key']}`;
+      return request.type === 'transaction' || shared.has(request['key']) ? 'keys' : String(request['key']);
     },
   };
 }
