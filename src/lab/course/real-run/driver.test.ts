@@ -159,7 +159,9 @@ test('lab 2 kills a server only after a view with a backup has lasted for the se
     let nowMs = 0;
     const cluster = {
       query: async () => viewAt(nowMs),
-      sleep: async (ms) => void (nowMs += ms),
+      async sleep(ms) {
+        nowMs += ms;
+      },
       fail: (property) => assert.fail(property),
     };
     const { nodes } = await primaryBackup.realRun.nextKill(cluster, index);
