@@ -74,15 +74,27 @@ def _handle(roles, event):
     node.id, node.config, node.state = event["node"], event["config"], event.get("state", {})
     node._effects = {"send": [], "timers": [], "persist": []}
     if event["event"] == "start":
-        node.on_start(event["records"])
+        returned = node.on_start(event["records"])
     elif event["event"] == "message":
-        node.on_message(event["message"]["src"], event["message"]["body"])
+        returned = node.on_message(event["message"]["src"], event["message"]["body"])
     else:
-        node.on_timer(event["timer"])
+        returned = node.on_timer(event["timer"])
     for name in vars(node):
         raise AttributeError(f"self.{name} would be forgotten after this event: use self.state['{name}']")
     _require_string_keys(node.state, "the state")
-    return _encode({"state": node.state, **node._effects}, "the state")
+    reply = {"state": node.state, **node._effects}
+    if _is_new_state(returned, node.state):
+        handler = f"{type(node).__name__}.on_{event['event']}"
+        reply["warning"] = f"{handler} returned a new state, which is ignored: assign it to self.state"
+    return _encode(reply, "the state")
+
+
+def _is_new_state(returned, state):
+    """Whether a result looks like {**self.state, "count": 1}. A handler may return anything else by accident."""
+    if not isinstance(returned, dict) or not isinstance(state, dict) or returned == state:
+        return False
+    is_message = "type" in returned and "type" not in state
+    return not is_message and all(key in returned and value is not returned for key, value in state.items())
 
 
 def _copy(data, what):

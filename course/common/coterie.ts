@@ -1,6 +1,7 @@
 /** Connects your handlers to Coterie. You do not need to change this file. PROTOCOL.md describes what it does. */
 import { Console } from 'node:console';
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 
 /** The body of a message: JSON data with a `type`. */
 export interface Body {
@@ -54,9 +55,9 @@ export class Node<Config = unknown> {
 export interface Handlers<Config, State, Received extends Body = Body, Persisted = unknown> {
   /** Returns the state of a node that boots. After a crash, `records` has what it persisted, oldest first. */
   onStart(node: Node<Config>, records: Persisted[]): State;
-  /** Changes `state` in place. */
+  /** Changes `state` in place. What it returns is ignored. */
   onMessage(node: Node<Config>, state: State, src: string, body: Received): void;
-  /** Changes `state` in place. */
+  /** Changes `state` in place. What it returns is ignored. */
   onTimer?(node: Node<Config>, state: State, name: string): void;
 }
 
@@ -113,7 +114,18 @@ function handle(roles: Roles, event: Event): object {
   }
   if (returned instanceof Promise) throw new Error('handlers must not be async: use node.setTimer and node.send');
   requireJson(state, 'the state');
-  return { state, ...node.effects };
+  if (!isNewState(returned, state)) return { state, ...node.effects };
+  const handler = event.event === 'message' ? 'onMessage' : 'onTimer';
+  const warning = `${handler} of '${role}' returned a new state, which is ignored: change \`state\` in place`;
+  return { state, ...node.effects, warning };
+}
+
+/** Whether a result looks like `{ ...state, count: 1 }`. An arrow function may return anything else by accident. */
+function isNewState(returned: unknown, state: object): boolean {
+  if (typeof returned !== 'object' || returned === null || returned === state) return false;
+  const isMessage = 'type' in returned && !('type' in state);
+  if (isMessage || Object.values(state).includes(returned)) return false;
+  return Object.keys(state).every((key) => key in returned) && !isDeepStrictEqual(returned, state);
 }
 
 function copy<T>(data: T, what: string): T {

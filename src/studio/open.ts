@@ -40,7 +40,11 @@ export async function openLink(
     if (trace !== null) return openTrace(parseTrace(trace), loader);
     if (name === null)
       throw new Error('the studio link does not say what to open: it must have a run= or trace= parameter');
-    if (name.endsWith('.trace')) return openTrace(parseTrace(await loader.text(name)), loader, await connect());
+    if (name.endsWith('.trace')) {
+      // Connecting records a solution's initial state again if its files have changed, so it comes first.
+      const solution = await connect();
+      return openTrace(parseTrace(await loader.text(name)), loader, solution);
+    }
     if (seed !== null) return openTrace(await simulate(name, seed), loader);
     return startRun(name, await checkedModule(name, loader), startNumberOf(edits));
   }

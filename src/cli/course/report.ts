@@ -28,11 +28,11 @@ function earnedPoints({ test, failure }: TestResult): number {
 }
 
 /** Returns one line with the verdict, the points and what was explored. */
-export function describeResult(result: TestResult, nameWidth: number): string {
+export function describeResult(result: TestResult, nameWidth: number, isFirstStep: boolean): string {
   const { test, failure } = result;
-  const points = `${earnedPoints(result)}/${test.points}`.padStart(5);
+  const points = isFirstStep ? '' : `${`${earnedPoints(result)}/${test.points}`.padStart(5)}  `;
   const verdict = failure === null ? 'pass' : 'FAIL';
-  return `${verdict}  ${test.name.padEnd(nameWidth)}  ${points}  ${failure?.property ?? describeExplored(result)}\n`;
+  return `${verdict}  ${test.name.padEnd(nameWidth)}  ${points}${failure?.property ?? describeExplored(result)}\n`;
 }
 
 function describeExplored({ seeds, steps, states, measurements }: TestResult): string {
@@ -41,8 +41,34 @@ function describeExplored({ seeds, steps, states, measurements }: TestResult): s
   return [explored.join(', '), ...costs].join('; ');
 }
 
+/** Whether a test has waited in vain for its first reply to an operation. */
+function isSilent({ failure, completed }: TestResult): boolean {
+  return failure?.isWaiting === true && completed === 0;
+}
+
+/** Explains each failed test, except that one explanation stands for all equal failures. */
+export function describeFailures(results: readonly SavedResult[]): string {
+  const failed = results.filter(({ failure }) => failure !== null);
+  const groups = Map.groupBy(failed, (result) => (isSilent(result) ? null : signatureOf(result)));
+  return [...groups.values()]
+    .flatMap(([first, ...others]) => {
+      if (first === undefined) return [];
+      const explanation = `\n── ${first.test.name} ──\n${describeFailure(first)}`;
+      if (others.length === 0) return explanation;
+      const how = isSilent(first) ? 'without a reply to any operation' : 'in the same way';
+      const names = others.map(({ test }) => test.name).join(', ');
+      return `${explanation}\nAlso failed ${how}: ${names}. To see one of these, use --only NAME.\n`;
+    })
+    .join('');
+}
+
+/** An error of the program is the same at any node and in any event. */
+function signatureOf({ failure }: TestResult): string | undefined {
+  return failure?.property === 'program' ? failure.message.replace(/^node .*?: /, '') : failure?.message;
+}
+
 /** Returns the explanation of a failed test, or the empty string. */
-export function describeFailure({ test, failure, studio, command }: SavedResult): string {
+function describeFailure({ test, failure, studio, command }: SavedResult): string {
   if (failure === null) return '';
   const { property, message, run, originalSteps, excerpt, trace } = failure;
   const size = counted(trace.steps.length, 'step');
@@ -67,6 +93,13 @@ export function describeScore({ lab, gradingSeed, results }: Report): string {
   const isCapped = lab.safetyCap !== undefined && unsafe.length > 0;
   const cap = isCapped ? `safety cap: ${change}, because of a safety failure in ${unsafe.join(', ')}\n` : '';
   return `${cap}${lab.name}: ${score}; ${passed} of ${counted(results.length, 'test')} passed${rest}${seed}\n`;
+}
+
+export function describeFirstSteps({ lab, results }: Report): string {
+  const passed = results.filter(({ failure }) => failure === null).length;
+  const skipped = (lab.firstSteps?.length ?? 0) - results.length;
+  const rest = skipped === 0 ? '' : `, ${skipped} not run`;
+  return `${lab.name}: ${passed} of ${counted(results.length, 'first step')} passed${rest}; they earn no points\n`;
 }
 
 export function resultsToJson({ lab, gradingSeed, results }: Report): object {

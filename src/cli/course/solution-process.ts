@@ -50,9 +50,14 @@ const report: (report: SolutionReport) => void = toParent;
 async function run({ node, config, program, cluster, directory, listen, peers }: RunCommand): Promise<Host> {
   const { command, cwd, stepTimeoutMs, showsLogs } = program;
   const onStderr = showsLogs ? (text: string) => report({ type: 'log', text }) : undefined;
+  let hasWarned = false;
+  const onWarning = (warning: string): void => {
+    if (!hasWarned) report({ type: 'log', text: `warning: ${warning}` });
+    hasWarned = true;
+  };
   const host = await openNodeHost({
     ...{ node, cluster, directory, listen, peers },
-    definition: externalNode(startUncheckedProgram(command, { cwd, stepTimeoutMs, onStderr }), config),
+    definition: externalNode(startUncheckedProgram(command, { cwd, stepTimeoutMs, onStderr }), config, { onWarning }),
     onDeparture: (to, message) => report({ type: 'departure', to, body: message as Body }),
     onOutput: () => {},
     onFatal: fail,

@@ -1,9 +1,7 @@
 /** `lab test`: finds the lab and the solution, runs the tests, and saves and prints the results. */
-import { nearest } from '../../kernel/text/nearest.ts';
 import { formatTrace } from '../../kernel/traces/trace.ts';
 import { gradeTest, type TestResult } from '../../lab/course/grade.ts';
-import type { Lab, LabTest } from '../../lab/course/lab.ts';
-import { splitList } from '../../runtimes/host/net/endpoint.ts';
+import type { LabTest } from '../../lab/course/lab.ts';
 import { argumentWords, flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import type { Arguments } from '../arguments.ts';
 import { EXIT, type ExitCode, UsageError } from '../command.ts';
@@ -14,14 +12,17 @@ import { type Terminal, warnLines } from '../terminal.ts';
 import { saveFailureFile } from './failure-files.ts';
 import { findSolution } from './find-solution.ts';
 import {
-  describeFailure,
+  describeFailures,
+  describeFirstSteps,
   describeResult,
   describeScore,
   errorToGradescope,
+  type Report,
   resultsToGradescope,
   resultsToJson,
   type SavedResult,
 } from './report.ts';
+import { selectTests } from './select-tests.ts';
 import { startSolution } from './start-solution.ts';
 
 const NOT_NEGATIVE = { min: 0, max: Number.MAX_SAFE_INTEGER };
@@ -44,7 +45,7 @@ async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
   if (extra !== undefined) throw new UsageError(`lab test takes one directory: unexpected '${extra}'`);
   const { lab: loaded, build } = await findSolution(given, directory);
   const lab = safetyCap === undefined ? loaded : { ...loaded, safetyCap };
-  const tests = selectTests(lab, given.text('only'));
+  const { tests, areFirstSteps } = selectTests(lab, given);
   const stepTimeoutMs = parseStepTimeout(given);
   const isText = !given.has('json') && !given.has('gradescope');
   const nameWidth = Math.max(...tests.map(({ name }) => name.length));
@@ -66,13 +67,19 @@ async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
     const traceFile = saveTrace(directory, result, (why) => printWarning(given, terminal, why));
     const studio = traceFile && commandToDebug(given, traceFile, directory);
     results.push({ ...result, traceFile, studio, command: commandToRepeat(given, test) });
-    if (isText) await terminal.write(describeResult(result, nameWidth));
+    if (isText) await terminal.write(describeResult(result, nameWidth, areFirstSteps));
+    if (result.failure !== null && given.has('fail-fast')) break;
   }
   const report = { lab, gradingSeed, results };
   const failed = results.filter(({ failure }) => failure !== null);
+  const warning = results.find((result) => result.warning !== null)?.warning;
+  // A failure's message has its test's warning.
+  if (warning && failed.every((result) => result.warning === null)) printWarning(given, terminal, warning);
   if (isText) {
-    const explanations = failed.map((result) => `\n── ${result.test.name} ──\n${describeFailure(result)}`);
-    await terminal.write(`${explanations.join('')}\n${describeScore(report)}`);
+    const summary = areFirstSteps
+      ? describeFirstSteps(report)
+      : `${suggestFirstSteps(given, report)}${describeScore(report)}`;
+    await terminal.write(`${describeFailures(results)}\n${summary}`);
   } else {
     await terminal.write(toJsonLine((given.has('gradescope') ? resultsToGradescope : resultsToJson)(report)));
   }
@@ -83,7 +90,7 @@ function commandToRepeat(given: Arguments, { name }: LabTest): string {
   // Students read Gradescope's output, and the grader's paths mean nothing to them.
   const words = given.has('gradescope')
     ? shellLine(['--only', name, ...given.words(['seed'])])
-    : given.commandLine({ only: name, json: null, 'safety-cap': null });
+    : given.commandLine({ only: name, json: null, 'safety-cap': null, 'fail-fast': null });
   return `${programName()} lab test ${words}`;
 }
 
@@ -92,15 +99,12 @@ function commandToDebug(given: Arguments, traceFile: string, directory: string):
   return `${programName()} studio ${shellLine(argumentWords([traceFile], flags))}`;
 }
 
-function selectTests({ name: lab, tests }: Lab, only: string | undefined): readonly LabTest[] {
-  if (only === undefined) return tests;
-  const names = tests.map(({ name }) => name);
-  const wanted = splitList(only);
-  const unknown = wanted.length === 0 ? only : wanted.find((name) => !names.includes(name));
-  if (unknown === undefined) return tests.filter(({ name }) => wanted.includes(name));
-  const close = nearest(unknown, names);
-  const hint = close === null ? `expected one of ${names.join(', ')}` : `did you mean ${close}?`;
-  throw new UsageError(`the lab ${lab} has no test '${unknown}': ${hint}`);
+/** A solution that has answered nothing is not ready for the tests. */
+function suggestFirstSteps(given: Arguments, { lab, results }: Report): string {
+  if (!lab.firstSteps?.length || results.some(({ failure, completed }) => failure === null || completed > 0)) return '';
+  const words = given.commandLine({ only: null, 'safety-cap': null, 'fail-fast': null });
+  const command = `${programName()} lab test ${words}`.trimEnd();
+  return `to start with smaller steps: ${command} --first-steps --fail-fast\n`;
 }
 
 /** Saves a failure's trace, or removes the one from an earlier run. */

@@ -1,10 +1,12 @@
 /** Answers the page's calls to the solution that the command line names. */
 import { createHash } from 'node:crypto';
 import type { NodeId } from '../../kernel/address.ts';
+import { assert } from '../../kernel/assert.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
 import type { Trace } from '../../kernel/traces/trace.ts';
 import type { Executable } from '../../lab/course/build.ts';
 import { explanationOf, findFailure } from '../../lab/course/explanation.ts';
+import { recordInitialTrace } from '../../lab/course/initial-trace.ts';
 import { type Lab, LabError, type LabTest } from '../../lab/course/lab.ts';
 import { executeSteps, findChangedStep, resumeProcess } from '../../lab/course/resume.ts';
 import { repliesReceived, search } from '../../lab/course/search.ts';
@@ -27,7 +29,9 @@ export interface SolutionOptions extends ProgramOptions {
   readonly build: () => Executable;
   readonly lab: Lab;
   readonly test: LabTest;
-  readonly trace: Trace;
+  /** The trace of a failed test, or null to start from the initial state. */
+  readonly trace: Trace | null;
+  readonly gradingSeed?: number | undefined;
 }
 
 /** One version of the solution's files, and the program that was started from it. */
@@ -41,9 +45,17 @@ interface Started {
 export class ServedSolution implements Disposable {
   readonly #options: SolutionOptions;
   #started: Started | null = null;
+  #trace: Trace | null;
 
   constructor(options: SolutionOptions) {
     this.#options = options;
+    this.#trace = options.trace;
+  }
+
+  /** The trace that the page opens. An initial state is that of the latest `open`. */
+  get trace(): Trace {
+    assert(this.#trace !== null, 'the solution has not been opened');
+    return this.#trace;
   }
 
   /** @throws LabError if the call cannot be answered, with a message for the user */
@@ -63,7 +75,7 @@ export class ServedSolution implements Disposable {
 
   /** Builds and starts the program, again if its files have changed, and compares its steps with those of the trace. */
   open(): SolutionInfo {
-    const { cwd, build, test, trace } = this.#options;
+    const { cwd, build, test } = this.#options;
     const files = readSolutionFiles(cwd);
     const version = versionOf(files);
     if (this.#started?.info.version === version) return this.#started.info;
@@ -73,7 +85,7 @@ export class ServedSolution implements Disposable {
     const nodes = solutionNodes(test, program);
     try {
       const roles = new Map(Object.entries(test.nodes).map(([node, { role }]) => [node, role]));
-      const info = { version, files, roles, warning: warningFor(nodes, trace) };
+      const info = { version, files, roles, warning: this.#updateTrace(program, nodes) };
       this.#started = { executable, program, nodes, info };
       return info;
     } catch (error) {
@@ -87,6 +99,15 @@ export class ServedSolution implements Disposable {
     this.#started?.program[Symbol.dispose]();
     this.#started?.executable[Symbol.dispose]();
     this.#started = null;
+  }
+
+  /** Records the initial state, or compares the program with the failed test's trace. Returns a warning, or null. */
+  #updateTrace(program: RunningProgram, nodes: Started['nodes']): string | null {
+    const { lab, test, trace, gradingSeed } = this.#options;
+    if (trace !== null) return warningFor(nodes, trace);
+    const initial = recordInitialTrace(lab, test, program, gradingSeed);
+    this.#trace = initial.trace;
+    return initial.warning;
   }
 
   #current(version: string): Started {

@@ -4,6 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { fromJson, toJson } from '../../kernel/data/json.ts';
 import { isRecord } from '../../kernel/is-object.ts';
 import { errorMessage } from '../../kernel/realms.ts';
+import type { Trace } from '../../kernel/traces/trace.ts';
 import { LabError } from '../../lab/course/lab.ts';
 import { checkOrigin } from '../../store/api/security/host-check.ts';
 import type { SolutionCall } from '../../studio/lab/solution.ts';
@@ -24,6 +25,10 @@ export class SolutionRoute {
 
   constructor(solution: ServedSolution) {
     this.#solution = solution;
+  }
+
+  get trace(): Trace {
+    return this.#solution.trace;
   }
 
   /** Answers a POST request whose `Host` has been checked. */

@@ -53,7 +53,7 @@ async function respond(
   if (method !== 'GET' && method !== 'HEAD') return { status: 405, body: 'Method Not Allowed\n' };
   const path = pathOf(url);
   if (path === null) return { status: 400, body: 'malformed request target\n' };
-  const body = path === run && trace !== null ? formatTrace(trace) : await siteFile(path, modules);
+  const body = path === run && trace !== null ? formatTrace(solution?.trace ?? trace) : await siteFile(path, modules);
   if (body === null)
     return { status: 404, body: 'not found: the studio serves only the protocol and what it imports\n' };
   return { status: 200, body, type: TYPES[/\.(html|css|m?js|json)$/.exec(path)?.[1] ?? ''] };

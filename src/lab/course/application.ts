@@ -50,6 +50,13 @@ export class Application {
     this.#simulation = simulation;
   }
 
+  /** The requests that have been sent or are queued, without status queries. */
+  get operations(): { readonly node: NodeId; readonly body: Body }[] {
+    const sent = this.events.filter(({ type }) => type === 'request');
+    const queued = [...this.#queues].flatMap(([node, queue]) => queue.map((request) => ({ ...request, node })));
+    return [...sent, ...queued].filter(({ isQuery }) => !isQuery).map(({ node, body }) => ({ node, body }));
+  }
+
   isBusy(node: NodeId): boolean {
     return this.pending.has(node) || this.#queues.has(node);
   }

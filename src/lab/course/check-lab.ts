@@ -49,16 +49,21 @@ const LAB_RULES: Readonly<Record<string, Rule>> = {
   safetyProperties: optional(['a list of strings', isTexts]),
   realRun: optional(['an object', isObject]),
   tests: ['a list of at least one test', (value) => Array.isArray(value) && value.length > 0],
+  firstSteps: optional(['a list', Array.isArray]),
 };
 
-const TEST_RULES: Readonly<Record<string, Rule>> = {
+const FIRST_STEP_RULES: Readonly<Record<string, Rule>> = {
   name: NAME,
   description: TEXT,
-  points: POINTS,
   seeds: optional(COUNT),
   stepsMax: optional(COUNT),
   nodes: NODES,
   run: FUNCTION,
+};
+
+const TEST_RULES: Readonly<Record<string, Rule>> = {
+  ...FIRST_STEP_RULES,
+  points: POINTS,
   faultPoints: optional(['those of a built-in test', (value) => isObject(value) && Array.isArray(value['scenarios'])]),
 };
 
@@ -71,12 +76,22 @@ export function checkLab(value: unknown, file: string): Lab {
   const variationRules = { nodes: optional(BOOLEAN), values: optional(BOOLEAN), keys: optional(FUNCTION) };
   checkFields(lab.variation ?? {}, variationRules, `'variation' in ${file}`);
   if (lab.realRun !== undefined) checkRealRun(lab.realRun, `'realRun' in ${file}`);
-  for (const [index, test] of lab.tests.entries()) {
-    checkFields(test, TEST_RULES, `test ${index + 1} of ${file}`);
-    if (lab.tests.findIndex(({ name }) => name === test.name) !== index)
-      throw new LabError(`${file} has two tests named '${test.name}': rename one`);
-  }
+  checkTests(lab.tests, TEST_RULES, 'test', file);
+  checkTests(lab.firstSteps ?? [], FIRST_STEP_RULES, 'first step', file);
   return lab;
+}
+
+function checkTests(
+  tests: readonly { readonly name: string }[],
+  rules: Readonly<Record<string, Rule>>,
+  kind: string,
+  file: string,
+): void {
+  for (const [index, test] of tests.entries()) {
+    checkFields(test, rules, `${kind} ${index + 1} of ${file}`);
+    if (tests.findIndex(({ name }) => name === test.name) !== index)
+      throw new LabError(`${file} has two ${kind}s named '${test.name}': rename one`);
+  }
 }
 
 function checkRealRun(realRun: RealRun, what: string): void {

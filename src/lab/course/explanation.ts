@@ -41,13 +41,16 @@ export interface LocatedFailure {
 export interface Explanation {
   /** The test's description. */
   readonly description: string;
-  readonly failure: LocatedFailure;
+  /** Null if the trace has only the nodes' boots, and is there to be continued. */
+  readonly failure: LocatedFailure | null;
   /** The steps as `lab test` prints them. */
   readonly excerpt: string;
   /** Numbers of the steps whose request is a status query. */
   readonly queries: readonly number[];
   /** Whether the last step timed out, so that repeating it would take long. */
   readonly endsInHang: boolean;
+  /** The requests that the user can send. Default: those in the trace. */
+  readonly requests?: readonly Pick<ClientEvent, 'node' | 'body'>[];
 }
 
 /** Returns the lab and the test that a trace's `subject` names, or null if it is not from `lab test`. */
@@ -60,16 +63,29 @@ export function testOf({ header }: Trace): { readonly lab: string; readonly test
 export function explanationOf(trace: Trace): Explanation | null {
   const { hasStates, options } = trace.header;
   const explanation = hasStates === true && isRecord(options) ? options['explanation'] : null;
-  if (testOf(trace) === null || !isRecord(explanation) || !isRecord(explanation['failure'])) return null;
-  const { description, excerpt, queries } = explanation;
-  const { property, message, step, shownStep, order, concurrent, unrelated } = explanation['failure'];
-  const isStep = (value: unknown): boolean =>
-    typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= trace.steps.length;
+  if (testOf(trace) === null || !isRecord(explanation)) return null;
+  const { description, failure, excerpt, queries, requests = [] } = explanation;
   const isValid =
-    [description, excerpt, property, message].every((text) => typeof text === 'string') &&
-    [queries, order, concurrent, unrelated].every(Array.isArray) &&
-    [step, shownStep].every(isStep);
+    [description, excerpt].every((text) => typeof text === 'string') &&
+    Array.isArray(queries) &&
+    Array.isArray(requests) &&
+    requests.every(
+      (request) => isRecord(request) && typeof request['node'] === 'string' && isRecord(request['body']),
+    ) &&
+    (failure === null || isFailureIn(trace, failure));
   return isValid ? (explanation as unknown as Explanation) : null;
+}
+
+function isFailureIn({ steps }: Trace, failure: unknown): boolean {
+  if (!isRecord(failure)) return false;
+  const { property, message, step, shownStep, order, concurrent, unrelated } = failure;
+  const isStep = (value: unknown): boolean =>
+    typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= steps.length;
+  return (
+    [property, message].every((text) => typeof text === 'string') &&
+    [order, concurrent, unrelated].every(Array.isArray) &&
+    [step, shownStep].every(isStep)
+  );
 }
 
 export function withExplanation({ header, steps }: Trace, explanation: Explanation): Trace {

@@ -11,6 +11,7 @@ import { type FailedRun, isFailed, runTest, traceOf } from './run.ts';
 import { shrink } from './shrink.ts';
 import type { RunPlan } from './simulated-cluster.ts';
 import { solutionNodes } from './solution.ts';
+import { describeStoppedTimers } from './stopped-timers.ts';
 
 /** The result of one test. It depends only on the lab, the solution and the grading seed, unless the solution hangs. */
 export interface TestResult {
@@ -19,6 +20,10 @@ export interface TestResult {
   readonly seeds: number;
   readonly steps: number;
   readonly states: number;
+  /** Number of operations that got a reply. */
+  readonly completed: number;
+  /** The program's first warning, or null. */
+  readonly warning: string | null;
   /** For each cost, the measurement that came closest to its limit. */
   readonly measurements: ReadonlyMap<string, Measurement>;
   readonly failure: Counterexample | null;
@@ -29,6 +34,8 @@ export interface Counterexample {
   readonly message: string;
   /** Number of the run that failed, from 1. */
   readonly run: number;
+  /** Whether the run ended while a request waited for its reply. */
+  readonly isWaiting: boolean;
   /** Number of steps in the run that failed first. `trace` is the run after shrinking. */
   readonly originalSteps: number;
   /** An excerpt of the trace, as text. */
@@ -52,7 +59,9 @@ export function gradeTest(lab: Lab, test: LabTest, program: Program, options: Gr
   if (cause instanceof ProgramError && cause.code === 'spawn') throw new LabError(cause.message, { cause });
   options.onProgress?.(`${test.name}: run ${totals.seeds} fails; shrinking`);
   const smallest = shrink(failed, (plan) => runTest(lab, test, program, plan));
-  return { ...totals, failure: { ...counterexampleOf(lab, test, program, failed, smallest), run: totals.seeds } };
+  const warning = smallest.cluster.warning ?? totals.warning;
+  const counterexample = counterexampleOf(lab, test, program, failed, smallest, warning);
+  return { ...totals, failure: { ...counterexample, run: totals.seeds } };
 }
 
 /** Runs a test with each of its seeds and then at its fault points, and stops at the first run that fails. */
@@ -62,7 +71,8 @@ export function runSeeds(
   program: Program,
   { gradingSeed, onProgress }: GradeOptions = {},
 ): Omit<TestResult, 'failure'> & { readonly failed: FailedRun | null } {
-  const totals = { test, seeds: 0, steps: 0, states: 0, measurements: new Map<string, Measurement>() };
+  const totals = { test, seeds: 0, steps: 0, states: 0, completed: 0, measurements: new Map<string, Measurement>() };
+  let warning: string | null = null;
   const { seeds = 1 } = test;
   for (const planned of runsOf(test, gradingSeed)) {
     totals.seeds += 1;
@@ -70,10 +80,12 @@ export function runSeeds(
     const run = runTest(lab, test, program, { ...planned, gradingSeed, omitted: new Set(), mishaps: null });
     totals.steps += run.cluster.simulation.statistics.steps;
     totals.states += run.cluster.states;
+    totals.completed += run.cluster.completed;
+    warning ??= run.cluster.warning;
     for (const [what, measurement] of run.cluster.measurements) keepHighest(totals.measurements, what, measurement);
-    if (isFailed(run)) return { ...totals, failed: run };
+    if (isFailed(run)) return { ...totals, warning, failed: run };
   }
-  return { ...totals, failed: null };
+  return { ...totals, warning, failed: null };
 }
 
 function* runsOf(test: LabTest, gradingSeed: number | undefined): Generator<Pick<RunPlan, 'seed' | 'script'>> {
@@ -87,8 +99,10 @@ function counterexampleOf(
   program: Program,
   original: FailedRun,
   smallest: FailedRun,
+  warning: string | null,
 ): Omit<Counterexample, 'run'> {
-  const { property, message, cause } = smallest.failure;
+  const { property, cause } = smallest.failure;
+  const message = [smallest.failure.message, ...likelyCauses(test, smallest, warning)].join('\n');
   const whole = traceOf(smallest);
   const isStuck = property === 'progress';
   const trace = { ...whole, steps: stepsKept(whole.steps, smallest) };
@@ -97,19 +111,29 @@ function counterexampleOf(
   const queries = queriesIn(trace.steps, smallest.cluster.application.events);
   const explanation = {
     description: test.description,
-    failure: locateFailure(lab, test, smallest.failure, trace.steps, queries),
+    failure: { ...locateFailure(lab, test, smallest.failure, trace.steps, queries), message },
     excerpt,
     queries,
     endsInHang: cause instanceof ProgramError && cause.code === 'timeout',
   };
-  const nodes = new Map([...solutionNodes(test, program), [APP, () => new App()]]);
   return {
     property,
     message,
+    isWaiting: isStuck && smallest.cluster.application.pending.size > 0,
     originalSteps: traceOf(original).steps.length,
     excerpt,
-    trace: withExplanation(withRecordedStates(trace, nodes), explanation),
+    trace: withExplanation(withStates(trace, test, program), explanation),
   };
+}
+
+function likelyCauses(test: LabTest, { cluster, failure }: FailedRun, warning: string | null): string[] {
+  const timers = failure.property === 'progress' ? describeStoppedTimers(cluster, test) : [];
+  return warning === null ? timers : [`Warning: ${warning}`, ...timers];
+}
+
+/** Adds the state after each step to the trace of a test. */
+export function withStates(trace: Trace, test: LabTest, program: Program): Trace {
+  return withRecordedStates(trace, new Map([...solutionNodes(test, program), [APP, () => new App()]]));
 }
 
 const FLOOD_STEPS_KEPT = 500;

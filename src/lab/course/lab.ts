@@ -56,6 +56,8 @@ export interface Lab {
   /** What `lab run` does with a solution. Default: the lab has no real run. */
   readonly realRun?: RealRun;
   readonly tests: readonly LabTest[];
+  /** Small checks that come before the tests, for `lab test --first-steps`. They are no part of a grade. Default: none. */
+  readonly firstSteps?: readonly Omit<LabTest, 'points'>[];
 }
 
 /** What a handout leaves open. A test's code sees its own names, keys and values, and the solution sees their replacements. */

@@ -59,6 +59,8 @@ export class SimulatedCluster implements Cluster {
   searchedSteps: readonly TraceStep[] | null = null;
   /** The fault point that the run has reached, or null. */
   faultPoint: ReachedPoint | null = null;
+  /** The program's first warning, or null. */
+  warning: string | null = null;
   readonly #lab: Lab;
   readonly #test: LabTest;
   readonly #program: Program;
@@ -80,7 +82,9 @@ export class SimulatedCluster implements Cluster {
     this.#traffic = new Traffic(lab, test);
     this.simulation = new Simulation({
       seed: this.random.integer(2 ** 32),
-      nodes: solutionNodes(test, this.#traffic.metered(program)),
+      nodes: solutionNodes(test, this.#traffic.metered(program), (warning) => {
+        this.warning ??= warning;
+      }),
       clients: new Map([[APP, () => new App()]]),
       network: { ...RELIABLE, ...(mishaps && { mishaps }) },
       disk: { sync: INSTANT },

@@ -9,8 +9,13 @@ import { type LabTest, TestFailure } from './lab.ts';
 /** Runs repeat most of each other's steps. */
 const replyCache = new ReplyCache();
 
-export function solutionNodes({ nodes }: LabTest, program: Program): Map<NodeId, NodeDefinition> {
-  return new Map(Object.entries(nodes).map(([node, config]) => [node, externalNode(program, config, { replyCache })]));
+export function solutionNodes(
+  { nodes }: LabTest,
+  program: Program,
+  onWarning?: (warning: string) => void,
+): Map<NodeId, NodeDefinition> {
+  const options = { replyCache, onWarning };
+  return new Map(Object.entries(nodes).map(([node, config]) => [node, externalNode(program, config, options)]));
 }
 
 /** Converts an error that a step of the solution threw. Any other error is the lab's or ours, and is thrown again. */

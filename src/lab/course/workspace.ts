@@ -99,7 +99,15 @@ export function protocolPage(): string {
 export function assignmentOf(lab: Lab): string {
   const rows = lab.tests.map(({ name, points, description }) => `| \`${name}\` | ${points} | ${description} |`);
   const tests = `## Tests\n\n| Test | Points | What it does |\n| --- | --: | --- |\n${rows.join('\n')}`;
-  return `${read(lab.handout).trimEnd()}\n\n${tests}`;
+  return [read(lab.handout).trimEnd(), ...firstStepsSection(lab), tests].join('\n\n');
+}
+
+function firstStepsSection({ firstSteps = [] }: Lab): string[] {
+  if (firstSteps.length === 0) return [];
+  const rows = firstSteps.map(({ name, description }) => `| \`${name}\` | ${description} |`);
+  const introduction =
+    'Start with these, which earn no points. `lab test --first-steps --fail-fast` checks them in order.';
+  return [`## First steps\n\n${introduction}\n\n| Step | What it does |\n| --- | --- |\n${rows.join('\n')}`];
 }
 
 /** Returns a Markdown file that all labs share, by its name without the extension. */

@@ -18,6 +18,11 @@ export interface ExternalOptions {
    * @internal
    */
   readonly replyCache?: ReplyCache;
+  /**
+   * Gets the `warning` of a reply, with its node and event. Default: warnings are ignored.
+   * @internal
+   */
+  readonly onWarning?: ((warning: string) => void) | undefined;
 }
 
 /** The constant part of an external node. */
@@ -27,6 +32,7 @@ interface Binding {
   readonly config: string;
   readonly hasClock: boolean;
   readonly parse: (line: string, self: string) => Reply;
+  readonly onWarning: ExternalOptions['onWarning'];
 }
 
 /** Each node has its own subclass, which leads to its binding, because a process's fields must be plain data. */
@@ -72,11 +78,13 @@ export abstract class ExternalProcess extends Process<Message, string, unknown, 
   private handle(event: string, fields: string, describe: () => string): void {
     const binding = bindings.get(this.constructor);
     assert(binding !== undefined, 'only externalNode() creates an ExternalProcess');
-    const { program, config, hasClock, parse } = binding;
+    const { program, config, hasClock, parse, onWarning } = binding;
     const now = hasClock ? `,"now":${this.now()}` : '';
     const line = `{"event":"${event}","node":${JSON.stringify(this.self)},"config":${config},${fields}${now}}`;
     try {
-      this.apply(parse(program.call(line), this.self));
+      const reply = parse(program.call(line), this.self);
+      if (reply.warning) onWarning?.(`node ${this.self}, ${describe()}: ${reply.warning}`);
+      this.apply(reply);
     } catch (error) {
       if (!(error instanceof ProgramError)) throw error;
       throw new ProgramError(error.code, `node ${this.self}, ${describe()}: ${error.message}`);
@@ -109,6 +117,7 @@ export function externalNode(program: Program, config: Json, options: ExternalOp
     config: writeJson(config, 'config'),
     hasClock: options.clock ?? false,
     parse: (line, self) => options.replyCache?.parse(line, self) ?? parseReply(line, self, options.peers ?? null),
+    onWarning: options.onWarning,
   };
   class Bound extends ExternalProcess {}
   bindings.set(Bound, binding);

@@ -30,6 +30,7 @@ export interface Reply {
   readonly send: readonly { readonly dest: string; readonly body: Message }[];
   readonly timers: readonly TimerChange[];
   readonly output: readonly unknown[];
+  readonly warning: string | null;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -58,7 +59,7 @@ export function parseReplyLine(line: string): ReplyLine {
       `a reply must be an object with "state" or "error", but the program printed ${excerpt(line)}; ${hint}`,
     );
   }
-  requireFields('the reply', reply, ['state', 'send', 'timers', 'checkpoint', 'persist', 'output', 'error']);
+  requireFields('the reply', reply, ['state', 'send', 'timers', 'checkpoint', 'persist', 'output', 'warning', 'error']);
   latest = { line, json, reply };
   return latest;
 }
@@ -70,8 +71,9 @@ export function parseReplyLine(line: string): ReplyLine {
  */
 export function parseReply(line: string, self: string, peers: readonly string[] | null): Reply {
   const { json, reply } = parseReplyLine(line);
-  const { state, error, checkpoint } = reply;
+  const { state, error, checkpoint, warning = null } = reply;
   if (error !== undefined && (error !== null || state === undefined)) throw thrownBy(error);
+  if (warning !== null && typeof warning !== 'string') throw mismatch('"warning"', 'a string', warning);
   const [send, timers, output] = [listIn(reply, 'send'), listIn(reply, 'timers'), listIn(reply, 'output')];
   requireAtMost(send.length + timers.length + output.length, EFFECTS_MAX, 'messages, timers and outputs');
   return {
@@ -82,6 +84,7 @@ export function parseReply(line: string, self: string, peers: readonly string[] 
     send: send.map((each, index) => sendOf(json, each, `send[${index}]`, self, peers)),
     timers: timers.map((each, index) => timerOf(each, `timers[${index}]`)),
     output,
+    warning: warning && printableLines(warning.slice(0, ERROR_LENGTH_MAX)),
   };
 }
 

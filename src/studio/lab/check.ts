@@ -60,7 +60,7 @@ export async function* checkSolution(
     ...(corruptions > 0 ? [counted(corruptions, 'corruption')] : []),
     crashes === 0 ? 'no crash' : `${countedCrashes(crashes)} of ${crashing.join(', ')}`,
   ];
-  const bounds = `Explored with ${counted(pending.length, 'further request')} of the recorded run, any loss or delay, and up to ${faults.join(', ')}. Only wrong replies and errors were searched for: run 'lab test' to check progress and costs.`;
+  const bounds = `Explored with ${counted(pending.length, 'further request')} of the test, any loss or delay, and up to ${faults.join(', ')}. Only wrong replies and errors were searched for: run 'lab test' to check progress and costs.`;
   const nothingIn = (extent: string): LabCheckOutcome => ({
     type: 'nothing',
     description: `${describeNothingFound(run, from, budgets, extent)} ${bounds}`,
@@ -133,7 +133,7 @@ function crashingNodes(run: LabRun, { roles }: Solution): NodeId[] {
   const crashed = run.recorded.trace.steps.flatMap((step) =>
     'node' in step && step.type === 'crash' ? step.node : [],
   );
-  const asked = run.historyOf(run.recorded).map(({ node }) => node);
+  const asked = [...run.historyOf(run.recorded), ...run.requests].map(({ node }) => node);
   const hasRoleOf = (others: readonly NodeId[], node: NodeId): boolean =>
     others.some((other) => roles.get(other) === roles.get(node));
   return [...roles.keys()].filter((node) => (crashed.length > 0 ? hasRoleOf(crashed, node) : !hasRoleOf(asked, node)));

@@ -14,14 +14,14 @@ import type { GrowingBranch } from '../runs/branch.ts';
 import { Branches, isStartupStep } from '../runs/branches.ts';
 import type { Branch, Choice, Moment, PropertyMoment, Violation } from '../runs/run.ts';
 import { checkedSystem, type System } from '../runs/system.ts';
-import { inputOf, isAtApplication, type NextEvent, NextEvents } from './next-events.ts';
+import { inputOf, isAtApplication, isOperation, type NextEvent, NextEvents, type Request } from './next-events.ts';
 import type { Solution } from './solution.ts';
 
 /** The failures that no later step can undo. Any other, such as a missed deadline, belongs to the recorded run only. */
 export const PERMANENT: readonly string[] = ['linearizability', 'interface', 'program'];
 
 /**
- * A run that `lab test` saved. Its states come from the trace, so viewing it executes nothing. With a `solution`, it
+ * A run that `lab test` saved, or a solution's initial state. Its states come from the trace, so viewing it executes nothing. With a `solution`, it
  * can be continued from any step: the studio's server executes each chosen event, so these methods are asynchronous.
  */
 export class LabRun extends Branches {
@@ -29,8 +29,8 @@ export class LabRun extends Branches {
   readonly explanation: Explanation;
   readonly solution: Solution | null;
   readonly recorded: GrowingBranch;
-  /** The history of `recorded`. */
-  readonly #recordedHistory: readonly TracedEvent[];
+  /** The operations that the user can start, in each node's order. */
+  readonly requests: readonly Request[];
   readonly #failures = new Map<Violation, LocatedFailure>();
   #next: NextEvents | null = null;
 
@@ -39,12 +39,15 @@ export class LabRun extends Branches {
     this.explanation = explanation;
     this.solution = solution;
     this.recorded = this.branch;
-    this.#recordedHistory = this.historyOf(this.recorded);
+    this.requests = explanation.requests ?? this.historyOf(this.recorded).filter(isOperation);
+    const test = testOf(trace)?.test;
+    const words =
+      explanation.requests === undefined ? `failures/${test}.trace --solution .` : `--solution . --test ${test}`;
     this.whyNotExecuted =
       solution === null
-        ? `This run is shown as it was recorded. To choose other events, check from a step and see the source, open the address that this command prints in the solution's directory: coterie studio failures/${testOf(trace)?.test}.trace --solution .`
+        ? `This run is shown as it was recorded. To choose other events, check from a step and see the source, open the address that this command prints in the solution's directory: coterie studio ${words}`
         : null;
-    this.#fail(this.recorded, explanation.failure);
+    if (explanation.failure !== null) this.#fail(this.recorded, explanation.failure);
   }
 
   failureOf({ violations: [violation] }: Branch): LocatedFailure | null {
@@ -99,7 +102,7 @@ export class LabRun extends Branches {
   nextEvents(branch: GrowingBranch = this.branch, at: number = this.at): NextEvents {
     const end = endOfEvent(branch.trace.steps, at);
     if (this.#next?.branch !== branch || this.#next.at !== end)
-      this.#next = new NextEvents(this.system.model, branch, end, this.historyOf(branch, end), this.#recordedHistory);
+      this.#next = new NextEvents(this.system.model, branch, end, this.historyOf(branch, end), this.requests);
     return this.#next;
   }
 

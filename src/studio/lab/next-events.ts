@@ -26,6 +26,8 @@ export interface NextEvent {
   readonly action: Action;
 }
 
+export type Request = Pick<TracedEvent, 'node' | 'body'>;
+
 /** The system between two events. */
 export class NextEvents {
   readonly branch: GrowingBranch;
@@ -34,18 +36,18 @@ export class NextEvents {
   readonly scene: Scene;
   readonly state: WorldState;
   readonly history: readonly TracedEvent[];
-  /** The requests of the recorded run that this branch has not had yet, in their recorded order. */
-  readonly requests: readonly TracedEvent[];
+  /** The run's requests that this branch has not had yet, in order. */
+  readonly requests: readonly Request[];
   readonly events: readonly NextEvent[];
   readonly #model: StudioModel;
 
-  /** @param recorded  the history of the recorded run */
+  /** @param requests  all requests of the run */
   constructor(
     model: StudioModel,
     branch: GrowingBranch,
     at: number,
     history: readonly TracedEvent[],
-    recorded: readonly TracedEvent[],
+    requests: readonly Request[],
   ) {
     const { trace, timeline } = branch;
     this.#model = model;
@@ -53,7 +55,7 @@ export class NextEvents {
     this.at = at;
     this.history = history;
     this.scene = branch.sceneAt(at);
-    this.requests = remainingRequests(recorded, history);
+    this.requests = remainingRequests(requests, history);
     const sent = messagesInFlight(timeline, at).flatMap((row) => messageOf(trace, timeline, row, at) ?? []);
     // The model delivers a request like any message in flight.
     const offered = [...Map.groupBy(this.requests, ({ node }) => node)].flatMap(([node, [next]]): SentMessage[] =>
@@ -102,11 +104,14 @@ export class NextEvents {
   }
 }
 
-function remainingRequests(recorded: readonly TracedEvent[], history: readonly TracedEvent[]): TracedEvent[] {
-  const isOperation = ({ type, isQuery }: TracedEvent): boolean => type === 'request' && !isQuery;
+export function isOperation({ type, isQuery }: TracedEvent): boolean {
+  return type === 'request' && !isQuery;
+}
+
+function remainingRequests(requests: readonly Request[], history: readonly TracedEvent[]): Request[] {
   const done = new Map<NodeId, number>();
   for (const { node } of history.filter(isOperation)) done.set(node, (done.get(node) ?? 0) + 1);
-  return recorded.filter(isOperation).filter(({ node }) => {
+  return requests.filter(({ node }) => {
     const left = done.get(node) ?? 0;
     done.set(node, left - 1);
     return left <= 0;

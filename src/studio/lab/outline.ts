@@ -85,8 +85,8 @@ function rowsOf(shown: Iterable<number>, stepCount: number): StepRow[] {
 function selectSteps(run: LabRun, firstOfKind: readonly number[], changes: readonly number[]): ReadonlySet<number> {
   const { steps } = run.recorded.trace;
   const all = positionsFrom(1, steps.length);
-  if (steps.length <= ROWS_MAX) return new Set(all);
   const { failure, queries } = run.explanation;
+  if (steps.length <= ROWS_MAX || failure === null) return new Set(all);
   const where = (positions: readonly number[], isWanted: (step: TraceStep) => boolean): number[] =>
     positions.filter((at) => {
       const step = steps[at - 1];

@@ -7,8 +7,9 @@ const EXTERNAL_FIELDS = ['state', 'exactState'];
 
 /** Returns the fields that the author of a process has written. For an external program, those are inside `state`. */
 export function fieldsOf<T>(process: T): T | object {
-  if (!(process instanceof RecordedProcess && 'state' in process && isRecord(process.state))) return process;
-  return Object.keys(process).every((name) => EXTERNAL_FIELDS.includes(name)) ? process.state : process;
+  if (!(process instanceof RecordedProcess)) return process;
+  const isExternal = Object.keys(process).every((name) => EXTERNAL_FIELDS.includes(name));
+  return isExternal && 'state' in process && isRecord(process.state) ? process.state : { ...process };
 }
 
 /** Returns a value's children as name-value pairs: object fields, array elements, map entries or set members. */

@@ -71,7 +71,8 @@ Example:
     const manifest = { lab: isLabModule(name) ? relative(resolve(directory), resolve(name)) : name, language };
     const files = createWorkspace(directory, lab, manifest, programName(resolve(directory)));
     const test = `${programName()} lab test ${shellLine([directory])}${language === 'other' ? ' --exec "COMMAND"' : ''}`;
-    const text = `created ${directory}: ${files.join(', ')}\n\nREADME.md is the handout. To test your solution: ${test}\n`;
+    const firstSteps = lab.firstSteps?.length ? ' --first-steps' : '';
+    const text = `created ${directory}: ${files.join(', ')}\n\nREADME.md is the handout. To test your solution: ${test}${firstSteps} --fail-fast\n`;
     return printResult(given, terminal, { ...manifest, directory, files }, text);
   },
 };
@@ -94,6 +95,8 @@ const test: Command = {
       isRepeatable: true,
       help: 'Run only these tests: separate them by commas, or repeat the flag',
     },
+    'fail-fast': { help: 'Stop at the first test that fails, and explain it' },
+    'first-steps': { help: "Run the lab's small first steps, which earn no points, instead of its tests" },
     seed: { value: 'N', help: "Derive other schedules, keys, values and nodes' parts from this number" },
     'safety-cap': { value: 'POINTS', help: 'The highest grade after a safety failure, such as a lost write' },
     ...SOLUTION_FLAGS,
@@ -105,8 +108,9 @@ The solution runs with your permissions: grade other people's code in a containe
 
 Exit codes: 0 all tests pass, 1 a test fails, 2 usage error, a missing tool, or a solution that does not compile.
 
-Example:
+Examples:
 
+  $0 lab test rpc --first-steps --fail-fast
   $0 lab test rpc --only one-client
 `,
   run: testSolution,

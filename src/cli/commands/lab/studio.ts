@@ -28,7 +28,7 @@ import { isModule } from '../../modules/protocol-named.ts';
 import { isBuiltInScenario, loadTrial, tracedSubject } from '../../modules/trials.ts';
 import { ProgressTicker } from '../../output/progress.ts';
 import { requirePagePackages, studioBundle } from '../../studio/bundle.ts';
-import { openSolution, SOLUTION_FLAGS, traceToDebug } from '../../studio/open-solution.ts';
+import { namesSolution, openSolution, SOLUTION_FLAGS } from '../../studio/open-solution.ts';
 import { writeSite } from '../../studio/site.ts';
 import { SolutionRoute } from '../../studio/solution-route.ts';
 import { type StudioFiles, studioServer } from '../../studio/studio-server.ts';
@@ -69,25 +69,26 @@ Every possible next step is a button: deliver or drop a message, fire a timer, o
 back to any earlier step, and the page's URL reproduces the run. With --exec, one run of the module is recorded
 (seed 1, --seed or --edits) and can only be viewed.
 
-A trace from 'lab test' can be continued with --solution, which 'lab test' prints after a failure. --exec then
+--solution opens a lab's solution at its initial state, or continues a trace from 'lab test'. --exec then
 names the solution's command, as it does for 'lab test'.
 
 Examples:
 
   $0 studio transport --mistake
   $0 studio leader-crash --seed 7
+  $0 studio --solution .
   $0 studio failures/one-client.trace --solution .
 `,
   async run(given, terminal) {
     const [what, second] = given.from(0);
     if (second !== undefined) throw new UsageError(`studio takes at most one argument: unexpected '${second}'`);
-    const trace = await traceToDebug(given, what);
-    if (trace === null) return openWithoutSolution(given, terminal);
+    if (!(await namesSolution(given, what))) return openWithoutSolution(given, terminal);
     requirePagePackages();
     const listener = parseListener(given);
     const position = { ...parsePosition(given), edits: parseEdits(given.text('edits') ?? '') };
-    using solution = await openSolution(given, terminal, trace);
-    const content = traceContent(trace, trace.header.subject, stemOf(given.at(0)));
+    using solution = await openSolution(given, terminal, what);
+    const { trace } = solution;
+    const content = traceContent(trace, trace.header.subject, what === undefined ? 'initial-state' : stemOf(what));
     return await serve({ ...content, solution: new SolutionRoute(solution) }, position, listener, terminal);
   },
 };

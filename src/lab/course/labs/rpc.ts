@@ -60,6 +60,47 @@ function longOutage(request: Body, lost: 'request' | 'reply'): LabTest['run'] {
   };
 }
 
+/** The messages on one link are lost for a second, during an append. */
+function loseOnce(from: string, to: string): LabTest['run'] {
+  return (cluster) => {
+    cluster.cut([[from, to]]);
+    cluster.begin('c1', kv.append('x', 'a'));
+    cluster.runFor(1_000);
+    cluster.heal();
+    cluster.perform('c1', kv.get('x'), REPLY_WITHIN_MS);
+  };
+}
+
+const firstSteps: NonNullable<Lab['firstSteps']> = [
+  {
+    name: 'first-reply',
+    description: 'One client gets a key that was never written.',
+    nodes: nodesWith(ONE_CLIENT),
+    run: (cluster) => void cluster.perform('c1', kv.get('x'), REPLY_WITHIN_MS),
+  },
+  {
+    name: 'put-and-get',
+    description: 'One client puts a value, and another gets it.',
+    nodes: nodesWith(TWO_CLIENTS),
+    run(cluster) {
+      cluster.perform('c1', kv.put('x', 'a'), REPLY_WITHIN_MS);
+      cluster.perform('c2', kv.get('x'), REPLY_WITHIN_MS);
+    },
+  },
+  {
+    name: 'lost-request',
+    description: 'For a second, nothing reaches the server. The client must try again.',
+    nodes: nodesWith(ONE_CLIENT),
+    run: loseOnce('c1', SERVER),
+  },
+  {
+    name: 'lost-reply',
+    description: 'For a second, nothing reaches the client. The server must execute its append only once.',
+    nodes: nodesWith(ONE_CLIENT),
+    run: loseOnce(SERVER, 'c1'),
+  },
+];
+
 const tests: readonly LabTest[] = [
   {
     name: 'one-client',
@@ -233,4 +274,5 @@ export const lab: Lab = {
   variation: KEY_VALUE_VARIATION,
   realRun: { nodes: nodesWith(FOUR_CLIENTS), clients: FOUR_CLIENTS, ...KEY_VALUE_LOAD },
   tests,
+  firstSteps,
 };

@@ -6,6 +6,7 @@ import { availabilityTests } from './availability.ts';
 import { checkpointTests } from './checkpoints.ts';
 import { electionTests } from './elections.ts';
 import { explorationTests } from './exploration.ts';
+import { firstSteps } from './first-steps.ts';
 import { oldMessageTests } from './old-messages.ts';
 import { realRun } from './real-run.ts';
 import { recoveryTests } from './recovery.ts';
@@ -30,4 +31,5 @@ export const lab: Lab = {
     ...electionTests,
     ...explorationTests,
   ],
+  firstSteps,
 };

@@ -67,7 +67,11 @@ export function nodesWith(servers: readonly NodeId[]): LabTest['nodes'] {
   ]);
 }
 
-export function toLabTest({ servers = SERVERS, run, ...test }: Scenario): LabTest {
+export function toLabTest({ points, ...scenario }: Scenario): LabTest {
+  return { ...toFirstStep(scenario), points };
+}
+
+export function toFirstStep({ servers = SERVERS, run, ...test }: Omit<Scenario, 'points'>): Omit<LabTest, 'points'> {
   return {
     ...test,
     nodes: nodesWith(servers),

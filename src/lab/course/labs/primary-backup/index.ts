@@ -3,7 +3,8 @@ import { KEY_VALUE_VARIATION, keyValueModel } from '../../key-value.ts';
 import type { Lab } from '../../lab.ts';
 import { courseMaterials } from '../../workspace.ts';
 import { COSTS } from './costs.ts';
-import { checkReply, toLabTest } from './deployment.ts';
+import { checkReply, toFirstStep, toLabTest } from './deployment.ts';
+import { FIRST_STEPS } from './first-steps.ts';
 import { OLD_MESSAGE_RUNS } from './old-messages.ts';
 import { RANDOM_RUNS } from './random-runs.ts';
 import { realRun } from './real-run.ts';
@@ -21,4 +22,5 @@ export const lab: Lab = {
   safetyProperties: ['views'],
   realRun,
   tests: [...SCRIPTED_RUNS, ...OLD_MESSAGE_RUNS, ...COSTS, ...RANDOM_RUNS, ...SEARCHES].map(toLabTest),
+  firstSteps: FIRST_STEPS.map(toFirstStep),
 };

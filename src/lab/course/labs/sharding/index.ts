@@ -4,6 +4,7 @@ import { courseMaterials } from '../../workspace.ts';
 import { adversaryTests } from './adversary-tests.ts';
 import { controllerTests } from './controller-tests.ts';
 import { costTests } from './cost-tests.ts';
+import { firstSteps } from './first-steps.ts';
 import { migrationTests } from './migration-tests.ts';
 import { realRun } from './real-run.ts';
 import { replicationTests } from './replication-tests.ts';
@@ -29,4 +30,5 @@ export const lab: Lab = {
     ...costTests,
     ...replicationTests,
   ],
+  firstSteps,
 };

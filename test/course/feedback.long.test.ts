@@ -1,0 +1,158 @@
+/** What a student sees before a solution works: first steps, short reports, and the causes of silence. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { buildSolution } from '../../src/lab/course/build.ts';
+import { explanationOf } from '../../src/lab/course/explanation.ts';
+import { firstStepsOf } from '../../src/lab/course/first-steps.ts';
+import { runSeeds } from '../../src/lab/course/grade.ts';
+import { recordInitialTrace } from '../../src/lab/course/initial-trace.ts';
+import { LABS } from '../../src/lab/course/labs/index.ts';
+import { startProgram } from '../../src/lab/external/child/index.ts';
+import { LabRun } from '../../src/studio/lab/lab-run.ts';
+import { sample } from '../seeds.ts';
+import { skeleton, skipFor, solution } from './grading.ts';
+
+const labTest = (directory, ...flags) => runRecorded(['lab', 'test', directory, '--exec-timeout=120s', ...flags]);
+const labNamed = (name) => LABS.find((lab) => lab.name === name);
+
+function start(t, cwd, language = 'typescript') {
+  const executable = buildSolution(cwd, language);
+  const program = startProgram(executable.command, { cwd, stepTimeoutMs: 120_000 });
+  t.after(() => {
+    program[Symbol.dispose]();
+    executable[Symbol.dispose]();
+  });
+  return program;
+}
+
+test('equal failures are explained once, and --fail-fast stops at the first', async (t) => {
+  const directory = await skeleton(t, 'rpc');
+  const only = '--only=one-client,many-clients,duplicates';
+  const { stdout } = await labTest(directory, only);
+  assert.deepEqual(stdout.match(/^── .*/gm), ['── one-client ──']);
+  assert.match(stdout, /^c1 has no timer left.*it has set none/m);
+  assert.match(stdout, /Also failed without a reply to any operation: many-clients, duplicates\./);
+  assert.match(stdout, /lab test .*--first-steps --fail-fast\n/);
+
+  const stopped = await labTest(directory, only, '--fail-fast');
+  assert.equal(stopped.code, 1);
+  assert.match(stopped.stdout, /── one-client ──.*0 of 1 test passed, 12 not run/s);
+});
+
+test('first steps run apart from the tests, and a failure names the timer that was not set again', async (t) => {
+  const retriesOnce = [
+    '=> transmit(node, state),',
+    "=> sendPacket(node, 'server', { seq: state.seq, request: state.pending }),",
+  ] as const;
+  const directory = await solution(t, 'rpc', 'typescript', [retriesOnce]);
+  const { code, stdout } = await labTest(directory, '--first-steps', '--fail-fast');
+  assert.equal(code, 1);
+  assert.match(stdout, /^c1 has no timer left.*'retry' fired at \d+ ms, and was not set again/m);
+  assert.doesNotMatch(stdout, /server has no timer/);
+  assert.match(stdout, /2 of 3 first steps passed, 1 not run; they earn no points/);
+
+  assert.match(
+    (await labTest(directory, '--only=first-reply,one-client')).stderr,
+    /cannot run together with first steps/,
+  );
+  assert.match((await labTest(directory, '--first-steps', '--gradescope')).stderr, /earn no points/);
+});
+
+const REFERENCES = [
+  ['rpc', 'python'],
+  ['primary-backup', 'typescript'],
+  ['primary-backup', 'python'],
+  ['consensus', 'raft'],
+  ['consensus', 'paxos'],
+  ['consensus', 'pre-vote'],
+  ['sharding', 'typescript'],
+  ['sharding', 'sequential'],
+];
+
+for (const [name, design] of sample(REFERENCES, ([, each]) => ['typescript', 'raft'].includes(each))) {
+  const language = design === 'python' ? design : 'typescript';
+  test(`the ${design} solution of ${name} passes the first steps`, { skip: skipFor(language) }, async (t) => {
+    const lab = labNamed(name);
+    const program = start(t, await solution(t, name, design), language);
+    assert(lab.firstSteps.length >= 4);
+    for (const step of firstStepsOf(lab))
+      assert.equal(runSeeds(lab, step, program).failed?.failure.message, undefined, step.name);
+  });
+}
+
+/** Each program returns the result with the message's `index`. The first is a mistake, and the others are harmless. */
+const HANDLERS = {
+  typescript: {
+    file: 'solution.ts',
+    results: [
+      '({ ...state, last: body })',
+      'state',
+      '({ ...state })',
+      'body',
+      '(state.last = { last: 1 })',
+      '1',
+      '({ other: 1 })',
+    ],
+    source: (results) => `import { serve } from './coterie.ts';
+      function onMessage(node, state, src, body) {
+        node.send('app', { type: 'get_ok', value: null });
+        return [${results.map((result) => `() => ${result}`)}][body.index ?? 0]();
+      }
+      const role = { onStart: () => ({ last: null }), onMessage };
+      serve({ client: role, server: role });`,
+  },
+  python: {
+    file: 'solution.py',
+    results: ['{**self.state, "last": body}', 'self.state', 'dict(self.state)', 'body', 'True', '{"other": 1}'],
+    source: (results) =>
+      [
+        'from coterie import Node, serve',
+        'class Role(Node):',
+        '    def on_start(self, records): self.state = {"last": None}',
+        '    def on_message(self, src, body):',
+        '        self.send("app", {"type": "get_ok", "value": None})',
+        `        return [${results}][body.get("index", 0)]`,
+        'serve(client=Role, server=Role)',
+      ].join('\n'),
+  },
+};
+
+for (const [language, { file, results, source }] of Object.entries(HANDLERS)) {
+  test(`a ${language} handler that returns a new state gets a warning, and no other does`, {
+    skip: skipFor(language),
+  }, async (t) => {
+    const directory = await skeleton(t, 'rpc', language);
+    writeFileSync(join(directory, file), source(results));
+    const warning = /node c1, on message '\w+' from app: .* returned a new state, which is ignored/;
+    const passed = await labTest(directory, '--only=first-reply');
+    assert.equal(passed.code, 0);
+    assert.match(passed.stderr, warning);
+    const failed = await labTest(directory, '--only=one-client');
+    assert.match(failed.stdout, warning);
+    assert.doesNotMatch(failed.stderr, warning);
+
+    const program = start(t, directory, language);
+    const warns = (_, index) => {
+      const message = { src: 'app', dest: 'c1', body: { type: 'get', index } };
+      const event = { event: 'message', node: 'c1', config: { role: 'client' }, state: { last: null }, message };
+      const reply = JSON.parse(program.call(JSON.stringify(event)));
+      assert.equal(reply.error, undefined);
+      return 'warning' in reply;
+    };
+    assert.deepEqual(results.filter(warns), results.slice(0, 1));
+  });
+}
+
+test("a solution's initial state has no failure, and offers the requests of a test", async (t) => {
+  const lab = labNamed('rpc');
+  const manyClients = lab.tests.find(({ name }) => name === 'many-clients');
+  const { trace } = recordInitialTrace(lab, manyClients, start(t, await skeleton(t, 'rpc')), undefined);
+  const run = new LabRun(trace, explanationOf(trace), null);
+  assert.deepEqual([run.branch.violations, run.historyOf(run.branch)], [[], []]);
+  const offered = run.nextEvents().events.filter(({ choice }) => choice.type === 'input');
+  assert.deepEqual(offered.map(({ choice }) => choice.node).sort(), ['c1', 'c2', 'c3', 'c4']);
+  assert.equal(run.requests.length, 20);
+});
