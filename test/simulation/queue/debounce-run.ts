@@ -12,7 +12,7 @@ import { type SimulatedCluster, simulate } from '../../../src/exports/testing.ts
 import { Random } from '../../../src/kernel/random.ts';
 import { leftovers } from '../../../src/store/client/recipes/queue/producer/debounce.fixture.ts';
 import { retryTransient } from '../../../src/store/client/recipes/retry.ts';
-import { DebounceHistory, type DebouncedValue } from './debounce-history.ts';
+import { type DebouncedValue, DebounceHistory } from './debounce-history.ts';
 import { followChanges, QUEUE } from './history.ts';
 import { drawPlan, type Plan, stuckMs } from './plan.ts';
 import { EXPECTED_ERRORS } from './producer.ts';

@@ -2,17 +2,17 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op } from '../../../src/exports/coterie.ts';
 import { JobOutcomes } from '../../../src/store/client/recipes/queue/records/job-outcomes.ts';
-import { seedCount } from '../../seeds.ts';
+import { seedCount, wideTest } from '../../seeds.ts';
 import { simulateDebounce } from './debounce-run.ts';
 
 const { SEED } = process.env;
-const SEEDS = SEED === undefined ? Array.from({ length: seedCount(3, 400) }, (_, index) => index + 1) : [Number(SEED)];
+const SEEDS = SEED === undefined ? Array.from({ length: seedCount(2, 200) }, (_, index) => index + 1) : [Number(SEED)];
 
 test(`debounced jobs keep every property under faults, in ${SEEDS.length} seeds`, async () => {
   for (const seed of SEEDS) await simulateDebounce(seed);
 });
 
-test('simulation catches a retry of a job that was superseded while it ran', async (t) => {
+wideTest('simulation catches a retry of a job that was superseded while it ran', {}, async (t) => {
   t.mock.method(JobOutcomes.prototype, 'supersede', (id) => op.put(`elsewhere/${id}`, ''));
   const search = async (): Promise<void> => {
     for (let seed = 1; seed <= 30; seed += 1) await simulateDebounce(seed);

@@ -15,6 +15,7 @@ rect { fill: currentColor; }
 rect.unknown { color: var(--line); opacity: .4; }
 .heading { display: flex; flex-wrap: wrap; gap: 4px 12px; align-items: baseline; margin: 20px 0 8px; }
 .heading h2 { margin: 0; }
+.heading > .actions:has(input) { display: flex; flex-wrap: wrap; gap: 4px; justify-content: end; }
 .group { display: flex; flex-wrap: wrap; gap: 4px 14px; align-items: baseline; padding: 8px 0; border-top: 1px solid var(--line); }
 .group > b { min-width: 36px; text-align: right; }
 .group > div { flex: 1 1 260px; min-width: 0; }

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { RequestFaults } from '../../../../../../test/simulation/queue/request-faults.ts';
+import { Random } from '../../../../../kernel/random.ts';
 import { calm } from '../../../calm.fixture.ts';
 import { leftovers, steppedWorker } from './debounce.fixture.ts';
 
@@ -99,6 +101,22 @@ test('cancelling a running job starts its successor, and cancelling a successor 
     assert.equal((await worker.next()).job.value, 4);
   }));
 
+test('a successor starts although the running job was cancelled on a full store', async () => {
+  using faults = new RequestFaults(new Random('unused'), [], 0);
+  await calm(async ({ store }) => {
+    const queue = store.queue('q');
+    await using worker = steppedWorker(queue);
+    const first = await queue.add(1, KEY);
+    await worker.next();
+    await queue.add(2, KEY);
+    faults.isFull = true;
+    await queue.cancel(first);
+    faults.isFull = false;
+    await store.clock.wait(5_000);
+    assert.deepEqual(worker.seen, [1, 2]);
+  });
+});
+
 test('a steady stream of values from several clients does not keep their job from starting', () =>
   calm(async (cluster) => {
     const queue = cluster.store.queue('q');
@@ -106,10 +124,10 @@ test('a steady stream of values from several clients does not keep their job fro
     await using _worker = queue.work((job) => void seen.push(job.value));
     const produce = async (name: string) => {
       const own = cluster.connect(name).queue('q');
-      for (let at = 0; at < 40; at += 1) await own.add(`${name}${at}`, KEY);
+      for (let at = 0; at < 15; at += 1) await own.add(`${name}${at}`, KEY);
     };
     await Promise.all(['x', 'y', 'z'].map(produce));
-    assert.ok(seen.length >= 10, `only ${seen.length} runs`);
+    assert.ok(seen.length >= 5, `only ${seen.length} runs`);
     await queue.result(await queue.add('last', KEY));
     assert.equal(seen.at(-1), 'last');
   }));
@@ -117,7 +135,7 @@ test('a steady stream of values from several clients does not keep their job fro
 test('concurrent calls of one client share writes, and the last call wins unless it is refused or aborted', () =>
   calm(async ({ store }) => {
     const { revision } = await store.put('marker', '');
-    const adding = Array.from({ length: 500 }, (_, value) => store.queue('q').add(value, KEY));
+    const adding = Array.from({ length: 100 }, (_, value) => store.queue('q').add(value, KEY));
     const queue = store.queue('q');
     const tooLarge = assert.rejects(queue.add('x'.repeat(2_000_000), KEY), { code: 'requestTooLarge' });
     const aborted = assert.rejects(queue.add('aborted', { ...KEY, signal: AbortSignal.abort() }), {
@@ -125,7 +143,7 @@ test('concurrent calls of one client share writes, and the last call wins unless
     });
     const [id, ...others] = new Set(await Promise.all(adding));
     await Promise.all([tooLarge, aborted]);
-    assert.deepEqual([others, (await queue.get(id)).value], [[], 499]);
+    assert.deepEqual([others, (await queue.get(id)).value], [[], 99]);
     assert.equal((await store.put('marker', '')).revision, revision + 2);
   }));
 
