@@ -66,7 +66,7 @@ try {
     const delaysMs: number[] = [];
     while (delaysMs.length < commits) {
       await store.transact(async (tx) => {
-        await tx.getMany(keys);
+        await Promise.all(keys.map((key) => tx.get(key)));
         for (const key of keys) tx.put(key, VALUE);
       });
       delaysMs.push(await takeSlowestMs());

@@ -32,7 +32,7 @@ async function useLimits(store: Store): Promise<void> {
   await store.transact((tx) => KEYS.map((key) => tx.put(key, '')));
   const { revision } = await store.put('before', '');
   await store.transact(async (tx) => {
-    await tx.getMany(KEYS);
+    await Promise.all(KEYS.map((key) => tx.get(key)));
     for (const key of KEYS) tx.delete(key);
   });
   const counts = [revision, revision + 1].map((at) => store.count({ prefix: 'members/' }, { revision: at }));
