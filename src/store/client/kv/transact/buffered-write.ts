@@ -1,6 +1,8 @@
-/** A transaction's write to one key: what the transaction's own reads see of it, and what the commit sends. */
+/** A transaction's writes: what the transaction's own reads see of them, and what the commit sends. */
+import { SortedMap } from '../../../../kernel/data/sorted-map.ts';
 import { compareBytes } from '../../../api/byte-string.ts';
 import type { DeleteRequest, Operation, PutRequest } from '../../../api/kv_pb.ts';
+import type { Span } from '../../../api/span.ts';
 import { NO_BYTES } from '../../../api/wire.ts';
 import { toDecimal } from '../../../machine/txn/decimal.ts';
 import { KeyValue } from '../key-value.ts';
@@ -15,6 +17,93 @@ interface ConditionalDelete {
 }
 
 export type BufferedWrite = PutRequest | DeleteRequest | ConditionalDelete | Addition;
+
+/** The writes that a read sees, by `toByteString(key)`. */
+export interface VisibleWrites {
+  get(name: string): BufferedWrite | undefined;
+  within(span: Span): [name: string, BufferedWrite][];
+}
+
+/** What a key's write was when the views up to number `lastView` were taken. */
+interface ReplacedWrite {
+  readonly lastView: number;
+  readonly write: BufferedWrite | undefined;
+}
+
+/**
+ * The latest write to each key. A transaction may run a query before each of its thousands of writes, so neither a view
+ * nor a range may take time for all of them.
+ */
+export class WriteSet implements VisibleWrites {
+  readonly #latest = new Map<string, BufferedWrite>();
+  /** For each key that has changed since the first view, its earlier states, oldest first. */
+  readonly #replaced = new Map<string, ReplacedWrite[]>();
+  /** All keys of both maps. Null until the first range is read. */
+  #sortedNames: SortedMap<null> | null = null;
+  #lastView = 0;
+
+  get latest(): ReadonlyMap<string, BufferedWrite> {
+    return this.#latest;
+  }
+
+  get(name: string): BufferedWrite | undefined {
+    return this.#latest.get(name);
+  }
+
+  within(span: Span): [string, BufferedWrite][] {
+    return this.#within(span, this);
+  }
+
+  set(name: string, write: BufferedWrite): void {
+    this.#keepForViews(name);
+    this.#latest.set(name, write);
+    this.#sortedNames?.set(name, null);
+  }
+
+  delete(name: string): void {
+    if (!this.#latest.has(name)) return;
+    this.#keepForViews(name);
+    this.#latest.delete(name);
+  }
+
+  /** Returns the writes as they are now. Later changes do not affect the result. */
+  view(): VisibleWrites {
+    this.#lastView += 1;
+    const number = this.#lastView;
+    const view: VisibleWrites = {
+      get: (name) => this.#getInView(name, number),
+      within: (span) => this.#within(span, view),
+    };
+    return view;
+  }
+
+  #keepForViews(name: string): void {
+    if (this.#lastView === 0) return;
+    const replaced = this.#replaced.get(name) ?? [];
+    if (replaced.at(-1)?.lastView === this.#lastView) return;
+    replaced.push({ lastView: this.#lastView, write: this.#latest.get(name) });
+    this.#replaced.set(name, replaced);
+  }
+
+  #getInView(name: string, view: number): BufferedWrite | undefined {
+    const replaced = this.#replaced.get(name) ?? [];
+    const next = replaced[replaced.findLastIndex(({ lastView }) => lastView < view) + 1];
+    return next === undefined ? this.#latest.get(name) : next.write;
+  }
+
+  #within({ from, to }: Span, visible: VisibleWrites): [string, BufferedWrite][] {
+    if (this.#sortedNames === null) {
+      this.#sortedNames = new SortedMap();
+      for (const name of [...this.#latest.keys(), ...this.#replaced.keys()]) this.#sortedNames.set(name, null);
+    }
+    const found: [string, BufferedWrite][] = [];
+    for (const [name] of this.#sortedNames.entries(from, to)) {
+      const write = visible.get(name);
+      if (write !== undefined) found.push([name, write]);
+    }
+    return found;
+  }
+}
 
 export function toOperation(write: BufferedWrite): Operation {
   if (write.type === 'add') return toPut(write);

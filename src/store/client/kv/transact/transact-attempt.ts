@@ -2,7 +2,7 @@
 
 import { compareBytes, toByteString } from '../../../api/byte-string.ts';
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
-import { includes, type KeyRange, type Span, spanOf } from '../../../api/span.ts';
+import { type KeyRange, type Span, spanOf } from '../../../api/span.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../../machine/validate.ts';
 import { type Bytes, toBytes, toKey } from '../bytes.ts';
 import { rejectForCaller } from '../caller-stack.ts';
@@ -17,7 +17,7 @@ import { checkWriteOptions } from '../options/unsafe-options.ts';
 import { keysRead, type TxnResult } from '../results.ts';
 import { type Selection, toKeyRange } from '../selection.ts';
 import { type Addition, type AddOptions, boundsOf, evaluate, toTerm } from './addition.ts';
-import { afterWrite, type BufferedWrite, toOperation } from './buffered-write.ts';
+import { afterWrite, type BufferedWrite, toOperation, type VisibleWrites, WriteSet } from './buffered-write.ts';
 import { commitIf, readIf } from './commit-if.ts';
 import type { OpenTransaction } from './open-transaction.ts';
 import { PendingWork } from './pending-work.ts';
@@ -39,8 +39,6 @@ interface TrackedRead {
   readonly kv: KeyValue | null;
 }
 
-type WriteSet = ReadonlyMap<string, BufferedWrite>;
-
 export class Attempt implements OpenTransaction {
   initializes: string | null = null;
   mayDropOptionalWrites = true;
@@ -50,7 +48,7 @@ export class Attempt implements OpenTransaction {
   #first: Promise<TxnResult> | null = null;
   /** The read set and the write set, both indexed by `toByteString(key)`. */
   readonly #reads = new Map<string, TrackedRead>();
-  readonly #writes = new Map<string, BufferedWrite>();
+  readonly #writes = new WriteSet();
   readonly #batcher = new ReadBatcher((keys) => this.#fetch(keys));
   readonly #ranges: RangeRead[] = [];
   readonly #spans: Span[] = [];
@@ -85,7 +83,7 @@ export class Attempt implements OpenTransaction {
     return this.#getMany(keys, this.#writes);
   }
 
-  async #getMany(given: readonly Bytes[], visible: WriteSet): Promise<(KeyValue | null)[]> {
+  async #getMany(given: readonly Bytes[], visible: VisibleWrites): Promise<(KeyValue | null)[]> {
     this.checkOpen();
     const keys = given.map(toNamedKey);
     for (const { name } of keys) if (this.#updates.has(name)) await this.#updates.get(name);
@@ -109,7 +107,7 @@ export class Attempt implements OpenTransaction {
 
   async view(): Promise<Pick<OpenTransaction, 'getMany' | 'range'>> {
     if (this.#updates.size > 0) await Promise.all(this.#updates.values());
-    const visible = new Map(this.#writes);
+    const visible = this.#writes.view();
     return {
       getMany: (keys) => this.#getMany(keys, visible),
       range: (keys, options = {}) => this.#scan(keys, toKeyRange(keys), options, visible),
@@ -171,14 +169,14 @@ export class Attempt implements OpenTransaction {
 
   /** Returns whether there were any. */
   dropOptionalWrites(): boolean {
-    const { size } = this.#writes;
-    for (const [name, write] of this.mayDropOptionalWrites ? this.#writes : []) {
+    const { size } = this.#writes.latest;
+    for (const [name, write] of this.mayDropOptionalWrites ? this.#writes.latest : []) {
       const onDropped = this.#optional.get(write);
       if (onDropped === undefined) continue;
       this.#writes.delete(name);
       this.afterCommit(onDropped);
     }
-    return this.#writes.size < size;
+    return this.#writes.latest.size < size;
   }
 
   afterCommit(listener: () => void): void {
@@ -213,7 +211,7 @@ export class Attempt implements OpenTransaction {
   }
 
   get hasWrites(): boolean {
-    return this.#writes.size + this.#appended.size + this.#updates.size > 0;
+    return this.#writes.latest.size + this.#appended.size + this.#updates.size > 0;
   }
 
   /** Returns the conditions under which everything that was read is unchanged. */
@@ -255,13 +253,13 @@ export class Attempt implements OpenTransaction {
 
   writes(): Operation[] {
     return [
-      ...Array.from(this.#writes.values(), toOperation),
+      ...Array.from(this.#writes.latest.values(), toOperation),
       ...Array.from(this.#appended.values(), (build) => build()),
     ];
   }
 
   readWriteSet(): ReadWriteSet {
-    return { reads: new Set(this.#reads.keys()), ranges: this.#spans, writes: [...this.#writes.keys()] };
+    return { reads: new Set(this.#reads.keys()), ranges: this.#spans, writes: [...this.#writes.latest.keys()] };
   }
 
   onCommitted(): void {
@@ -269,7 +267,7 @@ export class Attempt implements OpenTransaction {
   }
 
   #additions(): Addition[] {
-    return [...this.#writes.values()].filter((write) => write.type === 'add');
+    return [...this.#writes.latest.values()].filter((write) => write.type === 'add');
   }
 
   async #increment(given: Bytes, by: number, options: Pick<IncrementOptions, 'ttlMs'>): Promise<number> {
@@ -364,15 +362,14 @@ export class Attempt implements OpenTransaction {
     keys: Selection,
     range: KeyRange,
     options: TransactionRangeOptions,
-    visible: WriteSet,
+    visible: VisibleWrites,
   ): AsyncGenerator<KeyValue> {
     this.checkOpen();
     const { limit = 0, order = 'ascend', keysOnly = false, pageSize } = options;
     const span = spanOf(range);
     this.#spans.push(span);
     if (this.#updates.size > 0) await Promise.all(this.#updates.values());
-    const buffered = [...visible].filter(([name]) => includes(span, name));
-    const writes = await this.#ownWrites(buffered, keysOnly);
+    const writes = await this.#ownWrites(visible.within(span), keysOnly);
     const revision = await this.#snapshotRevision(range);
     if (this.#compacted !== null) throw this.#compacted;
     const read = new RangeRead(range, revision, order === 'descend');

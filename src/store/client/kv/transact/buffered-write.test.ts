@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { open } from '../../../../exports/coterie.ts';
+import { ANY_JSON } from '../../recipes/collection/indexes/catalog.ts';
+import { op } from '../operations.ts';
+import { type BufferedWrite, type VisibleWrites, WriteSet } from './buffered-write.ts';
+
+const NAMES = ['a', 'b', 'c', 'd'];
+const SPAN = { single: false, from: 'b', to: 'd' };
+
+test('a view keeps the writes of its moment, as a copy would', () => {
+  const step = fc.tuple(fc.constantFrom('set', 'delete', 'view', 'range'), fc.constantFrom(...NAMES));
+  const check = (visible: VisibleWrites, expected: Map<string, BufferedWrite>): void => {
+    for (const name of NAMES) assert.equal(visible.get(name), expected.get(name));
+    const inSpan = ['b', 'c'].filter((name) => expected.has(name)).map((name) => [name, expected.get(name)]);
+    assert.deepEqual(visible.within(SPAN), inSpan);
+  };
+  const property = fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
+    const writes = new WriteSet();
+    const model = new Map<string, BufferedWrite>();
+    const views: [VisibleWrites, Map<string, BufferedWrite>][] = [];
+    for (const [at, [action, name]] of steps.entries()) {
+      const write = op.put(name, `${at}`);
+      if (action === 'set') for (const map of [writes, model]) map.set(name, write);
+      if (action === 'delete') for (const map of [writes, model]) map.delete(name);
+      if (action === 'view') views.push([writes.view(), new Map(model)]);
+      if (action === 'range') check(writes, model);
+    }
+    for (const [view, copy] of views) check(view, copy);
+  });
+  fc.assert(property, { numRuns: 500 });
+});
+
+test("a query in a transaction does not go through the transaction's other writes", async (t) => {
+  await using store = await open(':memory:');
+  const notes = store.collection('notes/', ANY_JSON);
+  await store.transact(async (tx) => {
+    for (let at = 0; at < 1_000; at += 1) tx.put(`other/${at}`, '');
+    await notes.in(tx).put('a', 1);
+    await notes.in(tx).count();
+    const iterations = t.mock.method(Map.prototype, Symbol.iterator);
+    assert.equal(await notes.in(tx).count(), 1);
+    iterations.mock.restore();
+    assert.equal(iterations.mock.calls.filter((call) => call.this.has('other/0')).length, 0);
+  });
+});
