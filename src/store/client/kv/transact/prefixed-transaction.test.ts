@@ -51,13 +51,13 @@ test("tenants' first writes do not wait for each other, and take the leases of t
 });
 
 test("a transaction that is too large with a tenant's undeclared index commits without it", async (t) => {
-  await using store = await open(':memory:');
+  await using store = await open(':memory:', { maxRequestBytes: '64KiB' });
   const warnings = collectWarnings(t);
   await store.namespace('t/').collection('c/', ANY_JSON, { indexes }).index('n').build();
   const older = store.namespace('t/').collection('c/', ANY_JSON, { indexes: {} });
   await store.transact((tx) => {
-    for (let n = 0; n < 520; n += 1) void older.in(tx).put(`${n}`, { n });
+    for (let n = 0; n < 40; n += 1) void older.in(tx).put(`${n}`, { n: `${n}`.padEnd(1_000) });
   });
-  assert.equal(await older.count(), 520);
+  assert.equal(await older.count(), 40);
   assert.match(warnings[0].message, /has skipped the index 'n' of 'c\/' in namespace "t\/"/);
 });

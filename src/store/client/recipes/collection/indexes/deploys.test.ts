@@ -90,17 +90,17 @@ test('a unique index is never skipped', async () => {
 
 test('the rows of an undeclared index never make a transaction too large, and a bulk call keeps them', async (t) => {
   const warnings = collectWarnings(t);
-  const schema = z.object({ a: z.array(z.number()) });
+  const schema = z.object({ a: z.array(z.string()) });
   const [old, canary] = [open(schema, {}), open(schema, { a: { fields: ['a'], arrayField: 'a' } })];
-  const value = { a: Array.from({ length: 100 }, (_, at) => at) };
+  const value = { a: Array.from({ length: 100 }, (_, at) => `${at}`.padEnd(1_000, 'x')) };
   const putAll = (collection) =>
     store.transact((tx) => Promise.all(Array.from({ length: 11 }, (_, at) => collection.in(tx).put(`${at}`, value))));
   await canary.index('a').build();
-  await assert.rejects(putAll(canary), { code: 'tooManyOperations' });
+  await assert.rejects(putAll(canary), { code: 'requestTooLarge' });
   await putAll(old);
   assert.deepEqual([await old.count(), codes(warnings)], [11, ['indexSkipped']]);
-  await old.updateMany({ all: true }, ({ a }) => ({ a: a.map((each) => each + 100) }));
-  assert.equal(await canary.index('a').count({ where: { a: 100 } }), 11);
+  await old.updateMany({ all: true }, ({ a }) => ({ a: a.map((each) => `${each}!`) }));
+  assert.equal(await canary.index('a').count({ where: { a: `${value.a[0]}!` } }), 11);
 });
 
 test('an index warns that it hides an entry, unless that is declared or no query can tell', async (t) => {
