@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
+import { ANY_JSON } from '../../src/store/client/recipes/collection/indexes/catalog.ts';
 import { wideTest } from '../seeds.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { eventually } from '../support/until.ts';
@@ -97,6 +98,17 @@ wideTest(
     }
   },
 );
+
+test('entries can be listed although a few of them are more than one response may hold', async () => {
+  await using store = await open(':memory:', { memory: '64MiB', maxRequestBytes: '8MiB', ...PATIENT });
+  const chats = store.collection('chats/', ANY_JSON, { indexes: { user: { fields: ['user'] } } });
+  const keys = ['a', 'b', 'c', 'd', 'e'];
+  for (const key of keys) await chats.put(key, { user: 'ada', text: 'x'.repeat(7 * MIB) });
+  const keysOf = (entries) => Array.fromAsync(entries, ({ key }) => key);
+  assert.deepEqual(await keysOf(chats.list()), keys);
+  assert.deepEqual(await keysOf(chats.index('user').list({ where: { user: 'ada' } })), keys);
+  assert.equal(await chats.deleteMany({ filter: (_, key) => key !== 'c' }), 4);
+});
 
 test('the setting must be a size within its bounds', async () => {
   for (const maxRequestBytes of [16, '17MiB', 'large', 1.5, true, null])

@@ -7,7 +7,7 @@ import { successor } from '../span.ts';
 import { UnavailableError } from './errors.ts';
 
 const KEYS_MAX = 512;
-/** The first page is small, so that it is read well within the timeout even if all values have the maximum size. */
+/** The first page is small, so that it is read well within the timeout even if all values have 1.5 MiB. */
 const FIRST_PAGE_KEYS = 16;
 const GROWTH_MAX = 8;
 const TARGET_PAGE_BYTES = 4 << 20;
@@ -37,11 +37,11 @@ export class PageSize {
   }
 
   /**
-   * Resets the page size to its initial value after a read failed, possibly because the page was too large. Returns
-   * false if the page size was already that small.
+   * Lowers the page size after a read failed, possibly because the page was too large. Returns false if the page size
+   * was already that small.
    */
-  shrink(): boolean {
-    const smallest = Math.min(FIRST_PAGE_KEYS, this.#max);
+  shrink(keys: number = FIRST_PAGE_KEYS): boolean {
+    const smallest = Math.min(keys, this.#max);
     if (this.#keys <= smallest) return false;
     this.#keys = smallest;
     return true;
@@ -52,7 +52,7 @@ export class PageSize {
  * Reads a range in pages, in ascending or descending key order. All pages are read at the revision of the first, and
  * only the first can include the total count. If the caller named no revision and that of the first page is compacted,
  * the read goes on as long as the remaining keys are unchanged.
- * @param read  reads one page; if it throws because the page may be too large, it is retried once with a smaller page
+ * @param read  reads one page; if it throws because the page may be too large, it is retried with a smaller page
  * @param outlastsCompaction  false for a caller who would rather start again than pay for the count
  */
 export async function* readPages<Page extends RangeResponse | StoreRefusal>(
@@ -77,11 +77,13 @@ export async function* readPages<Page extends RangeResponse | StoreRefusal>(
     growth = Math.min(2 * growth, COMPACTED_GROWTH_MAX);
     return (await readUnchanged(request, remaining, read)) ?? reading;
   };
+  const retrySmaller = (error: unknown): Promise<Page> => {
+    if (!shrinkAfter(error, size)) throw error;
+    growth = 1;
+    return next().catch(retrySmaller);
+  };
   while (left > 0) {
-    const page = await next().catch((error: unknown) => {
-      if (mayBeDueToSize(error) && size.shrink()) return next();
-      throw error;
-    });
+    const page = await next().catch(retrySmaller);
     yield page;
     if (isRefused(page)) return;
     const { kvs, more, revision } = page;
@@ -95,8 +97,10 @@ export async function* readPages<Page extends RangeResponse | StoreRefusal>(
   }
 }
 
-function mayBeDueToSize(error: unknown): boolean {
-  return error instanceof UnavailableError || hasCode(error, 'requestTooLarge');
+/** Returns whether a smaller page may succeed. With a raised limit on requests, even a first page can be too large. */
+function shrinkAfter(error: unknown, size: PageSize): boolean {
+  if (hasCode(error, 'requestTooLarge')) return size.shrink() || size.shrink(1);
+  return error instanceof UnavailableError && size.shrink();
 }
 
 /** Takes a page, or an error that `read` has thrown. */

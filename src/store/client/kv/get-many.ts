@@ -1,5 +1,5 @@
 import { assert } from '../../../kernel/assert.ts';
-import type { OperationResponse, TxnRequest } from '../../api/kv_pb.ts';
+import type { OperationResponse, TxnRequest, TxnResponse } from '../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
 import { type Bytes, describe, toKey } from './bytes.ts';
 import { getRequest, type RawKeyValue, type ReadSender } from './direct-reads.ts';
@@ -61,19 +61,30 @@ async function readAt(
 ): Promise<(RawKeyValue | null)[]> {
   const found: (RawKeyValue | null)[] = [];
   let revision = requested;
-  for (const batch of batches) {
-    const request = getManyRequest(batch, revision);
-    const result = await store.sendRead(request, options).catch((error: unknown) => {
-      // A stale read may reach a member that is behind the one that served the first batch.
-      const isBehind =
-        options.consistency === 'stale' && error instanceof RefusedError && error.code === 'futureRevision';
-      if (isBehind) return store.sendRead(request, { signal: options.signal });
-      throw error;
-    });
-    revision ||= result.revision;
-    for (const read of result.responses) found.push(firstKeyOf(read));
+  const unread = batches.toReversed();
+  for (let batch = unread.pop(); batch !== undefined; batch = unread.pop()) {
+    try {
+      const result = await readBatch(store, getManyRequest(batch, revision), options);
+      revision ||= result.revision;
+      for (const read of result.responses) found.push(firstKeyOf(read));
+    } catch (error) {
+      // The values may be more than one response can hold.
+      if (batch.length <= 1 || !isTooLarge(error)) throw error;
+      const half = Math.ceil(batch.length / 2);
+      unread.push(batch.slice(half), batch.slice(0, half));
+    }
   }
   return found;
+}
+
+function readBatch(store: ReadSender, request: TxnRequest, options: ReadOptions): Promise<TxnResponse> {
+  return store.sendRead(request, options).catch((error: unknown) => {
+    // A stale read may reach a member that is behind the one that served the first batch.
+    const isBehind =
+      options.consistency === 'stale' && error instanceof RefusedError && error.code === 'futureRevision';
+    if (isBehind) return store.sendRead(request, { signal: options.signal });
+    throw error;
+  });
 }
 
 export function getManyRequest(keys: readonly Bytes[], revision: number): TxnRequest {
