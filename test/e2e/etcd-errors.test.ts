@@ -28,7 +28,8 @@ test("a write above etcd's limit, or above gRPC's, is refused, also in job.done(
   t.after(() => etcd.stop());
   await using store = connect(etcd.address, { timeoutMs: 60_000 });
   const values = [1_600_000, 3_000_000, 12_000_000].map((bytes) => Buffer.alloc(bytes));
-  for (const value of values) await assert.rejects(store.put('key', value), { code: 'requestTooLarge' });
+  const tooLarge = { code: 'requestTooLarge', message: /1\.5 MiB.*--max-request-bytes/ };
+  for (const value of values) await assert.rejects(store.put('key', value), tooLarge);
   const queue = store.queue('jobs');
   await queue.add(1);
   const codes = Promise.withResolvers();

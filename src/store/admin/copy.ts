@@ -61,7 +61,7 @@ async function putKey(to: Backend, { key, value, lease }: KeyValue): Promise<voi
     if (error instanceof Error) {
       const isTooLarge = error instanceof RefusedError && error.code === 'requestTooLarge';
       const hint = isTooLarge
-        ? ' (for etcd, raise --max-request-bytes and copy again; for Coterie, copy into a new directory)'
+        ? " (raise the target's --max-request-bytes and copy again, or copy into a new directory)"
         : '';
       const where = `the key ${quoteKey(key)}, whose value has ${value.length} bytes${hint}`;
       error.message = `the copy stopped at ${where}: ${error.message}`;

@@ -381,14 +381,15 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
         },
         (error) => {
           this.#end(id, stopListening);
-          fail(isUnanswered(error) && error !== signal?.reason ? asOutageOf(this, error) : error);
+          if (error instanceof RefusedError && error.message === MESSAGES.requestTooLarge) fail(this.#toError(error));
+          else fail(isUnanswered(error) && error !== signal?.reason ? asOutageOf(this, error) : error);
         },
       );
     });
   }
 
   /** etcd's text for a request that is too large names neither the limit nor its setting. */
-  #toError({ code, message }: StoreRefusal): RefusedError {
+  #toError({ code, message }: StoreRefusal | RefusedError): RefusedError {
     if (message !== MESSAGES.requestTooLarge) return new RefusedError(code, message);
     return new RefusedError(code, `${message}: ${describeRequestLimit(this.#backend.requestBytesMax)}`);
   }

@@ -24,7 +24,8 @@ import { EntryLineError, isSameJson, type ParsedEntryLine, toLineText } from './
 import { reservedFor } from './reserved-keys.ts';
 import { SeenKeys } from './seen-keys.ts';
 
-const TOO_LARGE = 'the entry and its index rows must fit one transaction, which normally has at most 1.5 MiB';
+const TOO_LARGE =
+  'the entry and its index rows must fit one request: at most 1.5 MiB, unless maxRequestBytes or --max-request-bytes sets another limit';
 
 /** A line, or a document that starts on that line. */
 export interface ImportLine {
