@@ -547,3 +547,25 @@ testMistakes('sharding', 'typescript', [
     needs: 'former role',
   },
 ]);
+
+testMistakes('sharding', 'sequential', [
+  {
+    what: "counts a former owner's vote for the next attempt of a transaction",
+    edits: [
+      ['number: data.attemptCount, client };', 'number: data.attemptCount, client, seq };'],
+      [
+        'const attempt = data.attempts[message.id.number];',
+        `let attempt = data.attempts[message.id.number];
+         if (message.type === 'vote' && message.results !== null && attempt === undefined) {
+           const { client, seq } = message.id;
+           const isRetry = ({ id, decision }) => decision === null && id.client === client && id.seq === seq;
+           attempt = Object.values(data.attempts).find(isRetry);
+           if (attempt?.waitingFor[0] === message.from) return;
+           message = { ...message, from: attempt?.waitingFor[0] };
+         }`,
+      ],
+    ],
+    fails: { 'late-votes': 'linearizability' },
+    needs: 'former role',
+  },
+]);

@@ -139,6 +139,10 @@ function holdVote(voter: 'g1' | 'g2'): LabTest['run'] {
     cluster.runFor(MIGRATION_MS);
     cluster.begin('c2', appendToAll([moving], 'moved;'));
     runWhileBusy(cluster, ['c2'], REPLY_WITHIN_MS / 2);
+    // A coordinator that has aborted may have to hear from the former owner before it tries again with g3.
+    cluster.heal();
+    cluster.partition([coordinator], ['g3']);
+    cluster.runFor(3 * RETRIES_MS);
     deliver(cluster, held);
     cluster.runFor(RETRIES_MS);
     cluster.heal();
