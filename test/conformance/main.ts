@@ -5,19 +5,22 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { fillCompileCache } from '../../scripts/test/compile-cache.ts';
 import { buildControl, buildEtcdutl, OUTPUT } from './etcd.ts';
+import { FRAMEWORKS, type Framework, installFrameworks, testFramework, typeCheck } from './frameworks.ts';
 import { run } from './programs.ts';
 import { Report } from './report.ts';
 import { buildAndLint, fetchDependencies, GO_FLAGS, SUITES, type Suite } from './suites.ts';
 
+const ALL_SUITES = [...SUITES, ...FRAMEWORKS];
+
 const USAGE = `Usage: npm run conformance -- [SUITE…] [flags]
 
 Runs other projects' tests against Coterie, and against etcd as the control. Needs Go 1.26 or later.
-The java suite also needs JDK 17 or later, and Maven.
+The java suite also needs JDK 17 or later, and Maven. The suites better-auth and langgraph need only npm.
 
-${SUITES.map(({ name, summary }) => `  ${name.padEnd(14)}${summary}`).join('\n')}
+${ALL_SUITES.map(({ name, summary }) => `  ${name.padEnd(14)}${summary}`).join('\n')}
 
-  --short         Run the sample that CI runs
-  --name REGEX    Run only these tests, as with 'go test -run'. Example: Storage/coterie/RunTestList
+  --short         Run the sample that CI runs, which leaves out better-auth and langgraph
+  --name REGEX    Run only these tests, as with 'go test -run' or 'vitest -t'. Example: Storage/coterie/RunTestList
   --build-only    Download, build and lint, but run no tests
   --validate DIR  Only validate the history that a failed robustness run has saved in DIR`;
 
@@ -25,8 +28,17 @@ const SOURCES = join(import.meta.dirname, '../../src');
 const COTERIE = join(SOURCES, 'cli/main.ts');
 const TEST_FLAGS = [...GO_FLAGS, '-json', '-vet=off', '-count=1', '-timeout=30m'];
 
+interface Named {
+  readonly name: string;
+}
+
+interface Tally {
+  passedTests: number;
+}
+
 interface Options {
   readonly suites: readonly Suite[];
+  readonly frameworks: readonly Framework[];
   readonly short: boolean;
   readonly name: string;
   readonly buildOnly: boolean;
@@ -49,20 +61,29 @@ function parseOptions(): Options {
     console.log(USAGE);
     process.exit(0);
   }
-  const names = SUITES.map(({ name }) => name);
+  const names = ALL_SUITES.map(({ name }) => name);
   const unknown = positionals.find((name) => !names.includes(name));
   if (unknown !== undefined) throw new Error(`unknown suite "${unknown}"; expected one of: ${names.join(', ')}`);
-  const suites = SUITES.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
-  return { suites, short: values.short, name: values.name, buildOnly: values['build-only'], validate: values.validate };
+  const long = FRAMEWORKS.find(({ name }) => values.short && positionals.includes(name));
+  if (long !== undefined) throw new Error(`the suite "${long.name}" has no short form: leave out --short`);
+  const isChosen = ({ name }: Named): boolean => positionals.length === 0 || positionals.includes(name);
+  return {
+    suites: SUITES.filter(isChosen),
+    frameworks: values.short ? [] : FRAMEWORKS.filter(isChosen),
+    short: values.short,
+    name: values.name,
+    buildOnly: values['build-only'],
+    validate: values.validate,
+  };
 }
 
 /** Does one step for each suite, prints each error under a label, and returns the suites that succeeded. */
-async function attemptEach(
-  suites: readonly Suite[],
+async function attemptEach<S extends Named>(
+  suites: readonly S[],
   label: string,
-  step: (suite: Suite) => Promise<void>,
-): Promise<Suite[]> {
-  const succeeded: Suite[] = [];
+  step: (suite: S) => Promise<void>,
+): Promise<S[]> {
+  const succeeded: S[] = [];
   for (const suite of suites) {
     await step(suite).then(
       () => succeeded.push(suite),
@@ -73,7 +94,12 @@ async function attemptEach(
 }
 
 /** Returns the suites that passed. */
-async function runSuites(suites: readonly Suite[], { short, name, buildOnly }: Options): Promise<Suite[]> {
+async function runGoSuites(
+  suites: readonly Suite[],
+  { short, name, buildOnly }: Options,
+  tally: Tally,
+): Promise<Suite[]> {
+  if (suites.length === 0) return [];
   const [etcd, etcdutl] = [buildControl(), buildEtcdutl()];
   if (buildOnly) return attemptEach(suites, 'FAIL', (suite) => buildAndLint(suite, short));
   const modules = globSync('{cli,store,runtimes}/**/*.ts', { cwd: SOURCES, exclude: ['**/*.{test,suite,fixture}.ts'] });
@@ -101,10 +127,22 @@ async function runSuites(suites: readonly Suite[], { short, name, buildOnly }: O
     await run('go', ['test', ...flags, `-skip=${suite.skip ?? ''}`, suite.folder], { env, onLine });
     if (name === '' && report.passed === passedBefore) throw new Error('no test ran');
   });
-  if (passed.length < suites.length) return passed;
-  rmSync(directory, { recursive: true });
-  if (report.passed === 0) throw new Error(`no test matches --name "${name}"`);
+  tally.passedTests += report.passed;
+  if (passed.length === suites.length) rmSync(directory, { recursive: true });
   return passed;
+}
+
+/** Returns the suites that passed. */
+function runFrameworks(
+  frameworks: readonly Framework[],
+  { name, buildOnly }: Options,
+  tally: Tally,
+): Promise<Framework[]> {
+  return attemptEach(frameworks, 'FAIL', async (framework) => {
+    if (!buildOnly) console.log(`\n${framework.name}: ${framework.summary}`);
+    await typeCheck(framework);
+    if (!buildOnly) tally.passedTests += await testFramework(framework, name);
+  });
 }
 
 async function validateSavedRun(typed: string): Promise<void> {
@@ -125,11 +163,19 @@ async function main(): Promise<void> {
   const options = parseOptions();
   if (options.validate !== undefined) return validateSavedRun(options.validate);
   console.log('Downloading and building. The first run takes several minutes.');
-  const available = await attemptEach(options.suites, 'SKIP', fetchDependencies);
+  const goSuites = await attemptEach(options.suites, 'SKIP', fetchDependencies);
+  const frameworks = await attemptEach(options.frameworks, 'SKIP', installFrameworks);
+  const available: Named[] = [...goSuites, ...frameworks];
   if (available.length === 0) throw new Error('no suite can run; --help lists what they need');
-  const passed = await runSuites(available, options);
+  const tally = { passedTests: 0 };
+  const passed: Named[] = [
+    ...(await runGoSuites(goSuites, options, tally)),
+    ...(await runFrameworks(frameworks, options, tally)),
+  ];
   const failed = available.filter((suite) => !passed.includes(suite));
-  const skipped = options.suites.filter((suite) => !available.includes(suite));
+  if (failed.length === 0 && tally.passedTests === 0 && !options.buildOnly)
+    throw new Error(`no test matches --name "${options.name}"`);
+  const skipped = [...options.suites, ...options.frameworks].filter((suite) => !available.includes(suite));
   console.log(`\nFinished in ${Math.round(process.uptime())} s.`);
   // With --name, a suite may have run no test.
   const success = options.name === '' ? 'Passed' : 'No failures';

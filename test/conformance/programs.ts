@@ -1,20 +1,26 @@
-/** Runs Go, Maven and the tests, so that no server outlives them. */
+/** Runs Go, Maven, npm and the tests, so that no server outlives them. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { Subprocess } from '../support/subprocess.ts';
 
 interface Options {
+  /** Default: this folder. */
+  readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
   /** Receives the lines of stdout, which are then not part of the output. */
   readonly onLine?: (line: string) => void;
 }
 
-/** Runs a program in this folder, and returns its output. Rejects with that output if it fails. */
-export async function run(program: string, args: readonly string[], { env, onLine }: Options = {}): Promise<string> {
+/** Runs a program, and returns its output. Rejects with that output if it fails. */
+export async function run(
+  program: string,
+  args: readonly string[],
+  { cwd = import.meta.dirname, env, onLine }: Options = {},
+): Promise<string> {
   // A Go test that panics leaves its members running, so the program gets a process group that can be killed.
   await using running = new Subprocess(program).spawn(program, args, {
-    cwd: import.meta.dirname,
+    cwd,
     env: { ...process.env, ...env },
     detached: true,
   });
