@@ -72,8 +72,7 @@ export function sendLate(route: Route, request: Segment, call: LateCall): void {
   const held = new HeldRequest(request, { isSilent: true });
   route.filter = held;
   wire.host.setTimer(SILENCE_MS, () => wire.host.network.disconnect(peer, request.connection));
-  call.whenDue(({ wire: current }) => {
-    call.onArrival();
+  transmitWhenDue(call, (current) => {
     // After a reboot, nothing is known about the server's end of the connection.
     if (held.isHttp && (held.hasServerClosed || current !== wire)) return held.sendOnNewConnection(current.host, peer);
     for (const packet of held.packets) if (packet.type === 'segment') current.transmit(peer, packet);
@@ -81,6 +80,15 @@ export function sendLate(route: Route, request: Segment, call: LateCall): void {
       route.filter = null;
       for (const packet of held.packets) if (packet.type === 'control') current.transmit(peer, packet);
     });
+  });
+}
+
+/** A machine that is down cannot transmit, so its late request never arrives, and the verdict does not count it. */
+export function transmitWhenDue(call: LateCall, transmit: (current: Wire) => void): void {
+  call.whenDue(({ isCrashed, wire }) => {
+    if (isCrashed) return;
+    call.onArrival();
+    transmit(wire);
   });
 }
 

@@ -88,6 +88,16 @@ describe('a late request', () => {
     });
     assert.match(verdict, /a late call at 0 of 1 point; the test ended before 1 fault could start, so await healed/);
   });
+
+  it('does not count if its machine is down when it is due', async (t) => {
+    const verdict = await verdictOf(t, {}, async ({ run, simulation, healed }) => {
+      serve();
+      await run('app', () => retry(() => fetch('http://observer/')));
+      simulation.crash('app');
+      await healed();
+    });
+    assert.match(verdict, /a late call at 0 of 1 point/);
+  });
 });
 
 for (const [opening, members] of [

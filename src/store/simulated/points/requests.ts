@@ -17,6 +17,7 @@ import {
   SILENCE_MS,
   sendAfterPause,
   sendLate,
+  transmitWhenDue,
   type Wire,
 } from './connection-faults.ts';
 import { type DeliveredCall, type TrackCall, type TrackedCall, UNTIL_RESUMED_MS } from './tracked-call.ts';
@@ -138,10 +139,7 @@ function strikeDatagram(route: Route, datagram: Datagram, call: FaultyCall): voi
     case 'pause':
       return void wire.host.setTimer(UNTIL_RESUMED_MS, () => wire.transmit(peer, datagram));
     case 'delay':
-      return call.whenDue((current) => {
-        call.onArrival();
-        current.wire.transmit(peer, datagram);
-      });
+      return transmitWhenDue(call, (current) => current.transmit(peer, datagram));
     default:
       return call satisfies never;
   }
