@@ -61,6 +61,20 @@ test('first steps run apart from the tests, and a failure names the timer that w
   assert.match((await labTest(directory, '--first-steps', '--gradescope')).stderr, /earn no points/);
 });
 
+test('a failure names a server that has cancelled its last timer, and no idle client', async (t) => {
+  const directory = await skeleton(t, 'rpc');
+  writeFileSync(
+    join(directory, 'solution.ts'),
+    `import { serve } from './coterie.ts';
+     const onStart = (node) => (node.setTimer('wake', 100), {});
+     const client = { onStart, onMessage: (node, state, src, body) => node.send('server', body), onTimer() {} };
+     serve({ client, server: { onStart, onMessage: (node) => node.cancelTimer('wake') } });`,
+  );
+  const { stdout } = await labTest(directory, '--only=put-and-get');
+  assert.deepEqual(stdout.match(/^\w+(?= has no timer left)/gm), ['c1', 'server']);
+  assert.match(stdout, /^server has no timer left.*'wake' was cancelled at \d+ ms/m);
+});
+
 const REFERENCES = [
   ['rpc', 'python'],
   ['primary-backup', 'typescript'],

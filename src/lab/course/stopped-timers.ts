@@ -15,9 +15,9 @@ interface EndedTimer {
 }
 
 /**
- * Returns a sentence for each running node whose lack of a timer may have stopped the run. An idle node needs no timer,
- * so these are the nodes that owe a reply, and then those whose last timer has fired. If the test waited for something
- * other than a reply, such as a view, they are all nodes but the clients.
+ * Returns a sentence for each running node whose lack of a timer may have stopped the run: first the nodes that owe a
+ * reply, and then the servers. An idle client needs no timer. A server may need none either, so one that has never set a
+ * timer is named only if the test waited for something other than a reply, such as a view.
  */
 export function describeStoppedTimers({ simulation, application }: SimulatedCluster, { nodes }: LabTest): string[] {
   const { pending } = application;
@@ -25,10 +25,10 @@ export function describeStoppedTimers({ simulation, application }: SimulatedClus
     .filter((node) => simulation.isUp(node) && nodeStateOf(simulation, node).timers.length === 0)
     .map((node) => ({ node, last: lastTimerOf(node, simulation.trace.steps) }));
   const silent = stopped.filter(({ node }) => pending.has(node));
-  const others = stopped.filter(({ node, last }) =>
-    pending.size === 0 ? nodes[node]?.role !== 'client' : !pending.has(node) && last?.end === 'fired',
-  );
-  return [...silent, ...others].slice(0, NODES_SHOWN).map(({ node, last }) => {
+  const servers = stopped
+    .filter(({ node }) => !pending.has(node) && nodes[node]?.role !== 'client')
+    .filter(({ last }) => last !== null || pending.size === 0);
+  return [...silent, ...servers].slice(0, NODES_SHOWN).map(({ node, last }) => {
     return `${node} has no timer left, so only a message can make it act: ${describeEnd(last)}.`;
   });
 }
