@@ -38,10 +38,10 @@ test("a query in a transaction does not go through the transaction's other write
   await store.transact(async (tx) => {
     for (let at = 0; at < 1_000; at += 1) tx.put(`other/${at}`, '');
     await notes.in(tx).put('a', 1);
-    await notes.in(tx).count();
-    const iterations = t.mock.method(Map.prototype, Symbol.iterator);
+    const allWrites = t.mock.getter(WriteSet.prototype, 'latest');
+    const oneWrite = t.mock.method(WriteSet.prototype, 'get');
     assert.equal(await notes.in(tx).count(), 1);
-    iterations.mock.restore();
-    assert.equal(iterations.mock.calls.filter((call) => call.this.has('other/0')).length, 0);
+    assert.equal((await Array.fromAsync(tx.range({ prefix: 'notes/' }))).length, 1);
+    assert.deepEqual([allWrites.mock.callCount(), oneWrite.mock.callCount()], [0, 1]);
   });
 });
