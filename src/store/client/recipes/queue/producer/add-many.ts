@@ -47,25 +47,45 @@ export async function addMany(
     }
     try {
       if (batch.some(({ debounced }) => debounced !== null)) {
-        const add = async (transaction: OpenTransaction) =>
-          addManyInTransaction(transaction, destination, batch, onDuplicate);
-        const ids = await retryOnConflict(store, add, options);
-        for (const [index, { debounced }] of batch.entries())
+        const ids = await addFirstJobs(store, destination, batch, onDuplicate, options);
+        for (const [index, { debounced }] of batch.slice(0, ids.length).entries())
           if (debounced !== null) debouncedIds.set(debounced.group, ids[index]);
+        size.resize(2 * ids.length);
+        first += ids.length;
       } else {
         const { results } = await store.commit({ success: operations.slice(0, batch.length) }, options);
         for (const [index, { id }] of batch.entries()) {
           const result = results[index];
           if (result?.type === 'txn' && !result.succeeded) onDuplicate(id);
         }
+        first += batch.length;
       }
-      first += batch.length;
     } catch (error) {
       if (!size.halveIfTooLarge(error, batch.length)) throw error;
     }
   }
   for (const id of repeatedIds) onDuplicate(id);
   return additions.map(({ id, debounced }) => debouncedIds.get(debounced?.group) ?? id);
+}
+
+/**
+ * Adds at least one of the jobs in a transaction, and resolves with the ids of those. Each conflict halves their number,
+ * because on a busy queue, workers and other producers change one of a hundred debounce keys all the time.
+ */
+function addFirstJobs(
+  store: KeyValueStore,
+  destination: Destination,
+  jobs: readonly Addition[],
+  onDuplicate: (id: string) => void,
+  options: CallOptions,
+): Promise<string[]> {
+  let count = jobs.length;
+  const add = async (transaction: OpenTransaction): Promise<string[]> => {
+    const batch = jobs.slice(0, count);
+    count = Math.ceil(count / 2);
+    return addManyInTransaction(transaction, destination, batch, onDuplicate);
+  };
+  return retryOnConflict(store, add, options);
 }
 
 function withoutRepeats(additions: readonly Addition[]): { jobs: Addition[]; repeatedIds: string[] } {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 import { RequestFaults } from '../../../../../../test/simulation/queue/request-faults.ts';
 import { Random } from '../../../../../kernel/random.ts';
 import { calm } from '../../../calm.fixture.ts';
@@ -145,6 +146,43 @@ test('concurrent calls of one client share writes, and the last call wins unless
     await Promise.all([tooLarge, aborted]);
     assert.deepEqual([others, (await queue.get(id)).value], [[], 99]);
     assert.equal((await store.put('marker', '')).revision, revision + 2);
+  }));
+
+test('an aborted add is not retried over a newer value, and the call that shared its write goes on', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q');
+    const addAndAbort = async (): Promise<void> => {
+      const controller = new AbortController();
+      const adding = queue.add('aborted', { ...KEY, signal: controller.signal });
+      await store.clock.wait(0);
+      controller.abort();
+      await assert.rejects(adding, { name: 'AbortError' });
+    };
+    const [[id]] = await Promise.all([queue.addMany([{ value: 'newer', ...KEY }]), addAndAbort()]);
+    await store.clock.wait(5_000);
+    assert.equal((await queue.get(id)).value, 'newer');
+    assert.deepEqual(await Promise.all([queue.add('shared', KEY), addAndAbort()]), [id, undefined]);
+    assert.equal((await queue.get(id)).value, 'shared');
+  }));
+
+test('addMany ends although each of its transactions loses against another client if it has many keys', (t) =>
+  calm(async (cluster) => {
+    const { store } = cluster;
+    const jobs = Array.from({ length: 20 }, (_, at) => ({ value: 'many', debounceKey: `k${at}` }));
+    const other = cluster.connect('other').queue('q');
+    const commit = store.commit.bind(store);
+    let conflicts = 0;
+    t.mock.method(store, 'commit', async (txn, options) => {
+      const puts = inspect(txn, { depth: null }).match(/type: 'put'/g) ?? [];
+      if (puts.length > 20 && conflicts < 30) {
+        conflicts += 1;
+        await other.addMany(jobs);
+      }
+      return commit(txn, options);
+    });
+    const ids = await store.queue('q').addMany(jobs);
+    assert.ok(conflicts > 0 && conflicts < 30, `${conflicts} conflicts`);
+    assert.deepEqual(await other.addMany(jobs), ids);
   }));
 
 test("a namespace's debounced jobs can be added in a transaction of the store", () =>

@@ -122,15 +122,23 @@ export class Debouncer {
     onEmpty();
   }
 
-  /** Settles all the calls. A value that is too large fails only its own call. */
+  /** Settles all the calls. A value that is too large, or whose call is aborted, fails only its own call. */
   async #writeLatest(calls: Call[]): Promise<void> {
     for (let last = calls.at(-1); last !== undefined; last = calls.at(-1)) {
+      const { signal } = last;
       const job = withLaterValue((calls[0] ?? last).job, last.job);
+      const write = async (transaction: OpenTransaction): Promise<string> => {
+        const id = await this.addIn(transaction, job);
+        // The caller may add a newer value after the abort. That makes the commit fail only if the reads came before.
+        signal?.throwIfAborted();
+        return id;
+      };
       try {
-        const id = await retryOnConflict(this.#store, (transaction) => this.addIn(transaction, job), {});
+        const id = await retryOnConflict(this.#store, write, {});
         for (const { resolve } of calls.splice(0)) resolve(id);
       } catch (error) {
-        for (const { reject } of calls.splice(isTooLarge(error) ? -1 : 0)) reject(error);
+        const concernsOnlyLast = isTooLarge(error) || error === signal?.reason;
+        for (const { reject } of calls.splice(concernsOnlyLast ? -1 : 0)) reject(error);
       }
     }
   }
