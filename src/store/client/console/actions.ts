@@ -47,6 +47,7 @@ const NOTICES: ReadonlyMap<string, string> = new Map([
   ['deleted-unchecked', `The key was deleted. ${UNCHECKED}`],
   ['revoked', 'The lease was revoked, and its keys were deleted.'],
   [UNCHANGED, 'Nothing was changed: it no longer exists, or is in another state.'],
+  ['not-retried', 'No job was queued again. If its debounce key has a newer value, a failed job is deleted instead.'],
 ]);
 
 function isActionName(name: string): name is ActionName {

@@ -92,8 +92,13 @@ export async function runQueueAction(
     if (action !== 'change-delay') return queue[action](id);
     return queue.changeDelay(id, readDuration(valueIn(await readForm()), 'the delay', DELAY, InvalidArgumentError));
   };
-  const notice = id !== null && (await change(id)) ? action : 'unchanged';
+  const notice = id !== null && (await change(id)) ? action : noticeOfNoEffect(action);
   return id === null || query.has('state') ? url('queue', { ...list, notice }) : jobUrl(name, id, { notice });
+}
+
+/** A retry that queues no job may still have deleted one. */
+function noticeOfNoEffect(action: QueueAction): string {
+  return action === 'retry' || action === 'retry-failed' ? 'not-retried' : 'unchanged';
 }
 
 async function changeInBulk(
@@ -112,7 +117,7 @@ async function changeInBulk(
   const changed = before + step.changed;
   const list = { name, state: 'failed' };
   if (step.next === null)
-    return url('queue', { ...list, notice: changed === 0 ? 'unchanged' : `${action}.${changed}` });
+    return url('queue', { ...list, notice: changed === 0 ? noticeOfNoEffect(action) : `${action}.${changed}` });
   const cursor = Buffer.from(step.next, 'latin1').toString('base64url');
   return continuation(action, list, changed, { error: group, revision, start: cursor });
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { op, type Store } from '../../../exports/coterie.ts';
 import { sortableTimestamp } from '../recipes/names.ts';
+import { steppedWorker } from '../recipes/queue/producer/debounce.fixture.ts';
 import { readThroughput, ThroughputCounter } from '../recipes/queue/records/throughput.ts';
 import { failJob, linkTo, type Reply } from './console.fixture.ts';
 import { FAILED_LIMITS } from './failed-jobs.ts';
@@ -50,6 +51,23 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     assert.equal((await queue.get(other))?.state, 'waiting');
     assert.match(String((await visit(runNow, 'POST')).headers.location), /notice=unchanged/);
     await store.delete({ prefix: 'queue/moved/' });
+  });
+
+  it('the console does not say that nothing was changed when a retry deletes a superseded job', async () => {
+    const store = getStore();
+    const queue = store.queue('superseded', { attempts: 1 });
+    await using worker = steppedWorker(queue);
+    const id = await queue.add(1, { debounceKey: 'k' });
+    const running = await worker.next();
+    const successor = await queue.add(2, { debounceKey: 'k' });
+    running.fail(new Error('no'));
+    (await worker.next()).finish();
+    await queue.result(successor);
+    const retried = await visit(formOf(await visit(jobUrl('superseded', id)), 'Retry'), 'POST');
+    assert.equal(await queue.get(id), null);
+    assert.match((await visit(String(retried.headers.location))).markup, /a failed job is deleted instead/);
+    await worker[Symbol.asyncDispose]();
+    await store.delete({ prefix: 'queue/superseded/' });
   });
 
   it("the console shows a queue's true state, and who holds its jobs", async () => {
