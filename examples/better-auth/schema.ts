@@ -24,6 +24,7 @@ type Model = BetterAuthDBSchema[string];
 const EXTRA_INDEXES: Readonly<Record<string, readonly string[]>> = {
   account: ['accountId'],
   verification: ['expiresAt'],
+  walletAddress: ['address'],
 };
 
 export function defineTables(schema: BetterAuthDBSchema): TableDefinition[] {

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { isUniqueViolation } from '@better-auth/core/db/internal';
-import { organization, username } from 'better-auth/plugins';
+import { organization, siwe, username } from 'better-auth/plugins';
 import { expect, onTestFinished, test } from 'vitest';
 import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { IS_SERVER, startBackend } from '../backend.js';
@@ -217,6 +217,14 @@ test('the usual requests scan no table, and do not read the other members of an 
   await store.delete(indexKey);
   const membership = where({ organizationId: id, userId: user.id });
   expect(await adapter.findOne({ model: 'member', where: membership })).toEqual(owner);
+});
+
+test('a wallet is found by its address without a scan', async () => {
+  const { store, adapter } = await setUp({ plugins: [siwe({})] });
+  const wallet = { address: '0xada', chainId: 1 };
+  await adapter.create({ model: 'walletAddress', data: { ...wallet, userId: 'ada', createdAt: new Date() } });
+  await store.put('auth/tables/walletAddress/!', 'no JSON');
+  expect((await adapter.findOne({ model: 'walletAddress', where: where(wallet) })).userId).toBe('ada');
 });
 
 test('a value that no index can hold finds nothing', async () => {
