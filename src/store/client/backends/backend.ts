@@ -39,7 +39,7 @@ export interface Backend {
   ): Promise<ResponseTo<Request> | StoreRefusal>;
   /**
    * Watches through one member until the stream fails.
-   * @param onOpen  is called only if the server can safely be asked for progress notifications
+   * @param onOpen  receives a function that does nothing if the server cannot safely be asked for progress
    * @throws UnavailableError  if the caller should watch again from its next revision, possibly on another member
    */
   watch(request: WatchCreate, signal: AbortSignal, onOpen?: OnWatchOpen): AsyncIterable<WatchResponse>;
