@@ -84,6 +84,9 @@ import { type WatchItem, watchChanges } from './watch.ts';
 import type { WithCursor } from './watch-cursor.ts';
 import { toWatchSpec, type WatchSpec } from './watch-spec.ts';
 
+const OPERATIONS_LIMIT =
+  'the limit is 128 in each list (--max-txn-ops of etcd), and in a sharded store 4096 in all; transact() can commit more';
+
 /** Implements all of `Store` but the recipes on top of a `Backend`, which decides where requests are executed. */
 export class BackedKeyValueStore implements KeyValueStore, ReadSender {
   readonly clock: Clock;
@@ -381,17 +384,18 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
         },
         (error) => {
           this.#end(id, stopListening);
-          if (error instanceof RefusedError && error.message === MESSAGES.requestTooLarge) fail(this.#toError(error));
+          if (error instanceof RefusedError && isAboutLimit(error)) fail(this.#toError(error));
           else fail(isUnanswered(error) && error !== signal?.reason ? asOutageOf(this, error) : error);
         },
       );
     });
   }
 
-  /** etcd's text for a request that is too large names neither the limit nor its setting. */
-  #toError({ code, message }: StoreRefusal | RefusedError): RefusedError {
-    if (message !== MESSAGES.requestTooLarge) return new RefusedError(code, message);
-    return new RefusedError(code, `${message}: ${describeRequestLimit(this.#backend.requestBytesMax)}`);
+  #toError(refusal: StoreRefusal | RefusedError): RefusedError {
+    const { code, message } = refusal;
+    if (!isAboutLimit(refusal)) return new RefusedError(code, message);
+    const limit = code === 'requestTooLarge' ? describeRequestLimit(this.#backend.requestBytesMax) : OPERATIONS_LIMIT;
+    return new RefusedError(code, `${message}: ${limit}`);
   }
 
   #end(id: number, stopListening: (() => void) | undefined): void {
@@ -404,6 +408,11 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
     this.#releaseProcess?.();
     this.#releaseProcess = null;
   }
+}
+
+/** Whether the error has one of etcd's texts that name neither the limit nor its setting. */
+function isAboutLimit({ message }: StoreRefusal | RefusedError): boolean {
+  return message === MESSAGES.requestTooLarge || message === MESSAGES.tooManyOperations;
 }
 
 async function* flatten(pages: AsyncIterable<RangeResponse>): AsyncGenerator<KeyValue> {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { Store } from '../../../../exports/coterie.ts';
+import { op, type Store } from '../../../../exports/coterie.ts';
 import { collectWarnings } from '../warnings.fixture.ts';
 
 const HOUR_MS = 3_600_000;
@@ -42,6 +42,8 @@ export function largeTransactionsSuite(current: () => Store): void {
     const putAll = (count: number, value: string) =>
       store.transact((tx) => keysOf(count).map((key) => tx.put(key, value)));
     await assert.rejects(putAll(20_001, ''), { code: 'tooManyOperations', message: /20000 writes.*has 20001 writes/ });
+    const flat = store.commit({ success: keysOf(129).map((key) => op.put(key, '')) });
+    await assert.rejects(flat, { code: 'tooManyOperations', message: /the limit is 128/ });
     for (const bytes of [1_600, 5_000]) {
       const message = /is too large.*1\.5 MiB.*--max-request-bytes.*has 1000 writes/;
       await assert.rejects(putAll(1_000, 'x'.repeat(bytes)), { code: 'requestTooLarge', message });
