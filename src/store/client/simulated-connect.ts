@@ -1,9 +1,9 @@
 /** Lets `simulate()` answer the `connect()` and `open()` of a simulated program, without the client importing the simulator. */
 
-import type { RequestLimits } from '../machine/validate.ts';
 import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { RetentionPolicy } from '../api/member-status.ts';
 import type { StoreNodeOptions } from '../machine/node.ts';
+import type { RequestLimits } from '../machine/validate.ts';
 import type { Store } from './store.ts';
 
 /** The arguments of `connect()` that matter in a simulation, after validation. */

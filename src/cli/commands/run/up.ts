@@ -1,5 +1,4 @@
 import { extname, resolve } from 'node:path';
-import { parseRequestLimits, REQUEST_SIZE_FLAG } from '../../flags/request-size.ts';
 import { fileURLToPath } from 'node:url';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
@@ -28,6 +27,7 @@ import {
   parseRequestReply,
   REQUEST_REPLY_FLAGS,
 } from '../../flags/request-reply.ts';
+import { parseRequestLimits, REQUEST_SIZE_FLAG } from '../../flags/request-size.ts';
 import { parseConnectOptions } from '../../flags/store-access.ts';
 import { clientWords, readSecurity, SECURITY_FLAGS, securityWords, TLS_FLAGS } from '../../flags/tls.ts';
 import { toJsonLine } from '../../output/json.ts';

@@ -1,5 +1,4 @@
 import { isError } from '../../../kernel/realms.ts';
-import type { OnWatchOpen } from './endpoint.ts';
 import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { environmentRemedy } from '../../../runtimes/host/environment-errors.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
@@ -29,6 +28,7 @@ import {
 import { StoppedError, watchStopped } from '../kv/stopped.ts';
 import { isWarningEvent, warn } from '../kv/warnings.ts';
 import type { Backend, BackupOptions, BackupReport, ClientRequest, StoreStatus } from './backend.ts';
+import type { OnWatchOpen } from './endpoint.ts';
 import { ReadPacer } from './read-pacer.ts';
 
 /** Imported on first use, so that `connect()` loads neither the server nor the storage engine. */

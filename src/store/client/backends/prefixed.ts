@@ -2,7 +2,7 @@
  * Confines a backend to the keys under a prefix, as etcd's Go package `namespace` does: requests get the prefix, and
  * responses lose it. The key that equals the prefix is outside, because it would be the empty key.
  */
-import type { OnWatchOpen } from './endpoint.ts';
+
 import { assert } from '../../../kernel/assert.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { ShardUnavailableError, ShardUnknownOutcomeError } from '../../api/calls/errors.ts';
@@ -17,6 +17,7 @@ import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { prefixEnd } from '../kv/bytes.ts';
 import type { Clock } from '../kv/clock.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
+import type { OnWatchOpen } from './endpoint.ts';
 
 export class PrefixedBackend implements Backend {
   readonly clock: Clock;

@@ -1,5 +1,4 @@
 import { printable } from '../../../kernel/text/printable.ts';
-import type { OnWatchOpen } from './endpoint.ts';
 import { dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
 import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
@@ -20,6 +19,7 @@ import { InUseError, UnknownOutcomeError } from '../kv/errors.ts';
 import { StoppedError, watchStopped } from '../kv/stopped.ts';
 import type { Backend, BackupOptions, BackupReport, ClientRequest, StoreStatus } from './backend.ts';
 import { openFailure } from './embedded.ts';
+import type { OnWatchOpen } from './endpoint.ts';
 import { deserializeError, type SerializedError } from './thread-errors.ts';
 
 /**

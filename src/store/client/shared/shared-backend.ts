@@ -1,5 +1,4 @@
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
-import type { OnWatchOpen } from '../backends/endpoint.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
@@ -8,6 +7,7 @@ import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend, BackupOptions, BackupReport, ClientRequest, StoreStatus } from '../backends/backend.ts';
 import { saveBackupFile, verifyBackup } from '../backends/embedded.ts';
+import type { OnWatchOpen } from '../backends/endpoint.ts';
 import { NativeBackend } from '../backends/native.ts';
 import { RemoteBackend } from '../backends/remote.ts';
 import { socketTransport } from '../connect.ts';

@@ -1,13 +1,13 @@
 import { type Address, address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
-import type { OnWatchOpen } from '../../client/backends/endpoint.ts';
-import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { Message } from '../../../kernel/process.ts';
 import { isError } from '../../../kernel/realms.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Program } from '../../../runtimes/programs/program.ts';
 import { OWN_PROCESS } from '../../api/calls/pending-calls.ts';
+import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend, StoreStatus } from '../../client/backends/backend.ts';
+import type { OnWatchOpen } from '../../client/backends/endpoint.ts';
 import type { Clock } from '../../client/kv/clock.ts';
 import { DirectoryError } from '../../client/kv/errors.ts';
 import { isIdempotent, isReadOnly } from '../../machine/validate.ts';

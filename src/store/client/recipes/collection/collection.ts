@@ -1,5 +1,4 @@
 import type { WatchOptions, WatchProgress, WatchProgressOptions } from '../../kv/change.ts';
-import type { WithCursor } from '../../kv/watch-cursor.ts';
 import { expectedRead } from '../../kv/conditional-writes.ts';
 import { type ReadSender, readKey, readSenderOf } from '../../kv/direct-reads.ts';
 import { getMany } from '../../kv/get-many.ts';
@@ -11,6 +10,7 @@ import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
 import { joinTransaction, type OpenTransaction, retryOnConflict } from '../../kv/transact/transact.ts';
 import type { Transaction } from '../../kv/transact/transaction.ts';
+import type { WithCursor } from '../../kv/watch-cursor.ts';
 import type { StandardSchema } from '../standard-schema.ts';
 import { type BulkTarget, BulkWrites } from './bulk.ts';
 import type { BulkFilterOptions, BulkOptions, BulkUpdateOptions, BulkWriter } from './bulk-types.ts';
