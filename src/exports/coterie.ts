@@ -90,7 +90,7 @@ export type { Transaction, TransactionRangeOptions, TransactOptions } from '../s
 export type { TxnBuilder } from '../store/client/kv/txn-builder.ts';
 export { open } from '../store/client/open.ts';
 export type { OpenOptions } from '../store/client/open-options.ts';
-export type { BulkOptions, BulkWriter } from '../store/client/recipes/collection/bulk-types.ts';
+export type { BulkFilterOptions, BulkOptions, BulkWriter } from '../store/client/recipes/collection/bulk-types.ts';
 export type {
   Collection,
   CollectionInTransaction,
@@ -113,7 +113,12 @@ export type {
   IndexQuery,
   IndexReader,
 } from '../store/client/recipes/collection/indexes/types.ts';
-export type { EntryCountOptions, Page, PageOptions } from '../store/client/recipes/collection/queries.ts';
+export type {
+  EntryCountOptions,
+  FilterOptions,
+  Page,
+  PageOptions,
+} from '../store/client/recipes/collection/queries.ts';
 export type { Bounds } from '../store/client/recipes/collection/query-range.ts';
 export type { CronOptions, Run } from '../store/client/recipes/cron/cron.ts';
 export type { CronStatus } from '../store/client/recipes/cron/cron-admin.ts';

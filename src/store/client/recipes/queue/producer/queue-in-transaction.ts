@@ -4,22 +4,18 @@ import type { JobKeys } from '../records/job-keys.ts';
 import type { Debouncer } from './debounce.ts';
 import type { Addition, AddOptions, DebounceOption, DuplicateOption, NewJob } from './new-jobs.ts';
 
-interface NotDebounced {
-  readonly debounceKey?: undefined;
-}
-
 /**
  * A queue as part of a transaction. Like `tx.put`, its calls are buffered: the jobs are added if and when the transaction
  * commits, and `onDuplicate` is called after that.
  */
 export interface QueueInTransaction<T> {
   /** Adds a job, and returns its id. */
-  add(value: T, options?: AddOptions & DuplicateOption & NotDebounced): string;
+  add(value: T, options?: AddOptions & DuplicateOption & { readonly debounceKey?: undefined }): string;
   /** With a `debounceKey` the id is a promise, because the transaction first reads the key's jobs. */
   add(value: T, options: AddOptions & DuplicateOption & Required<DebounceOption>): Promise<string>;
   add(value: T, options: AddOptions & DuplicateOption & DebounceOption): string | Promise<string>;
   /** Adds jobs, and returns their ids in the same order. Each counts as one of the transaction's 20,000 writes. */
-  addMany(jobs: readonly (NewJob<T> & NotDebounced)[], options?: DuplicateOption): string[];
+  addMany(jobs: readonly (NewJob<T> & { readonly debounceKey?: undefined })[], options?: DuplicateOption): string[];
   /** Returns a promise if any job has a `debounceKey`. */
   addMany(jobs: readonly (NewJob<T> & DebounceOption)[], options?: DuplicateOption): string[] | Promise<string[]>;
 }
