@@ -83,7 +83,9 @@ function section(part: Part, inherited: readonly Part[]): string {
   const methods = new Map<string, Part>();
   for (const member of [...inherited, part].flatMap(({ text }) => partsOf(text, '    '))) {
     const before = methods.get(member.name);
-    methods.set(member.name, before === undefined ? member : { ...before, text: `${before.text}\n${member.text}` });
+    // Of several overloads, the one with an example describes the method.
+    const described = before?.comment.includes('@example') ? before : member;
+    methods.set(member.name, before === undefined ? member : { ...described, text: `${before.text}\n${member.text}` });
   }
   const listed = [...methods.keys()].map((method) => `[\`${method}\`](#${method.toLowerCase()})`).join(' · ');
   const each = [...methods.values()].map((method) => `### ${method.name}\n\n${explained(method)}`);
