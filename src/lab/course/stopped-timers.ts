@@ -34,7 +34,7 @@ export function describeStoppedTimers({ simulation, application }: SimulatedClus
 }
 
 function describeEnd(timer: EndedTimer | null): string {
-  if (timer === null) return 'it has set none';
+  if (timer === null) return "it has set none, and the language's own timers do not count";
   const end = `'${timer.name}' ${timer.end} at ${grouped(Math.round(timer.atMs))} ms`;
   return timer.end === 'fired' ? `${end}, and was not set again` : end;
 }
