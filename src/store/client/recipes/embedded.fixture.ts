@@ -23,7 +23,7 @@ export function outliving(backend: Backend): Backend {
   return {
     clock: backend.clock,
     call: (request, signal) => backend.call(request, signal),
-    watch: (request, signal) => backend.watch(request, signal),
+    watch: (request, signal, onOpen) => backend.watch(request, signal, onOpen),
     status: (signal) => backend.status(signal),
     close: async () => {},
   };
