@@ -33,7 +33,7 @@ export function describeRequestLimit(bytesMax: number | undefined): string {
   if (bytesMax === REQUEST_BYTES_HIGHEST)
     return `${limit}, the most that maxRequestBytes or --max-request-bytes allows`;
   const setting = 'maxRequestBytes of open(), or --max-request-bytes on every member';
-  return `${limit}, which ${setting}, raises to at most ${formatLimit(REQUEST_BYTES_HIGHEST)}`;
+  return `${limit}. You can raise it to up to ${formatLimit(REQUEST_BYTES_HIGHEST)} with ${setting}`;
 }
 
 function formatLimit(bytes: number): string {

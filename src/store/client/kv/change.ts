@@ -28,7 +28,7 @@ export interface WatchProgressOptions extends WatchOptions {
    * Also yields a `WatchProgress` at this interval, if the store's revision has advanced. Its cursor keeps a watch of
    * quiet keys resumable, so choose an interval well below `keepHistory`. Default: the watch yields only changes.
    */
-  readonly progressIntervalMs: number;
+  readonly progressIntervalMs: number | undefined;
 }
 
 /** Reports that a watch has yielded all changes up to a revision, like a bookmark in Kubernetes. */

@@ -216,7 +216,9 @@ async function mayHaveLostDeletes(
 
 function cannotResume(): RefusedError {
   const { code, message } = refuse('compacted');
-  const remedy = 'discard what it has delivered, and watch with `initial: true` and without "after"';
+  const remedy =
+    'discard what it has delivered, and watch with `initial: true` and without "after". ' +
+    'To keep the cursor of quiet keys usable, pass "progressIntervalMs"';
   return new RefusedError(code, `${message}: a resumed watch cannot know what was deleted meanwhile; ${remedy}`);
 }
 
