@@ -41,7 +41,7 @@ export function trackWrites(backend: Backend, incarnation: Incarnation, path: Wr
  * A client repeats a write until its timeout, and the store applies it once. So a program notices a lost write, a late
  * write or a lost reply only as an `UnknownOutcomeError` after that time, and cannot distinguish them.
  *
- * Each write tells the store which earlier writes its client has given up, and the store refuses those from then on. So a
+ * Each write says which earlier writes its client has given up, and the store refuses those from then on. So a
  * late write can follow its client's reads and other clients' writes, but not a write that its client sends afterwards.
  */
 class WriteTracker {

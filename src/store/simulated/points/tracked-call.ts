@@ -1,4 +1,4 @@
-/** What the tracker of calls tells a transport to do. */
+/** What the tracker of calls instructs a transport to do. */
 import type { HeldLease } from '../../client/backends/backend.ts';
 import { AIMED_DELAY_MS } from '../faults/plan.ts';
 import type { Incarnation } from '../incarnation.ts';

@@ -209,7 +209,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
         addManyInTransaction(open, this.#destination, this.#newJobs.many(jobs, span), listener(options)),
       );
     };
-    // The compiler cannot tell that only a `debounceKey` makes the result a promise.
+    // The compiler cannot infer that only a `debounceKey` makes the result a promise.
     return { add, addMany } as QueueInTransaction<T>;
   }
 

@@ -13,7 +13,7 @@
  * An older value must not come back from `failed/`. So an add discards the key's failed jobs, and marks the other older
  * jobs as superseded, which `retryJob` checks. The mark is the job's outcome, written in advance.
  *
- * A key has no record of its own. Whoever removes a job also deletes or overwrites all that is written here, even if its
+ * A key has no record of its own. A client that removes a job also deletes or overwrites all that is written here, even if its
  * release knows only groups.
  */
 import type { DeleteRequest, PutRequest } from '../../../../api/kv_pb.ts';
