@@ -225,9 +225,6 @@ const HINTS: ReadonlyMap<string, string> = new Map<ErrorCode, string>([
 const DIRECTORY_HINTS: ReadonlyMap<string, string> = new Map([
   ...HINTS,
   ['futureRevision', 'use an earlier revision'],
-  [
-    'requestTooLarge',
-    "--data has the default limit, so send a larger request to 'coterie serve --max-request-bytes SIZE'",
-  ],
+  ['requestTooLarge', "split the request; --max-request-bytes is a flag of 'coterie serve', and not of this command"],
   ['noSpace', "free some disk space, or delete keys and run 'coterie compact REVISION'"],
 ]);

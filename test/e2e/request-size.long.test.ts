@@ -107,6 +107,8 @@ test('entries can be listed although a few of them are more than one response ma
   const keysOf = (entries) => Array.fromAsync(entries, ({ key }) => key);
   assert.deepEqual(await keysOf(chats.list()), keys);
   assert.deepEqual(await keysOf(chats.index('user').list({ where: { user: 'ada' } })), keys);
+  const read = await store.transact((tx) => chats.in(tx).getMany(keys));
+  assert.deepEqual(await keysOf(read), keys);
   assert.equal(await chats.deleteMany({ filter: (_, key) => key !== 'c' }), 4);
 });
 

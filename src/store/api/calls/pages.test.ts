@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
-import { PageSize } from './pages.ts';
+import { describe, it, test } from 'node:test';
+import { RangeRequest } from '../kv_pb.ts';
+import { refuse } from '../refusal.ts';
+import { PageSize, readPages } from './pages.ts';
 
 const MIB = 1 << 20;
 
@@ -45,4 +47,24 @@ describe('the size of a page', () => {
 
 function kvs(count: number, bytes: number): Parameters<PageSize['adapt']>[0] {
   return new Array(count).fill({ key: new Uint8Array(1), value: new Uint8Array(bytes) });
+}
+
+for (const isCompactedMeanwhile of [false, true]) {
+  test(`a read goes on key by key if two values are too large${isCompactedMeanwhile ? ', after a compaction' : ''}`, async () => {
+    const value = new Uint8Array(5 << 20);
+    const all = Array.from({ length: 30 }, (_, at) => ({ key: Uint8Array.of(at + 1), value, modRevision: 1 }));
+    const read = async ({ key, limit, revision, minModRevision }) => {
+      if (isCompactedMeanwhile && revision > 0) return refuse('compacted');
+      const rest = all.filter((kv) => Buffer.compare(kv.key, key) >= 0);
+      const kvs = minModRevision > 1 ? [] : rest.slice(0, limit);
+      if (kvs.length > 1) return refuse('requestTooLarge');
+      return { type: 'range', revision: 1, kvs, more: rest.length > 1, count: rest.length };
+    };
+    const whole = RangeRequest.of({ key: Uint8Array.of(1), end: Uint8Array.of(255) });
+    const pages = await Array.fromAsync(readPages(whole, new PageSize(), read));
+    assert.deepEqual(
+      pages.flatMap(({ kvs, code }) => kvs?.length ?? code),
+      all.map(() => 1),
+    );
+  });
 }

@@ -52,7 +52,7 @@ export class PageSize {
  * Reads a range in pages, in ascending or descending key order. All pages are read at the revision of the first, and
  * only the first can include the total count. If the caller named no revision and that of the first page is compacted,
  * the read goes on as long as the remaining keys are unchanged.
- * @param read  reads one page; if it throws because the page may be too large, it is retried with a smaller page
+ * @param read  reads one page; if it fails because the page may be too large, it is retried with a smaller page
  * @param outlastsCompaction  false for a caller who would rather start again than pay for the count
  */
 export async function* readPages<Page extends RangeResponse | StoreRefusal>(
@@ -77,13 +77,20 @@ export async function* readPages<Page extends RangeResponse | StoreRefusal>(
     growth = Math.min(2 * growth, COMPACTED_GROWTH_MAX);
     return (await readUnchanged(request, remaining, read)) ?? reading;
   };
-  const retrySmaller = (error: unknown): Promise<Page> => {
-    if (!shrinkAfter(error, size)) throw error;
-    growth = 1;
-    return next().catch(retrySmaller);
+  const nextThatFits = (): Promise<Page> => {
+    const isEnlarged = growth > 1;
+    const retrySmaller = (result: unknown): Promise<Page> | null => {
+      if (!shrinkAfter(result, size) && !(isEnlarged && hasCode(result, 'requestTooLarge'))) return null;
+      growth = 1;
+      return nextThatFits();
+    };
+    return next().then(
+      (page) => retrySmaller(page) ?? page,
+      (error) => retrySmaller(error) ?? Promise.reject(error),
+    );
   };
   while (left > 0) {
-    const page = await next().catch(retrySmaller);
+    const page = await nextThatFits();
     yield page;
     if (isRefused(page)) return;
     const { kvs, more, revision } = page;
@@ -98,9 +105,9 @@ export async function* readPages<Page extends RangeResponse | StoreRefusal>(
 }
 
 /** Returns whether a smaller page may succeed. With a raised limit on requests, even a first page can be too large. */
-function shrinkAfter(error: unknown, size: PageSize): boolean {
-  if (hasCode(error, 'requestTooLarge')) return size.shrink() || size.shrink(1);
-  return error instanceof UnavailableError && size.shrink();
+function shrinkAfter(result: unknown, size: PageSize): boolean {
+  if (hasCode(result, 'requestTooLarge')) return size.shrink() || size.shrink(1);
+  return result instanceof UnavailableError && size.shrink();
 }
 
 /** Takes a page, or an error that `read` has thrown. */

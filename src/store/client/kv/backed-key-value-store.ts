@@ -85,7 +85,8 @@ import type { WithCursor } from './watch-cursor.ts';
 import { toWatchSpec, type WatchSpec } from './watch-spec.ts';
 
 const OPERATIONS_LIMIT =
-  'the limit is 128 in each list (--max-txn-ops of etcd), and in a sharded store 4096 in all; transact() can commit more';
+  'the limit is 128 in each list unless --max-txn-ops sets another, and transact() can commit more; ' +
+  'a sharded store allows 4096 in all';
 
 /** Implements all of `Store` but the recipes on top of a `Backend`, which decides where requests are executed. */
 export class BackedKeyValueStore implements KeyValueStore, ReadSender {

@@ -18,7 +18,7 @@ import { keysRead, type TxnResult } from '../results.ts';
 import { type Selection, toKeyRange } from '../selection.ts';
 import { type Addition, type AddOptions, boundsOf, evaluate, toTerm } from './addition.ts';
 import { afterWrite, type BufferedWrite, toOperation, type VisibleWrites, WriteSet } from './buffered-write.ts';
-import { commitIf, readIf } from './commit-if.ts';
+import { commitIf, isTooLarge, readIf } from './commit-if.ts';
 import type { OpenTransaction } from './open-transaction.ts';
 import { PendingWork } from './pending-work.ts';
 import { PrefixedTransaction } from './prefixed-transaction.ts';
@@ -342,9 +342,17 @@ export class Attempt implements OpenTransaction {
   }
 
   async #fetch(keys: readonly NamedKey[]): Promise<void> {
-    const { results } = await this.#read(keys.map(({ key }) => key));
-    for (const [at, { key, name }] of keys.entries()) {
-      if (!this.#reads.has(name)) this.#reads.set(name, { key, kv: keysRead(results[at])[0] ?? null });
+    try {
+      const { results } = await this.#read(keys.map(({ key }) => key));
+      for (const [at, { key, name }] of keys.entries()) {
+        if (!this.#reads.has(name)) this.#reads.set(name, { key, kv: keysRead(results[at])[0] ?? null });
+      }
+    } catch (error) {
+      // The values may be more than one response can hold.
+      if (keys.length <= 1 || !isTooLarge(error)) throw error;
+      const half = Math.ceil(keys.length / 2);
+      await this.#fetch(keys.slice(0, half));
+      await this.#fetch(keys.slice(half));
     }
   }
 
