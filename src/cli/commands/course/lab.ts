@@ -71,8 +71,8 @@ Example:
     const manifest = { lab: isLabModule(name) ? relative(resolve(directory), resolve(name)) : name, language };
     const files = createWorkspace(directory, lab, manifest, programName(resolve(directory)));
     const test = `${programName()} lab test ${shellLine([directory])}${language === 'other' ? ' --exec "COMMAND"' : ''}`;
-    const firstSteps = lab.firstSteps?.length ? ' --first-steps' : '';
-    const text = `created ${directory}: ${files.join(', ')}\n\nREADME.md is the handout. To test your solution: ${test}${firstSteps} --fail-fast\n`;
+    const firstSteps = lab.firstSteps?.length ? 'To start with small steps, add --first-steps --fail-fast.\n' : '';
+    const text = `created ${directory}: ${files.join(', ')}\n\nREADME.md is the handout. To test your solution: ${test}\n${firstSteps}`;
     return printResult(given, terminal, { ...manifest, directory, files }, text);
   },
 };
