@@ -1,6 +1,6 @@
 /**
  * Stores values of any size as chunks, each named by its hash. A thread stores a chunk only once. So an unchanged value
- * is not stored again, and of a list of messages that has grown, only the end is.
+ * is not stored again, and of a list with new messages, only the end is.
  *
  * A write stores the missing chunks in several requests, and then commits the record that lists them. A crash before
  * that leaves only chunks that no record lists, which the next attempt reuses, and `deleteThread` deletes.

@@ -203,17 +203,17 @@ export class Debouncer {
    */
   #takeValue({ key, id, progress }: StateKey, bodyBytes: number = 0): Write[] {
     const keys = this.#keys;
-    const hasGrown = bodyBytes > (progress.bodyBytes ?? 0);
+    const isLarger = bodyBytes > (progress.bodyBytes ?? 0);
     const stateKey = op.put(
       key,
       progressFormat.write({
         ...withAllAttempts(progress),
         lastStall: undefined,
-        bodyBytes: hasGrown ? 2 * bodyBytes : progress.bodyBytes,
+        bodyBytes: isLarger ? 2 * bodyBytes : progress.bodyBytes,
       }),
     );
     return [
-      ...(hasGrown || progress.attempts > 0 ? [stateKey] : []),
+      ...(isLarger || progress.attempts > 0 ? [stateKey] : []),
       keys.putIndex(id, stateKey.key),
       op.delete(keys.outcome(id)), // the job is not superseded any more, if its successor was cancelled
     ];
