@@ -32,6 +32,8 @@ const QUESTIONS = {
   'rate limit': 'guide/store',
   'fencing token': 'concepts/leases',
   node: 'start/node',
+  jobs: 'guide/jobs',
+  indexes: 'guide/indexes',
   'add a node to the cluster': 'operations/members',
   'does the client reconnect': 'guide/connect',
   'why did my job run twice': 'guide/job-problems',

@@ -13,10 +13,14 @@ function processTerm(term) {
     .replace(/(?<=\w{3})(?:ing|ed|e|(?<=at)ion)$/, '');
 }
 
-/** Ranks task pages first, and last the generated pages and the changelog, which mention everything. */
-function boostDocument(url) {
+/**
+ * Ranks task pages first, and last the generated pages and the changelog, which mention everything.
+ * A page's opening, which has no titles above it, ranks before its sections: its title names the whole topic.
+ */
+function boostDocument(url, _term, { titles }) {
   if (/\/(?:reference\/(?:api|cli)|repository\/|lab\/catalogue-entries)/.test(url)) return 0.25;
-  return url.includes('/reference/') ? 0.6 : 1;
+  const pageBoost = url.includes('/reference/') ? 0.6 : 1;
+  return titles.length === 0 ? 1.5 * pageBoost : pageBoost;
 }
 
 /** Allows a typo only in a long word. Otherwise "node" would match "code" and "mode". */
