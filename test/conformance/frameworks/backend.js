@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, open } from 'coterie';
 import { afterAll } from 'vitest';
-import { TestCluster } from '../../support/servers/cluster.ts';
+// The path starts at the root, because this file runs from a copy in another folder.
+import { TestCluster } from '../../../test/support/servers/cluster.ts';
 
 export const IS_SERVER = process.env.CONFORMANCE_BACKEND === 'server';
 
