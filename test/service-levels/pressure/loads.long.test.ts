@@ -29,11 +29,17 @@ const SEQUENCER_ROUND_TRIPS_MS = new Map([
   ['gets at three times the capacity: sharded, grpc, three continents', 220],
 ]);
 
+/** On such a link, one run's successes depend on chance: over eight seeds, those of the puts were between 25 and 45. */
+const SHARED_LINK_SEEDS = [1, 2, 3, 4, 5];
+
 /** Allows for the idle link, and requires the usual share once the sequencer is on b, which takes fetches off that link. */
-async function checkSharedLink(successes: number, roundTripMs: number, setting: Setting, load: PressureLoad) {
+async function checkSharedLink(roundTripMs: number, setting: Setting, load: PressureLoad) {
+  let total = 0;
+  for (const seed of SHARED_LINK_SEEDS) total += (await measure({ ...setting, seed }, load)).successes;
+  const mean = total / SHARED_LINK_SEEDS.length;
   const transferMs = 1_000 / LINK_RATE;
   const busyShare = transferMs / (transferMs + roundTripMs);
-  assert(successes >= busyShare * load.capacity, `too few successes on the sequencer's link: ${successes}`);
+  assert(mean >= busyShare * load.capacity, `too few successes on the sequencer's link: a mean of ${mean}`);
   const control = await measure({ ...setting, leader: 'b' }, load);
   assert.deepEqual(control.bystanderErrors, []);
   assert(control.successes >= CAPACITY_SHARE * load.capacity, `too few successes in the control: ${control.successes}`);
@@ -70,7 +76,7 @@ for (const { topology, protocol, network, load: name } of sample(CASES, isUsual)
       assert.deepEqual(pressed.errors, []);
       assert.equal(pressed.elections, 0);
     } else if (SEQUENCER_ROUND_TRIPS_MS.has(title)) {
-      await checkSharedLink(pressed.successes, SEQUENCER_ROUND_TRIPS_MS.get(title), setting, load);
+      await checkSharedLink(SEQUENCER_ROUND_TRIPS_MS.get(title), setting, load);
     } else {
       assert(pressed.successes >= CAPACITY_SHARE * load.capacity, `too few successes: ${figures}`);
     }

@@ -10,10 +10,24 @@ import { TOPOLOGIES } from '../deployment.ts';
 import { REGIONS, Regions, TIMEOUT_MS } from './regions.ts';
 
 const SECONDS = 10;
-const CAPACITY_SHARE_MIN = 0.9;
-/** In these cases the routers divide the links by chance. Over nine seeds, the share was between 0.79 and 1.23. */
-const LOWER_SHARES = new Map([['transactions across shards, 10 kB at 2 Mbit/s: sharded, native', 0.75]]);
-const UNKNOWN_SHARE_MAX = 0.1;
+const BUDGET = {
+  /** The part of the capacity that must succeed. */
+  capacityShareMin: 0.9,
+  /** The part of the calls that may end as `unknownOutcome`. */
+  unknownShareMax: 0.1,
+  /** The part of another client's small calls that may fail. */
+  bystanderErrorShareMax: 0,
+};
+const EXCEPTIONS = new Map<string, Partial<typeof BUDGET>>([
+  // The routers divide the links by chance. Over nine seeds, the share was between 0.79 and 1.23.
+  ['transactions across shards, 10 kB at 2 Mbit/s: sharded, native', { capacityShareMin: 0.75 }],
+  // A known limit: see "Limits of load shedding" in docs/operations/timing.md. Over eight seeds, the share was between
+  // 0.67 and 1.15, up to 20% of the outcomes were unknown, and up to 8 of the bystander's 20 calls failed.
+  [
+    'transactions across shards, slow CPUs: sharded, grpc',
+    { capacityShareMin: 0.5, unknownShareMax: 0.25, bystanderErrorShareMax: 0.5 },
+  ],
+]);
 /** Time for a small put after the last call has ended. */
 const RECOVERY_MS = 3_000;
 const CPU_SLOWDOWN = 60;
@@ -98,13 +112,11 @@ for (const { title, topology, protocol, bottleneck, workload } of sample(CASES, 
         regions.offer(2, SECONDS, (turn) => (turn % 2 ? bystander.put('k/small', 'x') : bystander.get('a/small'))),
       ]);
       const figures = JSON.stringify({ capacity, turns }, (_, value) => (Array.isArray(value) ? value.length : value));
-      const shareMin = LOWER_SHARES.get(title) ?? CAPACITY_SHARE_MIN;
-      assert(turns.ok.length >= shareMin * capacity * SECONDS, `too few successes: ${figures}`);
-      assert(turns.unknownOutcome.length <= UNKNOWN_SHARE_MAX * 3 * capacity * SECONDS, `too few are shed: ${figures}`);
-      assert.deepEqual(
-        small.flatMap(({ error }) => error ?? []),
-        [],
-      );
+      const { capacityShareMin, unknownShareMax, bystanderErrorShareMax } = { ...BUDGET, ...EXCEPTIONS.get(title) };
+      assert(turns.ok.length >= capacityShareMin * capacity * SECONDS, `too few successes: ${figures}`);
+      assert(turns.unknownOutcome.length <= unknownShareMax * 3 * capacity * SECONDS, `too few are shed: ${figures}`);
+      const bystanderErrors = small.flatMap(({ error }) => error ?? []);
+      assert(bystanderErrors.length <= bystanderErrorShareMax * small.length, bystanderErrors.join('\n'));
       const after = await regions.time(() => stores.a.put('a/small', 'x'));
       assert(
         after.error === null && after.endMs - after.startMs <= RECOVERY_MS,
