@@ -18,6 +18,8 @@ const PEER_OUTPUT = {
   'redis-server': /\| BullMQ \|/,
   postgres: /\| PostgreSQL \d/,
 };
+/** The cell of an embedded store in a row that needs several clients. */
+const NOT_APPLICABLE = /(?<= on \d+ clients, [^|]+\|) - \|/g;
 
 function bench({ signal }, ...words) {
   return promisify(execFile)(process.execPath, ['bench/all.ts', ...words], { cwd: ROOT, signal });
@@ -37,7 +39,7 @@ for (const [name, { peer }] of sample(BENCHMARKS, ([each]) => each === 'sqlite')
   test(`the benchmark "${name}" prints figures`, { skip }, async (t) => {
     const { stdout } = await bench(t, name, '--quick');
     assert.doesNotMatch(stdout, /NaN|Infinity|∞|undefined|FAILED/);
-    const rows = rowsOf(stdout);
+    const rows = rowsOf(stdout.replaceAll(NOT_APPLICABLE, ''));
     // A single figure may be 0, and a ratio missing, because Linux counts CPU time in ticks.
     assert.match(rows.map(([first]) => first).join(), /[1-9]/, `nothing was measured:\n${stdout}`);
     for (const cell of rows.flatMap((row) => row.slice(0, peer === undefined ? 1 : 2)))
