@@ -1,4 +1,4 @@
-/** Three times the capacity of the links or the CPUs: the excess is shed unexecuted, and nobody else fails. */
+/** Three times the capacity of the links or CPUs: the excess is shed unexecuted. Others fail only in `EXCEPTIONS`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toByteString } from '../../../src/store/api/byte-string.ts';
@@ -25,7 +25,7 @@ const EXCEPTIONS = new Map<string, Partial<typeof BUDGET>>([
   // 0.67 and 1.15, up to 20% of the outcomes were unknown, and up to 8 of the bystander's 20 calls failed.
   [
     'transactions across shards, slow CPUs: sharded, grpc',
-    { capacityShareMin: 0.5, unknownShareMax: 0.25, bystanderErrorShareMax: 0.5 },
+    { capacityShareMin: 0.65, unknownShareMax: 0.21, bystanderErrorShareMax: 0.4 },
   ],
 ]);
 /** Time for a small put after the last call has ended. */
