@@ -108,6 +108,9 @@ export interface SessionClientOptions extends Pick<Boot, 'node' | 'life'> {
  * Every replica forwards to the leader. A member's gateway uses its local replica. The native client prefers the
  * leader, and moves on to the next replica after a refusal, a timeout or a disconnect.
  *
+ * With several replicas, the owner must send a `reachable` message without a replica that has gone silent. Retries
+ * alone might never leave it, because after slow replies the retry timeout can exceed the timeout of the calls.
+ *
  * `flow-control/send-queue.ts` decides when a request is first sent, `retry-timeout.ts` when it is resent, and
  * `target-probe.ts` detects a silent replica meanwhile.
  */

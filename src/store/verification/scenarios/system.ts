@@ -21,7 +21,6 @@ import { type System, Trial } from '../../../lab/scenarios/trial.ts';
 import { membershipOf } from '../../../replication/membership/membership.ts';
 import { DEFAULT_LIMITS, DEFAULT_TIMING, type Timing } from '../../../replication/options.ts';
 import { Replica } from '../../../replication/replica.ts';
-import { SessionClient } from '../../../replication/sessions/session-client.ts';
 import { ChosenValues, multiPaxosSpec, oneLeaseholder } from '../../../replication/verification/spec.ts';
 import type { Fault } from '../../../runtimes/sim/faults.ts';
 import type { FaultKind } from '../../../runtimes/sim/swarm.ts';
@@ -42,6 +41,7 @@ import { damagesLastCopy } from './last-copy.ts';
 import { isLeading } from './leading.ts';
 import { type AllLimits, drawLimits, drawTiming } from './limits.ts';
 import { drawLastingFaults, type Liveness, storeLivenessPhase } from './liveness.ts';
+import { SimulatedNativeSession } from './native-session.ts';
 import type { CoverageGoal, Property, StoreScenario } from './scenario.ts';
 import { drawHeldMessages, drawSlowLeaders, drawSpeeds } from './schedules.ts';
 import { InstrumentedStore } from './shards/instrumented.ts';
@@ -254,11 +254,11 @@ function nativeClients({ clients: { native = [] }, timing, limits, grows }: Stor
   return native.map((first, index) => {
     const at = (process: string) => [...new Set([first, ...native])].map((member) => address(member, process));
     const definition: NodeDefinition = ({ node, life }) => {
-      const opened = new SessionClient({ node, life, replica: at(REPLICA), retryMs, idleMsMax, secret: node });
+      const opened = new SimulatedNativeSession({ node, life, replica: at(REPLICA), retryMs, idleMsMax, secret: node });
       const sessions = new Map([[GATEWAY, opened]]);
       if (!grows) return sessions;
       const replica = at(NATIVE_LISTENER);
-      const routed = new SessionClient({ node, life, replica, retryMs, idleMsMax: Number.POSITIVE_INFINITY });
+      const routed = new SimulatedNativeSession({ node, life, replica, retryMs, idleMsMax: Number.POSITIVE_INFINITY });
       routed.session = { type: 'open', session: life * native.length + index };
       return sessions.set(ROUTED_SESSION, routed);
     };
