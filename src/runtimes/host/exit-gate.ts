@@ -2,10 +2,10 @@
  * Delays the exit of a thread until the threads below it have left LMDB's write transaction.
  *
  * When a thread exits, Node terminates the threads that it has started, and waits for them. A thread that is terminated
- * inside a transaction may never end: see lmdb/transaction.ts. So a parent has a gate for each thread that may run one,
- * or that may start another thread that does. A transaction passes the gates of all its ancestors, and an exit closes
- * the gates and waits until they are empty. A transaction that finds a gate closed aborts, and loses nothing, because its
- * writes are in the log.
+ * inside a transaction may never end: see lmdb/binding-mutex.ts. So a parent has a gate for each thread that may run
+ * one, or that may start another thread that does. A transaction passes the gates of all its ancestors, and an exit
+ * closes the gates and waits until they are empty. A transaction that finds a gate closed aborts, and loses nothing,
+ * because its writes are in the log.
  */
 import { realSleep } from './time.ts';
 

@@ -3,6 +3,7 @@ import { getSystemErrorName } from 'node:util';
 import type { Database, RootDatabase } from 'lmdb';
 import { isError } from '../../../kernel/realms.ts';
 import { loadLmdb } from '../installation.ts';
+import { avoidingBindingMutex } from './binding-mutex.ts';
 import { requireDescriptors } from './shortage.ts';
 
 /** Maximum number of named databases. All storages of child processes share one. */
@@ -21,16 +22,17 @@ export const PAGE_BYTES = 4096;
  */
 export function openEnvironment(directory: string): RootDatabase<Buffer, string> {
   requireDescriptors(directory);
+  const options = {
+    path: directory,
+    noSubdir: false,
+    overlappingSync: false,
+    pageSize: PAGE_BYTES,
+    maxDbs: STORAGES_MAX,
+    maxReaders: READERS_MAX,
+    encoding: 'binary',
+  } as const;
   try {
-    return loadLmdb().open<Buffer, string>({
-      path: directory,
-      noSubdir: false,
-      overlappingSync: false,
-      pageSize: PAGE_BYTES,
-      maxDbs: STORAGES_MAX,
-      maxReaders: READERS_MAX,
-      encoding: 'binary',
-    });
+    return avoidingBindingMutex(() => loadLmdb().open<Buffer, string>(options));
   } catch (error) {
     throw withNamedCode(error);
   }

@@ -28,7 +28,6 @@ import {
 import { withSafeSplits } from './large-pages.ts';
 import { breakPages } from './pages.ts';
 import { writeStamp } from './stamp.ts';
-import { transact } from './transaction.ts';
 import type { WriterData, WriterInput, WriterOutput, WriterRequest } from './writer-messages.ts';
 import { unpackWrites } from './writes.ts';
 
@@ -158,8 +157,8 @@ function freeBytes(): number {
 function commit({ root, databases }: OpenEnvironment, storage: string): void {
   const database = databases.get(storage) ?? openRawDatabase(root, storage);
   databases.set(storage, database);
-  transact(root, () => beginFreeList(root));
-  transact(root, () => {
+  root.transactionSync(() => beginFreeList(root));
+  root.transactionSync(() => {
     const { pageSize } = root.getStats() as { pageSize: number };
     const rows = withSafeSplits(database, pageSize);
     for (const slice of slicesOf(storage)) {

@@ -1,0 +1,78 @@
+/**
+ * Keeps a thread from deadlocking if Node terminates it inside a write transaction.
+ *
+ * lmdb-js locks a mutex of its own for the length of a transaction, and locks it again when the thread ends
+ * (`EnvWrap::cleanupStrayTxns` in 3.5.9). So a thread that is terminated in between waits for itself, and its process can
+ * never exit. The exit gates avoid that, except in a worker thread of the application.
+ *
+ * Only there, the mutex is never locked. It serves lmdb-js's asynchronous writes, which we do not use, and LMDB's own
+ * lock still excludes other writers. To release it just after the begin is not enough, since the thread may end between
+ * the two calls.
+ *
+ * The binding has no option for this. But `EnvWrap::beginTxn` skips the mutex if it has a record of an outer transaction,
+ * and begins an ordinary transaction if that record is empty. So an empty record is put there before each begin, which
+ * replaces it. The commit then unlocks a free mutex, which glibc and musl allow. Other systems may not, and rely on the
+ * gates alone.
+ *
+ * A termination that falls into one of the binding's short calls still aborts the process, because the binding then
+ * fails to throw an error. Only a change to the binding could prevent that.
+ */
+import { loadLmdb } from '../installation.ts';
+import { IS_IN_APPLICATION_WORKER } from '../thread.ts';
+
+/** lmdb-js's binding of an environment in one thread: the class `EnvWrap`. */
+interface NativeEnvironment {
+  readonly address: number;
+  beginTxn(flags: number): void;
+}
+
+interface NativeAddon {
+  readonly Env: { readonly prototype: NativeEnvironment };
+  createBufferForAddress(address: number, bytes: number): Buffer;
+  getBufferAddress(buffer: Buffer): number;
+}
+
+const CAN_AVOID_MUTEX = process.platform === 'linux' && process.arch.includes('64');
+
+/** Whether each pointer is set in a new binding, from `env` to `jsThreadWrite`. The third one is `writeTxn`. */
+const NEW_POINTERS = [true, false, false, true, true, true];
+const POINTERS_OFFSET_BYTES = 80;
+const WRITE_TXN = 2;
+/** A `TxnTracked` without a transaction. The binding only reads it. */
+const EMPTY_RECORD = Buffer.alloc(24);
+
+/** Runs `open`, which opens an environment. Its transactions then do not lock the binding's mutex. */
+export function avoidingBindingMutex<Root>(open: () => Root): Root {
+  if (!IS_IN_APPLICATION_WORKER || !CAN_AVOID_MUTEX) return open();
+  const addon: NativeAddon = Reflect.get(loadLmdb(), 'nativeAddon');
+  // lmdb-js runs a first transaction before it returns the binding. But it assigns the binding's `path` before that.
+  Object.defineProperty(addon.Env.prototype, 'path', {
+    configurable: true,
+    set(this: NativeEnvironment, path: string) {
+      Object.defineProperty(this, 'path', { value: path });
+      replaceBegin(this, addon);
+    },
+  });
+  try {
+    return open();
+  } finally {
+    Reflect.deleteProperty(addon.Env.prototype, 'path'); // the application may use lmdb-js too
+  }
+}
+
+function replaceBegin(binding: NativeEnvironment, addon: NativeAddon): void {
+  const bytes = NEW_POINTERS.length * BigUint64Array.BYTES_PER_ELEMENT;
+  const memory = addon.createBufferForAddress(binding.address + POINTERS_OFFSET_BYTES, bytes);
+  const pointers = new BigUint64Array(memory.buffer);
+  // Another pattern means that the binding is not as described above. It is then left alone.
+  if (!NEW_POINTERS.every((isSet, index) => isSet === (pointers[index] !== 0n))) return;
+
+  const emptyRecord = BigInt(addon.getBufferAddress(EMPTY_RECORD));
+  const begin = binding.beginTxn.bind(binding);
+  Object.defineProperty(binding, 'beginTxn', {
+    value(flags: number): void {
+      if (pointers[WRITE_TXN] === 0n) pointers[WRITE_TXN] = emptyRecord;
+      begin(flags);
+    },
+  });
+}
