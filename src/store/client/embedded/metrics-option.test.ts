@@ -1,7 +1,7 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { rm } from 'node:fs/promises';
+import { rename } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
@@ -63,7 +63,7 @@ test('a scrape fails once the store has stopped', async (t) => {
   const [port] = await freePorts(1);
   const directory = join(temporaryDirectory(t), 'data');
   await using store = await open(directory, { metrics: port });
-  await rm(directory, { recursive: true });
+  await rename(directory, `${directory}.moved`); // a deletion could fail, since the store still creates files
   await eventually(() =>
     store.put('key', 'value').then(
       () => false,
