@@ -31,13 +31,6 @@ const MUTANTS = [
     likelySeed: 87,
   },
   {
-    bug: 'a restarted host forgets which member it replaces',
-    file: 'membership/readiness.ts',
-    change: ['return isOwn &&', 'return isHere &&'],
-    caughtBy: 'lost quorum',
-    likelySeed: 483,
-  },
-  {
     bug: 'a new host evicts its running predecessor',
     file: 'membership/predecessors.ts',
     change: ['isSuccessor: true', 'isSuccessor: false'],

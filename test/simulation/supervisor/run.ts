@@ -31,7 +31,8 @@ export function isSharded(seed: number): boolean {
   return seed % 3 === 0;
 }
 
-export async function runSeed(seed: number): Promise<Outcome> {
+/** Returns a simulation without hosts, whose events go to `log`. */
+export function createWorld(seed: number, log: string[]): World {
   const simulation = new Simulation({
     seed,
     machine: HostingMachine,
@@ -41,16 +42,20 @@ export async function runSeed(seed: number): Promise<Outcome> {
     checkDeterminism: false, // members and clients run outside the handlers
   });
   const time = new VirtualTime(simulation);
-  const random = new Random(`supervisor/${seed}`);
-  const plan = randomPlan(random, isSharded(seed));
-  const log = [JSON.stringify(plan)];
-  const world: World = {
+  return {
     time,
-    random,
+    random: new Random(`supervisor/${seed}`),
     network: new PeerNetwork(time),
     log: (line) => log.push(`${(simulation.nowMs / 1_000).toFixed(3)} ${line}`),
   };
-  const result = await time
+}
+
+export async function runSeed(seed: number): Promise<Outcome> {
+  const log: string[] = [];
+  const world = createWorld(seed, log);
+  const plan = randomPlan(world.random, isSharded(seed));
+  log.push(JSON.stringify(plan));
+  const result = await world.time
     .run(deployAndCheck(plan, world), RUN_MS_MAX)
     .catch((error) => ({ violations: [{ check: 'error', details: error.stack, excuse: null }], checkedWrites: 0 }));
   return { ...result, log };
@@ -90,7 +95,7 @@ async function deployAndCheck(plan: Plan, world: World): Promise<Omit<Outcome, '
   return { violations, checkedWrites: writer.acknowledged.length };
 }
 
-async function shard({ hosts: [{ member }] }: Supervisor, { time }: World): Promise<void> {
+export async function shard({ hosts: [{ member }] }: Supervisor, { time }: World): Promise<void> {
   const wish = { type: 'grow', settings: { bounds: SHARD_BOUNDS } };
   assert.equal(await member.run({ type: 'wish', wish }, { timeoutMs: 60_000 }), null);
   const isDone = ({ shards, splits }) => shards.length > 0 && splits.length === 0;
