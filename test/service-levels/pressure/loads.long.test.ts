@@ -30,13 +30,13 @@ const SEQUENCER_ROUND_TRIPS_MS = new Map([
 ]);
 
 /** On such a link, one run's successes depend on chance: over eight seeds, those of the puts were between 25 and 45. */
-const SHARED_LINK_SEEDS = [1, 2, 3, 4, 5];
+const FURTHER_SEEDS = [2, 3, 4, 5];
 
 /** Allows for the idle link, and requires the usual share once the sequencer is on b, which takes fetches off that link. */
-async function checkSharedLink(roundTripMs: number, setting: Setting, load: PressureLoad) {
-  let total = 0;
-  for (const seed of SHARED_LINK_SEEDS) total += (await measure({ ...setting, seed }, load)).successes;
-  const mean = total / SHARED_LINK_SEEDS.length;
+async function checkSharedLink(roundTripMs: number, setting: Setting, load: PressureLoad, successes: number) {
+  let total = successes;
+  for (const seed of FURTHER_SEEDS) total += (await measure({ ...setting, seed }, load)).successes;
+  const mean = total / (1 + FURTHER_SEEDS.length);
   const transferMs = 1_000 / LINK_RATE;
   const busyShare = transferMs / (transferMs + roundTripMs);
   assert(mean >= busyShare * load.capacity, `too few successes on the sequencer's link: a mean of ${mean}`);
@@ -76,7 +76,7 @@ for (const { topology, protocol, network, load: name } of sample(CASES, isUsual)
       assert.deepEqual(pressed.errors, []);
       assert.equal(pressed.elections, 0);
     } else if (SEQUENCER_ROUND_TRIPS_MS.has(title)) {
-      await checkSharedLink(SEQUENCER_ROUND_TRIPS_MS.get(title), setting, load);
+      await checkSharedLink(SEQUENCER_ROUND_TRIPS_MS.get(title), setting, load, pressed.successes);
     } else {
       assert(pressed.successes >= CAPACITY_SHARE * load.capacity, `too few successes: ${figures}`);
     }
