@@ -14,8 +14,11 @@
  * replaces it. The commit then unlocks a free mutex, which glibc and musl allow. Other systems may not, and rely on the
  * gates alone.
  *
- * A termination that falls into one of the binding's short calls still aborts the process, because the binding then
- * fails to throw an error. Only a change to the binding could prevent that.
+ * Three rare cases remain, which only a change to the binding could prevent. None loses a committed write.
+ * - A termination during one of the binding's short calls aborts the process, because the binding fails to throw an error.
+ * - On musl, a thread that is the environment's last user may crash the process: it unmaps LMDB's lock while it holds it.
+ * - If the engine's thread is terminated while it opens a database, it keeps LMDB's lock until the writer thread has
+ *   ended. So both hang if a flush waits for that lock. A store opens its databases before its first flush.
  */
 import { loadLmdb } from '../installation.ts';
 import { IS_IN_APPLICATION_WORKER } from '../thread.ts';

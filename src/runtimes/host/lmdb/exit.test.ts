@@ -32,7 +32,8 @@ for (const [store, ending] of sample(CASES, (each) => USUAL.includes(each.join('
     const code = await program.ended;
     // The manual warns of this rare abort, and binding-mutex.ts has its cause. The writes must survive it too.
     const isAborted = ending.includes('worker') && program.complaints.includes('ThrowAsJavaScriptException napi_throw');
-    if (!isAborted) assert.equal(code, 1, program.complaints);
+    if (isAborted) t.diagnostic('lmdb has aborted the process');
+    else assert.equal(code, 1, program.complaints);
     if (!program.stdout.includes('found')) program.spawn(process.execPath, [PROGRAM, settings, 'count']);
     const found = Number((await program.line(/^found/)).split(' ')[1]);
     assert.ok(found >= written, `${found} of ${written} keys`);
@@ -78,7 +79,7 @@ for (const moment of ['open', 'openDB', 'begin', 'write']) {
   }, async (t) => {
     const directory = temporaryDirectory(t);
     await using program = new Subprocess('program').spawn(process.execPath, [TERMINATED_PROGRAM, directory, moment]);
-    await program.line(/^terminated$/);
+    assert.equal(await program.line(/^terminated/), `terminated at ${moment}`);
     assert.equal(await program.ended, 0, program.complaints);
     const engine = LmdbEngine.open(directory);
     const storage = engine.storage('kv');

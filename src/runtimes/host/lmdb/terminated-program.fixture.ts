@@ -5,17 +5,17 @@ import { openEnvironment, openRawDatabase } from './environment.ts';
 
 const [directory = '', moment] = process.argv.slice(2);
 
-function waitForTermination(): void {
-  parentPort?.postMessage('inside');
+function waitForTermination(step: string): void {
+  parentPort?.postMessage(step);
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
 }
 
 function writeUntilTerminated(): void {
   let step = 'open';
-  // lmdb-js emits this event first in each transaction, also in the one that it runs before it returns the environment.
+  // lmdb-js emits this event as soon as a transaction has begun, also before it has returned the environment.
   const { emit } = EventEmitter.prototype;
   EventEmitter.prototype.emit = function (this: EventEmitter, event: string, ...values: unknown[]): boolean {
-    if (event === 'begin-transaction' && step === moment) waitForTermination();
+    if (event === 'begin-transaction' && step === moment) waitForTermination(step);
     return emit.call(this, event, ...values);
   };
   const root = openEnvironment(directory);
@@ -24,16 +24,16 @@ function writeUntilTerminated(): void {
   step = 'begin';
   root.transactionSync(() => {
     database.putSync(Buffer.from('abandoned'), Buffer.from('value'));
-    waitForTermination();
+    waitForTermination('write');
   });
 }
 
 if (isMainThread) {
   const worker = new Worker(import.meta.filename, { argv: [directory, moment] });
-  await once(worker, 'message');
+  const [step] = await once(worker, 'message');
   await worker.terminate();
   const root = openEnvironment(directory);
   root.putSync('later', Buffer.alloc(1));
   await root.close();
-  console.log('terminated');
+  console.log(`terminated at ${step}`);
 } else writeUntilTerminated();

@@ -27,8 +27,11 @@ const CHECKED_MS = 20;
 /** Lets the writes that follow a put end, because they would find the loss before a read does. */
 const IDLE_MS = 1_000;
 
-/** The running store may create or rename a file meanwhile. */
-const remove = (path) => rmSync(path, { recursive: true, force: true, maxRetries: 10 });
+/** If the running store creates or renames a file meanwhile, `rmSync` fails, or returns with files left. */
+function remove(path) {
+  while (existsSync(path)) rmSync(path, { recursive: true, force: true, maxRetries: 10 });
+}
+
 const empty = (directory) => readdirSync(directory).map((name) => remove(join(directory, name)));
 /** Unlike `fs.cp`, this also copies sockets. */
 const copy = (from, to) => execFileSync('cp', ['-a', `${from}/.`, to]);
