@@ -8,7 +8,7 @@ import { Supervisor } from './supervisor.ts';
 const PLAN = { instances: ['a', 'b', 'c'], waitsFor: 'open' };
 
 for (const seed of [1, 2, 3]) {
-  test(`a new host that restarts does not open while its stopped predecessor has replicas: seed ${seed}`, async () => {
+  test(`a new host that restarts does not open while its stopped predecessor is a member: seed ${seed}`, async () => {
     const log = [];
     const world = createWorld(seed, log);
     const until = async (condition: () => boolean) => {
