@@ -16,7 +16,16 @@ const RELEASE_MODULES =
   'src/{cli/{main,run,start,processes/readiness,commands/{,run/}serve},store/server/{index,start,etcd},store/client/index,exports/coterie}.ts';
 
 /** The released commits. docs/reference/mixed-releases.md lists their versions and formats. */
-export type Commit = 'd0d8ec7' | 'd408555' | 'bb9b3f3' | '39c9ff22' | '136f8113' | '67963e5b' | '5aeba2db' | 'efeaf377';
+export type Commit =
+  | 'd0d8ec7'
+  | 'd408555'
+  | 'bb9b3f3'
+  | '39c9ff22'
+  | '136f8113'
+  | '67963e5b'
+  | '5aeba2db'
+  | 'efeaf377'
+  | '72b55418';
 
 /** The command line and the client library of a release. */
 export interface Release {
