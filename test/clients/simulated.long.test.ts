@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type SimulatedCluster, simulate } from '../../src/exports/testing.ts';
-import { wideTest } from '../support/seeds.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { lacksPackages, TOOLS } from './project.ts';
 
@@ -48,7 +47,7 @@ describe('an unchanged program under random faults', { skip: lacksPackages }, ()
     assert.ok(failures > 0, 'no fault has hit a request');
   });
 
-  wideTest('serves with Fastify, whose logger writes to the output of its machine', {}, async () => {
+  it('serves with Fastify, whose logger writes to the output of its machine', async () => {
     let failures = 0;
     await simulate(SEEDS, async (cluster) => {
       await cluster.start('web', program('fastify.js'), { port: 3000 });

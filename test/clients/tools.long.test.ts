@@ -6,7 +6,7 @@ import { after, before, describe, it } from 'node:test';
 import { promisify } from 'node:util';
 import { NODES } from '../support/nodes.ts';
 import { freePorts } from '../support/ports.ts';
-import { everyNth, sample, wideTest } from '../support/seeds.ts';
+import { everyNth, sample } from '../support/seeds.ts';
 import { TestCluster } from '../support/servers/cluster.ts';
 import { Etcd, isEtcdMissing } from '../support/servers/etcd.ts';
 import { lacksPackages, Project } from './project.ts';
@@ -105,7 +105,7 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     assert.match(runAlone('dist/main.js'), OPEN_REFUSED);
   });
 
-  wideTest('webpack opens directories with the package left out', {}, async () => {
+  it('webpack opens directories with the package left out', async () => {
     await webpack({ externals: { coterie: 'commonjs coterie' } });
     assert.equal(run('dist/main.js'), ALL_WORK);
   });

@@ -6,7 +6,6 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { blocksOf, patternOf } from '../support/page.ts';
 import { ROOT } from '../support/paths.ts';
-import { wideTest } from '../support/seeds.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { skipWithout, tool } from '../support/tools.ts';
 import { coterie, skeleton, skipFor, solution } from './grading.ts';
@@ -27,9 +26,8 @@ async function run(cwd, program, ...words) {
 
 for (const [language, file] of Object.entries(FILES)) {
   const skip = skipFor(language);
-  const sampledTest = language === 'java' ? test : wideTest;
 
-  sampledTest(`a compiler error in ${language} is shown with its place, also to Gradescope`, { skip }, async (t) => {
+  test(`a compiler error in ${language} is shown with its place, also to Gradescope`, { skip }, async (t) => {
     const directory = await skeleton(t, 'rpc', language);
     edit(join(directory, file), 'ending = message', 'ending = mesage');
     const { code, stdout, stderr } = await coterie([...TEST, '--gradescope'], directory);
@@ -38,7 +36,7 @@ for (const [language, file] of Object.entries(FILES)) {
       assert.match(text, new RegExp(`^(?:\\./)?${file}:\\d+:[^]*mesage`, 'm'));
   });
 
-  wideTest(`a submission in ${language} is graded without lab.json, and left as it is`, { skip }, async (t) => {
+  test(`a submission in ${language} is graded without lab.json, and left as it is`, { skip }, async (t) => {
     const [directory, TMPDIR] = [await solution(t, 'rpc', language), temporaryDirectory(t)];
     rmSync(join(directory, 'lab.json'));
     const before = readdirSync(directory, { recursive: true });
@@ -49,31 +47,27 @@ for (const [language, file] of Object.entries(FILES)) {
   });
 }
 
-wideTest(
-  'a failed build gives Gradescope no score only if a skeleton fails too',
-  {
-    skip: skipFor('go') || skipFor('java'),
-  },
-  async (t) => {
-    const [go, java] = [await skeleton(t, 'rpc', 'go'), await skeleton(t, 'rpc', 'java')];
-    const assertScore = async (directory, env, expectedScore, expectedOutput) => {
-      const { score, output } = JSON.parse((await coterie([...TEST, '--gradescope'], directory, env)).stdout);
-      assert.equal(score, expectedScore, output);
-      assert.match(output, expectedOutput);
-    };
-    await assertScore(go, { GOCACHE: 'off' }, undefined, /^NOT GRADED.*GOCACHE/s);
-    edit(join(go, 'go.mod'), 'go 1.23', 'go 1.999');
-    await assertScore(go, { GOTOOLCHAIN: 'local' }, 0, /requires go >= 1\.999/);
-    const home = temporaryDirectory(t);
-    mkdirSync(join(home, '.m2'));
-    writeFileSync(join(home, '.m2/settings.xml'), '<settings><offline>true</offline></settings>');
-    await assertScore(java, { MAVEN_OPTS: `-Duser.home=${home}`, XDG_CACHE_HOME: home }, undefined, /offline/);
-    writeFileSync(join(java, FILES.java), 'class Solution { int reason = "put: permission denied"; }');
-    await assertScore(java, {}, 0, /incompatible types/);
-  },
-);
+test('a failed build gives Gradescope no score only if a skeleton fails too', {
+  skip: skipFor('go') || skipFor('java'),
+}, async (t) => {
+  const [go, java] = [await skeleton(t, 'rpc', 'go'), await skeleton(t, 'rpc', 'java')];
+  const assertScore = async (directory, env, expectedScore, expectedOutput) => {
+    const { score, output } = JSON.parse((await coterie([...TEST, '--gradescope'], directory, env)).stdout);
+    assert.equal(score, expectedScore, output);
+    assert.match(output, expectedOutput);
+  };
+  await assertScore(go, { GOCACHE: 'off' }, undefined, /^NOT GRADED.*GOCACHE/s);
+  edit(join(go, 'go.mod'), 'go 1.23', 'go 1.999');
+  await assertScore(go, { GOTOOLCHAIN: 'local' }, 0, /requires go >= 1\.999/);
+  const home = temporaryDirectory(t);
+  mkdirSync(join(home, '.m2'));
+  writeFileSync(join(home, '.m2/settings.xml'), '<settings><offline>true</offline></settings>');
+  await assertScore(java, { MAVEN_OPTS: `-Duser.home=${home}`, XDG_CACHE_HOME: home }, undefined, /offline/);
+  writeFileSync(join(java, FILES.java), 'class Solution { int reason = "put: permission denied"; }');
+  await assertScore(java, {}, 0, /incompatible types/);
+});
 
-wideTest('Maven is needed for the first build in Java, and not afterwards', { skip: skipFor('java') }, async (t) => {
+test('Maven is needed for the first build in Java, and not afterwards', { skip: skipFor('java') }, async (t) => {
   const [directory, PATH, XDG_CACHE_HOME] = [
     await solution(t, 'rpc', 'java'),
     temporaryDirectory(t),
@@ -86,73 +80,57 @@ wideTest('Maven is needed for the first build in Java, and not afterwards', { sk
   assert.equal(code, 0, stdout + stderr);
 });
 
-wideTest(
-  "the course page's commands start a lab, and prepare a grading machine",
-  {
-    skip: skipFor('go') || skipFor('java'),
-  },
-  async (t) => {
-    const [start, output, , prepare] = blocksOf(readFileSync(join(ROOT, 'docs/lab/course.md'), 'utf8'));
-    const directory = temporaryDirectory(t);
-    const define = `coterie() { '${process.execPath}' '${join(ROOT, 'src/cli/main.ts')}' "$@"; }`;
-    const printed = await run(directory, 'sh', '-c', `${define}\n${start.text}true`);
-    assert.match(printed.slice(printed.indexOf('FAIL')), patternOf(output.text));
-    await run(directory, 'sh', '-ec', `${define}\n${prepare.text.replaceAll('/tmp/', '')}`);
-  },
-);
+test("the course page's commands start a lab, and prepare a grading machine", {
+  skip: skipFor('go') || skipFor('java'),
+}, async (t) => {
+  const [start, output, , prepare] = blocksOf(readFileSync(join(ROOT, 'docs/lab/course.md'), 'utf8'));
+  const directory = temporaryDirectory(t);
+  const define = `coterie() { '${process.execPath}' '${join(ROOT, 'src/cli/main.ts')}' "$@"; }`;
+  const printed = await run(directory, 'sh', '-c', `${define}\n${start.text}true`);
+  assert.match(printed.slice(printed.indexOf('FAIL')), patternOf(output.text));
+  await run(directory, 'sh', '-ec', `${define}\n${prepare.text.replaceAll('/tmp/', '')}`);
+});
 
-wideTest(
-  'state in a static field is reported, and no test sees that of an earlier one',
-  {
-    skip: skipFor('java'),
-  },
-  async (t) => {
-    const counts = await solution(t, 'rpc', 'java', [['    long seq;', '    static long seq;']]);
-    assert.match((await coterie(TEST, counts)).stdout, /two different replies.*static fields/);
+test('state in a static field is reported, and no test sees that of an earlier one', {
+  skip: skipFor('java'),
+}, async (t) => {
+  const counts = await solution(t, 'rpc', 'java', [['    long seq;', '    static long seq;']]);
+  assert.match((await coterie(TEST, counts)).stdout, /two different replies.*static fields/);
 
-    const prints = await solution(t, 'rpc', 'java', [
-      ['  record Config', '  static int runs;\n  record Config'],
-      ['Coterie.serve(', 'System.out.println("run " + ++runs);\nCoterie.serve('],
-    ]);
-    const { code, stderr } = await coterie([...TEST.with(3, 'one-client,many-clients'), '--logs'], prints);
-    assert.equal(code, 0);
-    assert.match(stderr, /^run 1\nrun 1\n(?:run 1\n)?$/);
-  },
-);
+  const prints = await solution(t, 'rpc', 'java', [
+    ['  record Config', '  static int runs;\n  record Config'],
+    ['Coterie.serve(', 'System.out.println("run " + ++runs);\nCoterie.serve('],
+  ]);
+  const { code, stderr } = await coterie([...TEST.with(3, 'one-client,many-clients'), '--logs'], prints);
+  assert.equal(code, 0);
+  assert.match(stderr, /^run 1\nrun 1\n(?:run 1\n)?$/);
+});
 
-wideTest(
-  'a Java solution that opens a file gets a new process for each restart',
-  { skip: skipFor('java') },
-  async (t) => {
-    const logs =
-      'static { try { new java.util.logging.FileHandler("debug.log"); } catch (Exception e) { throw new Error(e); } }';
-    const directory = await solution(t, 'rpc', 'java', [['  record Config', `${logs} record Config`]]);
-    assert.equal((await coterie(TEST, directory)).code, 0);
-    // A handler takes the next name while an earlier one holds its lock, and only two instances run at a time.
-    assert.deepEqual(globSync('debug.log.[2-9]', { cwd: directory }), []);
-  },
-);
+test('a Java solution that opens a file gets a new process for each restart', { skip: skipFor('java') }, async (t) => {
+  const logs =
+    'static { try { new java.util.logging.FileHandler("debug.log"); } catch (Exception e) { throw new Error(e); } }';
+  const directory = await solution(t, 'rpc', 'java', [['  record Config', `${logs} record Config`]]);
+  assert.equal((await coterie(TEST, directory)).code, 0);
+  // A handler takes the next name while an earlier one holds its lock, and only two instances run at a time.
+  assert.deepEqual(globSync('debug.log.[2-9]', { cwd: directory }), []);
+});
 
-wideTest('endless recursion in Go is named, with its place', { skip: skipFor('go') }, async (t) => {
+test('endless recursion in Go is named, with its place', { skip: skipFor('go') }, async (t) => {
   const directory = await solution(t, 'rpc', 'go', [['c.seq++', 'c.OnMessage(node, src, message)']]);
   assert.match((await coterie(TEST, directory)).stdout, /fatal error: stack overflow.*solution\.go:\d+/s);
 });
 
-wideTest(
-  'a real timer or a value receiver in Go is an error that says what to use',
-  { skip: skipFor('go') },
-  async (t) => {
-    const directory = await solution(t, 'rpc', 'go');
-    const file = join(directory, 'solution.go');
-    edit(file, '(s *Server) OnMessage', '(s Server) OnMessage');
-    assert.match(
-      (await coterie(TEST, directory)).stdout,
-      /Server\.OnMessage has a value receiver.*declare it on \*Server/,
-    );
-    edit(file, 'c.seq++', 'time.AfterFunc(time.Second, func() {})');
-    assert.match((await coterie(TEST, directory)).stderr, /solution\.go:\d+: time\.AfterFunc .* use node\.SetTimer/);
-  },
-);
+test('a real timer or a value receiver in Go is an error that says what to use', { skip: skipFor('go') }, async (t) => {
+  const directory = await solution(t, 'rpc', 'go');
+  const file = join(directory, 'solution.go');
+  edit(file, '(s *Server) OnMessage', '(s Server) OnMessage');
+  assert.match(
+    (await coterie(TEST, directory)).stdout,
+    /Server\.OnMessage has a value receiver.*declare it on \*Server/,
+  );
+  edit(file, 'c.seq++', 'time.AfterFunc(time.Second, func() {})');
+  assert.match((await coterie(TEST, directory)).stderr, /solution\.go:\d+: time\.AfterFunc .* use node\.SetTimer/);
+});
 
 test('the Go code of the course passes gofmt and go vet', { skip: skipFor('go') }, async (t) => {
   assert.equal(await run(ROOT, 'gofmt', '-l', 'course', 'test/course'), '');
@@ -164,21 +142,17 @@ test('the Go code of the course passes gofmt and go vet', { skip: skipFor('go') 
   await run(module, 'go', 'vet', './...');
 });
 
-wideTest(
-  'the Java code of the course compiles with Maven, and passes Checkstyle',
-  { skip: skipFor('java') },
-  async (t) => {
-    const project = temporaryDirectory(t);
-    cpSync(join(ROOT, 'course/common/java'), project, { recursive: true });
-    cpSync(join(ROOT, 'course/common/Solution.java'), join(project, FILES.java));
-    await run(project, 'mvn', '--batch-mode', '--quiet', 'compiler:compile');
-    for (const file of globSync('{course/*/*,test/course/solutions/**/*}.java', { cwd: ROOT }))
-      cpSync(join(ROOT, file), join(project, 'src/main/java', file));
-    const rules = ['-Dcheckstyle.config.location=google_checks.xml', '-Dcheckstyle.violationSeverity=warning'];
-    const checkstyle = 'org.apache.maven.plugins:maven-checkstyle-plugin:3.6.0:check';
-    await run(project, 'mvn', '--batch-mode', checkstyle, ...rules);
-  },
-);
+test('the Java code of the course compiles with Maven, and passes Checkstyle', { skip: skipFor('java') }, async (t) => {
+  const project = temporaryDirectory(t);
+  cpSync(join(ROOT, 'course/common/java'), project, { recursive: true });
+  cpSync(join(ROOT, 'course/common/Solution.java'), join(project, FILES.java));
+  await run(project, 'mvn', '--batch-mode', '--quiet', 'compiler:compile');
+  for (const file of globSync('{course/*/*,test/course/solutions/**/*}.java', { cwd: ROOT }))
+    cpSync(join(ROOT, file), join(project, 'src/main/java', file));
+  const rules = ['-Dcheckstyle.config.location=google_checks.xml', '-Dcheckstyle.violationSeverity=warning'];
+  const checkstyle = 'org.apache.maven.plugins:maven-checkstyle-plugin:3.6.0:check';
+  await run(project, 'mvn', '--batch-mode', checkstyle, ...rules);
+});
 
 test('the Python library and solutions pass Pyflakes', { skip: skipWithout('pyflakes3') }, async () => {
   await run(ROOT, 'pyflakes3', 'course/common/coterie.py', 'test/course/solutions');

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { IS_WIDE, wideTest } from '../support/seeds.ts';
+import { test } from 'node:test';
+import { IS_WIDE } from '../support/seeds.ts';
 import { grade, solution, testMistakes, testReference, testSampledReference, testSkeletons } from './grading.ts';
 
 testSkeletons('consensus', 'one-client');
@@ -264,7 +265,7 @@ testMistakes('consensus', 'raft', [
   },
 ]);
 
-wideTest('a Raft with pre-vote passes the tests that catch its mistakes, under a grading seed', {}, async (t) => {
+test('a Raft with pre-vote passes the tests that catch its mistakes, under a grading seed', async (t) => {
   const only =
     'restart-after-takeover,old-votes,old-snapshot,restart-after-checkpoint,two-candidates,elections-of-five';
   const { tests } = await grade(await solution(t, 'consensus', 'pre-vote'), '--only', only, '--seed', '7');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parseTrace } from '../../src/exports/kernel.ts';
-import { everyNth, sample, wideTest } from '../support/seeds.ts';
+import { everyNth, sample } from '../support/seeds.ts';
 import { coterie, grade, skeleton, solution } from './grading.ts';
 
 const COUNTER = fileURLToPath(new URL('../../examples/labs/counter.ts', import.meta.url));
@@ -53,7 +53,7 @@ test("a teacher's lab is graded in text, JSON and Gradescope's format", async (t
   );
 });
 
-wideTest('a test that passes again loses its old trace', {}, async (t) => {
+test('a test that passes again loses its old trace', async (t) => {
   const [wrong, right] = [await counter(t, { save: '' }), await counter(t)];
   assert.equal((await grade(wrong)).score, 4);
   assert(existsSync(join(wrong, 'failures/restarts.trace')));
@@ -88,7 +88,7 @@ for (const [what, [code, property, message]] of sample(Object.entries(BROKEN), (
   });
 }
 
-wideTest('a solution that hangs fails that test, and the next test runs', {}, async (t) => {
+test('a solution that hangs fails that test, and the next test runs', async (t) => {
   const directory = await solution(t, 'rpc', 'typescript', [
     ['state.seq += 1;', "state.seq += 1; while (body.value === '');"],
   ]);
@@ -99,7 +99,7 @@ wideTest('a solution that hangs fails that test, and the next test runs', {}, as
   assert.equal(tests[1].passed, true);
 });
 
-wideTest('a counterexample is shrunk, is the same every time, and opens without the solution', {}, async (t) => {
+test('a counterexample is shrunk, is the same every time, and opens without the solution', async (t) => {
   const directory = await solution(t, 'rpc', 'typescript', [['if (!isIntact(packet)) return;', '']]);
   const file = join(directory, 'failures/all-faults.trace');
   const first = await grade(directory, '--only', 'all-faults');

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { wideSuite } from '../support/seeds.ts';
+import { describe } from 'node:test';
 import { message, start, testLibrary, timer } from './libraries.suite.ts';
 
 /** What the role `trap` does for each timer, and the error that must name it. */
@@ -42,7 +42,7 @@ const typedTests = (traps) => async (t, run) => {
   });
 };
 
-wideSuite('the compiled languages', {}, () => {
+describe('the compiled languages', () => {
   testLibrary(
     'go',
     typedTests({

@@ -6,7 +6,6 @@ import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { readHistory } from '../../src/lab/histories/index.ts';
 import { MAIN } from '../support/paths.ts';
-import { wideTest } from '../support/seeds.ts';
 import { Subprocess, signalGroup } from '../support/subprocess.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { eventually, PATIENCE_MS } from '../support/until.ts';
@@ -75,7 +74,7 @@ for (const [lab, name, kills] of [
   ['sharding', 'typescript', 2],
 ]) {
   const skip = name !== 'paxos' && skipFor(name);
-  wideTest(`the ${name} solution of ${lab} passes a real run with --kills ${kills}`, { skip }, async (t) => {
+  test(`the ${name} solution of ${lab} passes a real run with --kills ${kills}`, { skip }, async (t) => {
     await assertPasses(t, await solution(t, lab, name), kills);
   });
 }
@@ -85,7 +84,7 @@ for (const [lab, name, kills, what, edit] of [
   ['consensus', 'raft', 2, 'ignores its records', ['for (const record of records)', 'for (const record of [])']],
   ['sharding', 'typescript', 1, 'moves a shard without its values', ['] = shard;', '] = { ...shard, values: {} };']],
 ]) {
-  wideTest(`${lab}: a solution that ${what} is caught in a real run, and its history is kept`, {}, async (t) => {
+  test(`${lab}: a solution that ${what} is caught in a real run, and its history is kept`, async (t) => {
     const directory = await solution(t, lab, name, [edit]);
     // In lab 4, shards move every 3 seconds.
     const { code, output } = await run(t, directory, { '--kills': kills, '--seconds': '10' });
@@ -103,7 +102,7 @@ for (const [what, flags, expectedCode, expected] of [
   ['a program that hangs', { '--exec': 'sleep 1000', '--exec-timeout': '1' }, 1, /did not reply within 3 s/],
   ['a missing program', { '--exec': './missing' }, 2, /cannot start '\.\/missing'/],
 ]) {
-  wideTest(`${what} does not pass a real run`, {}, async (t) => {
+  test(`${what} does not pass a real run`, async (t) => {
     const { code, output } = await run(t, await skeleton(t, 'rpc'), flags);
     assert.equal(code, expectedCode, output);
     assert.match(output, expected);
@@ -111,7 +110,7 @@ for (const [what, flags, expectedCode, expected] of [
   });
 }
 
-wideTest('Ctrl-C ends a real run without a verdict, and leaves nothing behind', {}, async (t) => {
+test('Ctrl-C ends a real run without a verdict, and leaves nothing behind', async (t) => {
   const { command, leftovers } = start(t, await solution(t, 'rpc', 'typescript'), { '--seconds': '300' });
   await command.line(/all clients reply/);
   signalGroup(command.child, 'SIGINT');
@@ -120,7 +119,7 @@ wideTest('Ctrl-C ends a real run without a verdict, and leaves nothing behind', 
   assert.deepEqual(leftovers(), []);
 });
 
-wideTest('a real run that is killed leaves nothing behind', {}, async (t) => {
+test('a real run that is killed leaves nothing behind', async (t) => {
   const { command, leftovers } = start(t, await solution(t, 'rpc', 'typescript'), { '--seconds': '300' });
   await command.line(/all clients reply/);
   assert.notDeepEqual(leftovers(), []);

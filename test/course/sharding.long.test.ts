@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { wideTest } from '../support/seeds.ts';
+import { test } from 'node:test';
 import { grade, solution, testMistakes, testSampledReference, testSkeletons } from './grading.ts';
 
 testSkeletons('sharding', 'configurations');
@@ -7,7 +7,7 @@ testSampledReference('sharding', 'typescript');
 
 // A full grade of the second design would take as long again. These tests are the ones that catch its mistakes below,
 // and those that guess at its coordinator and leaders.
-wideTest('a solution of sharding with sequential configurations and aborts passes too', {}, async (t) => {
+test('a solution of sharding with sequential configurations and aborts passes too', async (t) => {
   const only = 'retry-after-move,missed-configurations,no-starvation,late-votes,blocked-transaction,replicated-groups';
   const { tests } = await grade(await solution(t, 'sharding', 'sequential'), '--only', only);
   assert.deepEqual(

@@ -4,37 +4,32 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parseTrace } from '../../src/exports/kernel.ts';
-import { wideTest } from '../support/seeds.ts';
 import { coterie, grade, solution } from './grading.ts';
 
 const EXTENDED = fileURLToPath(new URL('../../examples/labs/extended-rpc.ts', import.meta.url));
 const RESEND = 'if (cached?.seq === seq) return sendPacket(node, src, cached);';
 
-wideTest(
-  'with --seed, a solution that recognises a test by its value loses points, the same way each time',
-  {},
-  async (t) => {
-    const careful = `if (Object.values(state.values).join().endsWith('ce;')) ${RESEND}`;
-    const directory = await solution(t, 'rpc', 'typescript', [[RESEND, careful]]);
-    const flags = ['--lab', EXTENDED, '--only=one-client,lost-reply'];
-    assert.equal((await grade(directory, ...flags)).score, 20);
-    const seeded = await grade(directory, ...flags, '--seed=7');
-    assert.deepEqual([seeded.seed, seeded.score, seeded.safetyCap, seeded.safetyFailures], [7, 10, 50, ['lost-reply']]);
-    assert.match(seeded.tests[1].failure.command, /--only.lost-reply.*--seed.7/);
-    assert.deepEqual(await grade(directory, ...flags, '--seed=7'), seeded);
+test('with --seed, a solution that recognises a test by its value loses points, the same way each time', async (t) => {
+  const careful = `if (Object.values(state.values).join().endsWith('ce;')) ${RESEND}`;
+  const directory = await solution(t, 'rpc', 'typescript', [[RESEND, careful]]);
+  const flags = ['--lab', EXTENDED, '--only=one-client,lost-reply'];
+  assert.equal((await grade(directory, ...flags)).score, 20);
+  const seeded = await grade(directory, ...flags, '--seed=7');
+  assert.deepEqual([seeded.seed, seeded.score, seeded.safetyCap, seeded.safetyFailures], [7, 10, 50, ['lost-reply']]);
+  assert.match(seeded.tests[1].failure.command, /--only.lost-reply.*--seed.7/);
+  assert.deepEqual(await grade(directory, ...flags, '--seed=7'), seeded);
 
-    const capped = [...flags, '--seed=7', '--safety-cap=3', '--exec-timeout=120s'];
-    const { stdout } = await coterie(['lab', 'test', ...capped], directory);
-    assert.match(stdout, /capped from 10 to 3 points, .* in lost-reply\nextended-rpc: 3 of 20 points.*--seed 7/);
+  const capped = [...flags, '--seed=7', '--safety-cap=3', '--exec-timeout=120s'];
+  const { stdout } = await coterie(['lab', 'test', ...capped], directory);
+  assert.match(stdout, /capped from 10 to 3 points, .* in lost-reply\nextended-rpc: 3 of 20 points.*--seed 7/);
 
-    const { runs, seeds, failure } = seeded.tests[1];
-    assert.deepEqual([failure.run, failure.seed, seeds], [runs, runs, runs]);
-    assert.match(stdout, new RegExp(`\\d runs?, [^]*\\nRun ${runs}, `));
-    assert.doesNotMatch(stdout, /(?<!--)seed/i);
-    const replayed = await coterie(['replay', failure.trace], directory);
-    assert.match(replayed.stdout, new RegExp(`lost-reply, run ${runs}: `));
-  },
-);
+  const { runs, seeds, failure } = seeded.tests[1];
+  assert.deepEqual([failure.run, failure.seed, seeds], [runs, runs, runs]);
+  assert.match(stdout, new RegExp(`\\d runs?, [^]*\\nRun ${runs}, `));
+  assert.doesNotMatch(stdout, /(?<!--)seed/i);
+  const replayed = await coterie(['replay', failure.trace], directory);
+  assert.match(replayed.stdout, new RegExp(`lost-reply, run ${runs}: `));
+});
 
 test('a failure of progress shows the lost message, folds the retries, and is not capped', async (t) => {
   const directory = await solution(t, 'rpc', 'typescript', [[RESEND, 'if (cached?.seq === seq) return;']]);
@@ -50,7 +45,7 @@ test('a failure of progress shows the lost message, folds the retries, and is no
   assert.match(steps.at(-1).text, /more steps of the same kinds follow until the deadline/);
 });
 
-wideTest('a test that is added to lab 4 may use any keys in a transaction', {}, async (t) => {
+test('a test that is added to lab 4 may use any keys in a transaction', async (t) => {
   const directory = await solution(t, 'sharding', 'typescript');
   const module = join(directory, 'extended.mjs');
   writeFileSync(

@@ -12,7 +12,6 @@ import { connect } from '../../src/exports/coterie.ts';
 import { GO_FLAGS } from '../conformance/suites.ts';
 import { ROOT } from '../support/paths.ts';
 import { freePorts } from '../support/ports.ts';
-import { wideTest } from '../support/seeds.ts';
 import { TestCluster } from '../support/servers/cluster.ts';
 import { skipUnless, skipWithout } from '../support/tools.ts';
 import { PATIENCE_MS } from '../support/until.ts';
@@ -69,13 +68,13 @@ describe("the manual's clients", () => {
     runBehindLock(t, 'python', 'example.py', [python]),
   );
 
-  wideTest("the Go example works, and shares Node's lock", { skip: skipWithout('go') }, async (t) => {
+  test("the Go example works, and shares Node's lock", { skip: skipWithout('go') }, async (t) => {
     const [, module, version] = /go get (.*)@(.*)/.exec(read('docs/clients/go.md'));
     assert.ok(read('test/conformance/go.mod').includes(`${module} ${version}\n`), 'the page names the tested version');
     await runBehindLock(t, 'go', 'main.go', ['go', 'run', ...GO_FLAGS]);
   });
 
-  wideTest("the Java example works, and shares Node's lock", { skip: skipWithout('javac', 'mvn') }, async (t) => {
+  test("the Java example works, and shares Node's lock", { skip: skipWithout('javac', 'mvn') }, async (t) => {
     const pom = 'test/conformance/clients/jetcd/pom.xml';
     const dependency = codeOf('docs/clients/java.md', 'xml').replaceAll(' ', '');
     assert.ok(read(pom).replaceAll(' ', '').includes(dependency), 'the page names the tested version');

@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { blocksOf, patternOf } from '../support/page.ts';
 import { ROOT } from '../support/paths.ts';
-import { sample, wideTest } from '../support/seeds.ts';
+import { sample } from '../support/seeds.ts';
 import { TestCluster, TestNode } from '../support/servers/cluster.ts';
 
 const temporary = mkdtempSync(join(tmpdir(), 'coterie-lab-'));
@@ -72,7 +72,7 @@ test('the example of the scenario format is a valid scenario', async () => {
   assert.match(stdout, /^format.jsonc: .* holds/);
 });
 
-wideTest('the calls of docs/lab/request-reply.md print what it shows, and its program runs', {}, async (t) => {
+test('the calls of docs/lab/request-reply.md print what it shows, and its program runs', async (t) => {
   TestNode.servesCalls = true;
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());

@@ -4,13 +4,12 @@ import { once } from 'node:events';
 import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import express from 'express';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { REUSE_BUILD } from '../support/built.ts';
 import { ROOT } from '../support/paths.ts';
-import { wideSuite } from '../support/seeds.ts';
 import { CHROMIUM, skip as skipBrowser } from '../support/servers/studio-process.ts';
 import { skipUnless } from '../support/tools.ts';
 import { codeOf } from './pages.ts';
@@ -81,7 +80,7 @@ test('a page has the sidebar of the index that lists it', { skip }, async () => 
     assert.match(sidebarOf(page), /guide\/jobs\.html/, page);
 });
 
-wideSuite('the site in a browser', { skip: skip || skipBrowser }, () => {
+describe('the site in a browser', { skip: skip || skipBrowser }, () => {
   const problems = [];
   let server: Server;
   let browser: Browser;

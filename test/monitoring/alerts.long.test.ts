@@ -1,16 +1,15 @@
-/** Provokes the failure of each alert on real members, and watches a real Prometheus. Only the hunt runs this. */
+/** Provokes the failure of each alert on real members, and watches a real Prometheus. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, it, type TestContext } from 'node:test';
+import { after, describe, it, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open, type Store } from '../../src/exports/coterie.ts';
 import { MAIN } from '../support/paths.ts';
 import { freePorts } from '../support/ports.ts';
-import { wideSuite } from '../support/seeds.ts';
 import { TestCluster, TestNode } from '../support/servers/cluster.ts';
 import { Subprocess } from '../support/subprocess.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -132,7 +131,7 @@ async function assertNoneHasFired(t: TestContext, prometheus: Prometheus): Promi
   t.diagnostic(`alerts on latency that have fired: ${fired.join(', ') || 'none'}`);
 }
 
-wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
+describe('an alert fires and clears when', { skip, concurrency: 3 }, () => {
   after((t) => {
     for (const [name, summary] of Prometheus.summaries) t.diagnostic(`${name}: ${summary}`);
   });
@@ -397,7 +396,7 @@ wideSuite('an alert fires and clears when', { skip, concurrency: 3 }, () => {
   });
 });
 
-wideSuite('healthy stores', { skip }, () => {
+describe('healthy stores', { skip }, () => {
   it('fire no alert, idle or in a rolling restart, and give each query of the dashboard data', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = await startCluster(t, 3, ['--quota=1GB']);

@@ -45,7 +45,7 @@ test('every alert fires in some case', () => {
   assert.deepEqual(new Set(expected), new Set(readRules().map(({ alert }) => alert)));
 });
 
-test('every alert has a real failure in the hunt', () => {
+test('every alert has a real failure in alerts.long.test.ts', () => {
   const source = readFileSync(join(import.meta.dirname, 'alerts.long.test.ts'), 'utf8');
   assert.deepEqual(new Set(source.match(/\bCoterie\w+(?=: \{)/g)), new Set(readRules().map(({ alert }) => alert)));
 });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { explore, type Model } from '../../src/exports/check.ts';
-import { wideTest } from '../support/seeds.ts';
 import { allocator } from './allocator.ts';
 import { alternatingBit } from './alternating-bit.ts';
 import { clockMutex } from './clock-mutex.ts';
@@ -53,17 +52,13 @@ describe('published specifications have as many states as published:', () => {
   test("Peterson's mutual exclusion (locks_auxiliary_vars/Peterson.cfg)", () => {
     assert.deepEqual(counts(peterson()), [42, 77, 11]);
   });
-  wideTest(
-    'mutual exclusion by logical clocks (lamport_mutex/MCLamportMutex.cfg, 3 processes, clocks up to 6)',
-    {},
-    () => {
-      assert.deepEqual(counts(clockMutex(3, 6)), [724274, 2729079, 61]);
-    },
-  );
+  test('mutual exclusion by logical clocks (lamport_mutex/MCLamportMutex.cfg, 3 processes, clocks up to 6)', () => {
+    assert.deepEqual(counts(clockMutex(3, 6)), [724274, 2729079, 61]);
+  });
 });
 
 // Two-phase commit with more resource managers: the counts that the literature and other checkers report.
-wideTest('two-phase commit has 8,832 states with 5 resource managers and 296,448 with 7', {}, () => {
+test('two-phase commit has 8,832 states with 5 resource managers and 296,448 with 7', () => {
   assert.deepEqual(counts(twoPhase(5)), [8832, 58146, 17]);
   assert.deepEqual(counts(twoPhase(7)), [296448, 2744706, 23]);
 });

@@ -7,7 +7,6 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { type Printed, runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { ROOT } from '../support/paths.ts';
-import { wideTest } from '../support/seeds.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const EXAMPLES = join(ROOT, 'examples/request-reply');
@@ -74,7 +73,7 @@ describe('the comparison of the rules for a crash', () => {
     ]);
   }
 
-  wideTest('computes for each rule what it costs and gives', {}, async () => {
+  test('computes for each rule what it costs and gives', async () => {
     const { stdout, stderr } = await compare('--seeds', '2');
     assert.equal(stderr, '');
     const lines = stdout.trimEnd().split('\n');

@@ -9,19 +9,16 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 /** Files of which CI runs only a sample, so that only the hunt covers all of their subjects. */
 const LEFT_TO_THE_HUNT = [
   'src/cli/commands/lab/check',
-  'src/cli/commands/lab/counterexamples',
   'src/cli/commands/lab/sim',
   'src/lab/histories/consistency/consistency.property',
   'src/lab/histories/isolation/isolation.property',
   'src/protocols/checks',
   'src/protocols/many-states',
   'src/protocols/mistakes',
-  'src/protocols/raft/raft',
   'src/protocols/simulations',
   'src/protocols/sizes',
   'src/runtimes/check/process/exactness',
   'src/runtimes/check/process/random',
-  'src/store/client/sharded',
   'src/studio/analysis/search',
   'src/studio/lessons/working-run',
   'src/studio/views/picture',
@@ -38,26 +35,18 @@ const LEFT_TO_THE_HUNT = [
   'test/deprecated/member-modules',
   'test/e2e/lab/catalogue',
   'test/e2e/lab/external-nodes',
+  'test/e2e/package/clone',
+  'test/e2e/package/from-git',
   'test/e2e/package/install',
   'test/e2e/studio/browser',
-  'test/e2e/studio/studio',
   'test/e2e/studio/studio-lab',
   'test/e2e/studio/studio-lessons',
-  'test/e2e/studio/studio-pages',
-  'test/e2e/upgrades/upgrade-from-0.2',
-  'test/e2e/upgrades/upgrade-from-0.3',
-  'test/e2e/upgrades/upgrade-from-0.4',
-  'test/e2e/upgrades/upgrade-from-0.5',
   'test/manual/compared',
   'test/manual/lab',
-  'test/manual/site',
   'test/manual/tutorial',
-  'test/published/published',
   'test/questions/questions',
   'test/release/release',
   'test/scripts/benchmarks',
-  'test/scripts/mutate',
-  'test/soak/soak',
   'test/stacks/stacks',
 ].map((name) => `${name}.long.test.ts`);
 
@@ -77,21 +66,22 @@ test('the hunt lists the files that CI leaves to it', async () => {
   );
 });
 
-test('the hunt runs a wide test that a helper declares, and fails with it', async (t) => {
+test('the hunt runs all cases of a test that a helper declares, and fails with it', async (t) => {
   const project = temporaryDirectory(t);
   symlinkSync(join(ROOT, 'scripts'), join(project, 'scripts'));
   cpSync(join(ROOT, 'test/support/seeds.ts'), join(project, 'test/support/seeds.ts'));
   const files = {
     'package.json': '{ "type": "module" }',
-    'test/helper.ts': `import { wideTest } from './support/seeds.ts';
-      export const declare = () => wideTest('wide', {}, () => { throw new Error('the wide test ran'); });`,
+    'test/helper.ts': `import { test } from 'node:test';
+      import { everyNth } from './support/seeds.ts';
+      export const declare = () => test('cases', () => { throw new Error('cases: ' + everyNth(2, [1, 2, 3])); });`,
     'test/wide.long.test.ts': `import { declare } from './helper.ts'; declare();`,
     'test/other.long.test.ts': `throw new Error('the other file ran');`,
   };
   for (const [file, text] of Object.entries(files)) writeFileSync(join(project, file), text);
   const { code, stdout } = await hunt('--wide', project);
   assert.equal(code, 1);
-  assert.match(stdout, /the wide test ran/);
+  assert.match(stdout, /cases: 1,2,3/);
   assert.doesNotMatch(stdout, /the other file ran/);
 });
 

@@ -6,7 +6,6 @@ import { after, test } from 'node:test';
 import { mutateEntry } from '../../scripts/mutate/entry.ts';
 import { mutantsOf } from '../../scripts/mutate/mutants.ts';
 import { Runner } from '../../scripts/mutate/runner.ts';
-import { wideTest } from '../support/seeds.ts';
 
 test('guards, persists, quorum comparisons, minima and maxima are mutated, but not dispatch or validation', () => {
   const source = `// é ≥
@@ -84,13 +83,13 @@ test('a survivor is reported with its line, unless it is listed as harmless', as
   assert.deepEqual(listed.score, { caught: 1, harmless: 1, survived: 0, unbounded: 0, errors: 0 });
 });
 
-wideTest('a listing that matches nothing, is caught or has no reason is an error', {}, async () => {
+test('a listing that matches nothing, is caught or has no reason is an error', async () => {
   const { score } = await mutate({ skip: { Gone: 'x' }, harmless: { gone: 'x', [CAUGHT]: 'x' } }, [CAUGHT]);
   assert.equal(score.errors, 3);
   await assert.rejects(mutate({ harmless: { [SURVIVOR]: '' } }), /needs a reason/);
 });
 
-wideTest('a mutant that loops forever is stopped, and does not count as caught', {}, async (t) => {
+test('a mutant that loops forever is stopped, and does not count as caught', async (t) => {
   const impatient = new Runner(200);
   t.after(() => impatient.close());
   const { score, output } = await mutate({}, ['onStart'], impatient);

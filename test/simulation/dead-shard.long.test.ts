@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { Participant } from '../../src/store/sharding/txn/participant.ts';
 import { instrumentedNode } from '../../src/store/verification/scenarios/shards/protocol.ts';
 import { type StoreNodeFactory, storeTrial } from '../../src/store/verification/scenarios/system.ts';
-import { wideTest } from '../support/seeds.ts';
 import { scenarioOf } from './shipped.ts';
 
 const SEEDS_MAX = 40;
@@ -27,7 +26,7 @@ test('the phase catches a transaction in doubt that locks its whole shard', (t) 
   findFailure(/[1-9] transactions in doubt, the put of/);
 });
 
-wideTest('the phase catches leases that depend on shards without their keys, as they do before format 8', {}, () => {
+test('the phase catches leases that depend on shards without their keys, as they do before format 8', () => {
   findFailure(/lease \d+/, ({ initial, ...options }) =>
     instrumentedNode({ ...options, initial: initial && { ...initial, format: 7 } }),
   );

@@ -5,7 +5,6 @@ import { Replica } from '../../src/exports/protocols.ts';
 import { storeNode } from '../../src/store/machine/node.ts';
 import { ALL_DEFAULT_LIMITS } from '../../src/store/verification/scenarios/limits.ts';
 import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
-import { wideTest } from '../support/seeds.ts';
 import { scenarioOf, shipped, storeScenario } from './shipped.ts';
 
 const SEEDS = Array.from({ length: 12 }, (_, index) => index + 1);
@@ -32,7 +31,7 @@ test('a scenario keeps the limits that it names, and all defaults with "randomiz
   }
 });
 
-wideTest('a message is held back while its receiver follows several other leaders', {}, () => {
+test('a message is held back while its receiver follows several other leaders', () => {
   let electionsMax = 0;
   class Observed extends Replica {
     rounds = new Set<number>();

@@ -3,12 +3,12 @@ import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { wideTest } from '../support/seeds.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
 
-wideTest('the shop keeps its invariants through a minute of the soak test', { skip }, async ({ signal }) => {
+test('the shop keeps its invariants through a minute of the soak test', { skip }, async ({ signal }) => {
   const out = await mkdtemp(join(tmpdir(), 'coterie-soak-'));
   const words = ['--conditions=coterie-source', join(import.meta.dirname, 'main.ts'), '--minutes', '1', '--out', out];
   const { stdout } = await promisify(execFile)(process.execPath, words, { signal });

@@ -1,6 +1,8 @@
-/** The suites run a sample of seeds and cases. `npm run hunt` runs all, in each test file that imports this module. */
+/**
+ * The suites run a sample of seeds and cases. `npm run hunt` runs all, in each test file that imports this module.
+ * The hunt adds only seeds and larger matrices: every test runs in CI in some form.
+ */
 import assert from 'node:assert/strict';
-import { describe, type SuiteFn, type TestFn, type TestOptions, test } from 'node:test';
 
 export const IS_WIDE: boolean = process.env['SEEDS'] === 'wide';
 
@@ -24,14 +26,4 @@ export function sample<T>(cases: Iterable<T>, isUsual: (each: T, index: number) 
 /** Samples cases that are all of one kind, beginning with the first. */
 export function everyNth<T>(step: number, cases: Iterable<T>): T[] {
   return sample(cases, (_, index) => index % step === 0);
-}
-
-/** Declares a test that only the hunt runs. */
-export function wideTest(name: string, options: TestOptions, body: TestFn): void {
-  if (IS_WIDE) void test(name, options, body);
-}
-
-/** Declares a suite that only the hunt runs, with its hooks. */
-export function wideSuite(name: string, options: TestOptions, body: SuiteFn): void {
-  if (IS_WIDE) void describe(name, options, body);
 }

@@ -1,12 +1,10 @@
-import { after, before } from 'node:test';
-import { wideSuite } from '../../../test/support/seeds.ts';
+import { after, before, describe } from 'node:test';
 import { connect } from '../../exports/coterie.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../server/served.fixture.ts';
 import { queueSuite } from './recipes/queue/queue.suite.ts';
 import { recipesSuite } from './recipes/recipes.suite.ts';
 
-// Outside the hunt, namespace.long.test.ts runs these suites on such a store, in a namespace.
-wideSuite('recipes', {}, () => {
+describe('recipes', () => {
   // Recipes draw their keys, which only hashing is certain to part.
   let served: Served;
   after(() => served[Symbol.asyncDispose]());

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { sample, wideTest } from '../../../test/support/seeds.ts';
+import { sample } from '../../../test/support/seeds.ts';
 import { importModule } from '../../cli/modules/import-module.ts';
 import { type Drawing, Replay, type Trace } from '../../exports/kernel.ts';
 import { finish } from '../../lab/scenarios/trial.ts';
@@ -63,7 +63,7 @@ for (const [name, bug] of sample(Object.entries(BUGS), ([each]) => each === 'lam
   });
 }
 
-wideTest("the store's picture shows the logs of one group, and then the shards", {}, async () => {
+test("the store's picture shows the logs of one group, and then the shards", async () => {
   const titles = (await drawingsOf(await simulate('shards.jsonc'))).map(({ shapes }) =>
     shapes.flatMap((shape) => (shape.type === 'text' ? [shape.text] : [])).join(' '),
   );

@@ -6,7 +6,7 @@ import { connect, open } from '../../../src/exports/coterie.ts';
 import { RemoteStore } from '../../../src/store/admin/follow/remote-store.ts';
 import { scrape } from '../../../src/store/server/monitoring/scrape.fixture.ts';
 import { freePorts } from '../../support/ports.ts';
-import { sample, wideTest } from '../../support/seeds.ts';
+import { sample } from '../../support/seeds.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { Etcd, etcdctl, isEtcdMissing } from '../../support/servers/etcd.ts';
 import { pathsIn, temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -105,7 +105,7 @@ for (const kind of sample(['sharded', 'single-group'], (_, index) => index === 0
   });
 }
 
-wideTest('the follower leaves a member that is cut off', {}, async (t) => {
+test('the follower leaves a member that is cut off', async (t) => {
   const cluster = await startCluster(t, 3);
   const [to, [cutOff, ...others]] = [newPath(), cluster.nodes];
   const follower = await follow(t, to, '--endpoints', cluster.endpoints.join());

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { connect, open, type Store } from '../../../src/exports/coterie.ts';
 import { ANY_JSON } from '../../../src/store/client/recipes/collection/indexes/catalog.ts';
 import { coterie } from '../../support/command.ts';
-import { wideTest } from '../../support/seeds.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually } from '../../support/until.ts';
@@ -72,32 +71,28 @@ test('a cluster takes large requests, and refuses them while one member has a lo
   await store.put('small', '');
 });
 
-wideTest(
-  'a large entry is restored into a directory, and into a running store only if its limit allows it',
-  {},
-  async (t) => {
-    const directory = temporaryDirectory(t);
-    const [backup, data] = [join(directory, 'backup'), join(directory, 'data')];
-    {
-      await using store = await open(':memory:', { maxRequestBytes: 8 * MIB, ...PATIENT });
-      await store.put('large', LARGE);
-      await store.backup(backup);
-    }
-    assert.equal((await coterie(['restore', backup, '--data', data])).code, 0);
-    await using restored = await open(data);
-    assert.equal(await sizeOf(restored, 'large'), LARGE.length);
+test('a large entry is restored into a directory, and into a running store only if its limit allows it', async (t) => {
+  const directory = temporaryDirectory(t);
+  const [backup, data] = [join(directory, 'backup'), join(directory, 'data')];
+  {
+    await using store = await open(':memory:', { maxRequestBytes: 8 * MIB, ...PATIENT });
+    await store.put('large', LARGE);
+    await store.backup(backup);
+  }
+  assert.equal((await coterie(['restore', backup, '--data', data])).code, 0);
+  await using restored = await open(data);
+  assert.equal(await sizeOf(restored, 'large'), LARGE.length);
 
-    for (const flags of [[], ['--max-request-bytes', '8MiB']]) {
-      const cluster = await TestCluster.start(1, flags);
-      t.after(() => cluster.close());
-      assert.equal((await coterie(['shards', 'grow', '--endpoints', cluster.endpoints.join()])).code, 0);
-      const { code, stderr } = await coterie(['restore', backup, '--into', cluster.endpoints.join()]);
-      await using store = connect(cluster.endpoints, PATIENT);
-      if (flags.length === 0) assert.match(stderr, /accepts 1572864 in one request.*--max-request-bytes/);
-      else assert.deepEqual([code, await sizeOf(store, 'large')], [0, LARGE.length], stderr);
-    }
-  },
-);
+  for (const flags of [[], ['--max-request-bytes', '8MiB']]) {
+    const cluster = await TestCluster.start(1, flags);
+    t.after(() => cluster.close());
+    assert.equal((await coterie(['shards', 'grow', '--endpoints', cluster.endpoints.join()])).code, 0);
+    const { code, stderr } = await coterie(['restore', backup, '--into', cluster.endpoints.join()]);
+    await using store = connect(cluster.endpoints, PATIENT);
+    if (flags.length === 0) assert.match(stderr, /accepts 1572864 in one request.*--max-request-bytes/);
+    else assert.deepEqual([code, await sizeOf(store, 'large')], [0, LARGE.length], stderr);
+  }
+});
 
 test('entries can be listed although a few of them are more than one response may hold', async () => {
   await using store = await open(':memory:', { memory: '64MiB', maxRequestBytes: '8MiB', ...PATIENT });

@@ -14,7 +14,7 @@ import { openForCommand } from '../../../src/store/client/shared/open-shared.ts'
 import { unpack } from '../../releases/archives.ts';
 import { ROOT } from '../../support/paths.ts';
 import { Program } from '../../support/program.ts';
-import { IS_WIDE, sample, wideTest } from '../../support/seeds.ts';
+import { IS_WIDE, sample } from '../../support/seeds.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 
@@ -130,7 +130,7 @@ test('after a stopped owner is killed, every kind of call waits for the takeover
   assert.equal(backup.revision, status.revision);
 });
 
-wideTest('calls wait for a takeover that outlasts their usual timeout, unless their signal aborts', {}, async (t) => {
+test('calls wait for a takeover that outlasts their usual timeout, unless their signal aborts', async (t) => {
   const directory = temporaryDirectory(t);
   await using owner = await open(directory, SHARED);
   const client = await opener(
@@ -202,7 +202,7 @@ test('a process that cannot take over says why, and remains a client', async (t)
   );
 });
 
-wideTest('an owner whose member keeps failing says why, and backs off further each time', {}, async (t) => {
+test('an owner whose member keeps failing says why, and backs off further each time', async (t) => {
   if (process.platform !== 'linux') return t.skip('needs prlimit');
   const owner = await opener(
     temporaryDirectory(t),

@@ -8,7 +8,6 @@ import { fileURLToPath } from 'node:url';
 import { connect, open, type Store } from '../../../src/exports/coterie.ts';
 import { Members } from '../../../src/store/client/members.ts';
 import { freePorts } from '../../support/ports.ts';
-import { wideTest } from '../../support/seeds.ts';
 import { TestNode } from '../../support/servers/cluster.ts';
 import { Subprocess } from '../../support/subprocess.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -96,7 +95,7 @@ describe('the instances of a service', () => {
     await until(look, () => `the members are ${found}, and not ${expected}`);
   }
 
-  wideTest('a long computation does not cost an instance the lead', {}, async () => {
+  it('a long computation does not cost an instance the lead', async () => {
     const all = await service('busy');
     await Promise.all(all.map((instance) => instance.start()));
     const keepsLead = async () => {

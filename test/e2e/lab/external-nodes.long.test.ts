@@ -8,7 +8,7 @@ import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { startProgram } from '../../../src/lab/external/child/index.ts';
 import { blocksOf, patternOf } from '../../support/page.ts';
 import { isAlive } from '../../support/process-usage.ts';
-import { sample, wideTest } from '../../support/seeds.ts';
+import { sample } from '../../support/seeds.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { skipWithout } from '../../support/tools.ts';
 import { until } from '../../support/until.ts';
@@ -28,7 +28,7 @@ test('the Python example holds, and its planted bug is found', python, async () 
   }
 });
 
-wideTest('the Python example runs on real sockets', python, async () => {
+test('the Python example runs on real sockets', python, async () => {
   const finished = Promise.withResolvers<void>();
   const { code } = await runRecorded(['run', LOCK, '--exec', SERVER], {
     write: async (text) => {

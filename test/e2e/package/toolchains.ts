@@ -25,6 +25,8 @@ function toolchain(nodeName: string, nodeDirectory: string, npmMajor: number): T
 /** npm 12 refuses git URLs and blocks install scripts, and Node 22 cannot run a checkout's sources. */
 export const STRICTEST: Toolchain = toolchain('Node 22', binOf('node-22'), 12);
 export const MACHINE: Toolchain = { name: "the machine's Node and npm", npmMajor: null, path: [], skip: false };
+/** Installs the package for the tests of the package itself, which also run without npm 12. */
+export const USUAL: Toolchain = STRICTEST.skip ? MACHINE : STRICTEST;
 
 export const TOOLCHAINS: readonly Toolchain[] = [
   STRICTEST,

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
+import { test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { grade, skipFor, solution } from '../../course/grading.ts';
-import { wideTest } from '../../support/seeds.ts';
 import { CHROMIUM, skip, startStudio } from '../../support/servers/studio-process.ts';
 import { skipWithout } from '../../support/tools.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
@@ -21,91 +21,87 @@ function statusOfCall(address: URL, headers): Promise<number | undefined> {
   });
 }
 
-wideTest(
-  'a failed Python solution is debugged with the command that lab test prints',
-  {
-    skip: skip || skipWithout('python3'),
-  },
-  async (t) => {
-    const directory = await solution(t, 'rpc', 'python', [[CORRECT, EXECUTES_RETRIES]]);
-    const [{ failure }] = (await grade(directory, '--only', 'search-one-client', '--seed', '3')).tests;
-    const words = failure.studio.replace(/^.* studio /, '').split(' ');
-    const address = new URL(await startStudio(t, words, { cwd: directory }));
+test('a failed Python solution is debugged with the command that lab test prints', {
+  skip: skip || skipWithout('python3'),
+}, async (t) => {
+  const directory = await solution(t, 'rpc', 'python', [[CORRECT, EXECUTES_RETRIES]]);
+  const [{ failure }] = (await grade(directory, '--only', 'search-one-client', '--seed', '3')).tests;
+  const words = failure.studio.replace(/^.* studio /, '').split(' ');
+  const address = new URL(await startStudio(t, words, { cwd: directory }));
 
-    const allowed = { origin: address.origin, authorization: `Bearer ${address.searchParams.get('token')}` };
-    assert.equal(await statusOfCall(address, allowed), 200);
-    for (const wrong of [{ authorization: 'Bearer 0' }, { origin: 'http://other.test' }, { host: 'other.test' }])
-      assert.equal(await statusOfCall(address, { ...allowed, ...wrong }), 403, JSON.stringify(wrong));
+  const allowed = { origin: address.origin, authorization: `Bearer ${address.searchParams.get('token')}` };
+  assert.equal(await statusOfCall(address, allowed), 200);
+  for (const wrong of [{ authorization: 'Bearer 0' }, { origin: 'http://other.test' }, { host: 'other.test' }])
+    assert.equal(await statusOfCall(address, { ...allowed, ...wrong }), 403, JSON.stringify(wrong));
 
-    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-    t.after(() => browser.close());
-    const context = await browser.newContext({ permissions: ['clipboard-read', 'clipboard-write'] });
-    const page = await context.newPage();
-    page.setDefaultTimeout(PATIENCE_MS);
-    const [notice, explanation] = [page.locator('.notice'), page.locator('.explanation > pre')];
-    const check = page.getByRole('button', { name: 'Check from here' });
-    const choose = (name) => page.locator('.choices').getByRole('button', { name }).first().click();
-    const waitForStep = (text) => page.locator('.steps [aria-current]').filter({ hasText: text }).waitFor();
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+  t.after(() => browser.close());
+  const context = await browser.newContext({ permissions: ['clipboard-read', 'clipboard-write'] });
+  const page = await context.newPage();
+  page.setDefaultTimeout(PATIENCE_MS);
+  const [notice, explanation] = [page.locator('.notice'), page.locator('.explanation > pre')];
+  const check = page.getByRole('button', { name: 'Check from here' });
+  const choose = (name) => page.locator('.choices').getByRole('button', { name }).first().click();
+  const waitForStep = (text) => page.locator('.steps [aria-current]').filter({ hasText: text }).waitFor();
 
-    await page.goto(address.href);
-    await waitForStep(/c1.*result/);
-    assert.equal(await explanation.textContent(), `linearizability: ${failure.message}`);
-    assert.equal(await page.locator('.history .row .offending').count(), 1);
-    await page.locator('.source .handler').getByText('on_result').waitFor();
+  await page.goto(address.href);
+  await waitForStep(/c1.*result/);
+  assert.equal(await explanation.textContent(), `linearizability: ${failure.message}`);
+  assert.equal(await page.locator('.history .row .offending').count(), 1);
+  await page.locator('.source .handler').getByText('on_result').waitFor();
 
-    await page.keyboard.press('Home');
-    await choose(/^c1 gets the request/);
-    await choose(/"call".* is lost$/);
-    await page.getByText('No failure in this branch').waitFor();
-    await page.locator('.branches').getByText(`run ${failure.run}`).waitFor();
-    await choose(/'retry' fires at c1/);
-    await choose(/^server receives .* from c1$/);
-    await waitForStep(/server.*call/);
-    await page.locator('.source .handler').getByText('on_call').waitFor();
-    await check.click();
-    await notice.getByText("'linearizability' is violated").waitFor();
-    await page.waitForURL(/edits=.*lose.*deliver.*deliver/);
-    const found = await explanation.textContent();
-    await page.reload();
-    assert.equal(await explanation.textContent(), found);
+  await page.keyboard.press('Home');
+  await choose(/^c1 gets the request/);
+  await choose(/"call".* is lost$/);
+  await page.getByText('No failure in this branch').waitFor();
+  await page.locator('.branches').getByText(`run ${failure.run}`).waitFor();
+  await choose(/'retry' fires at c1/);
+  await choose(/^server receives .* from c1$/);
+  await waitForStep(/server.*call/);
+  await page.locator('.source .handler').getByText('on_call').waitFor();
+  await check.click();
+  await notice.getByText("'linearizability' is violated").waitFor();
+  await page.waitForURL(/edits=.*lose.*deliver.*deliver/);
+  const found = await explanation.textContent();
+  await page.reload();
+  assert.equal(await explanation.textContent(), found);
 
-    // A shared link has the branch, but neither the token nor a way to run the solution.
-    await page.getByRole('button', { name: 'Share' }).click();
-    await notice.getByText('Link copied').waitFor();
-    const shared = await page.evaluate('navigator.clipboard.readText()');
-    assert.doesNotMatch(shared, /token/);
-    const other = await context.newPage();
-    other.setDefaultTimeout(PATIENCE_MS);
-    await other.goto(shared);
-    assert.equal(await other.locator('.explanation > pre').textContent(), found);
-    assert(await other.getByRole('button', { name: 'Check from here' }).isDisabled());
-    await other.locator('.choices').getByText('--solution .').waitFor();
-    await other.close();
+  // A shared link has the branch, but neither the token nor a way to run the solution.
+  await page.getByRole('button', { name: 'Share' }).click();
+  await notice.getByText('Link copied').waitFor();
+  const shared = await page.evaluate('navigator.clipboard.readText()');
+  assert.doesNotMatch(shared, /token/);
+  const other = await context.newPage();
+  other.setDefaultTimeout(PATIENCE_MS);
+  await other.goto(shared);
+  assert.equal(await other.locator('.explanation > pre').textContent(), found);
+  assert(await other.getByRole('button', { name: 'Check from here' }).isDisabled());
+  await other.locator('.choices').getByText('--solution .').waitFor();
+  await other.close();
 
-    const file = join(directory, 'solution.py');
-    const source = readFileSync(file, 'utf8');
-    writeFileSync(file, source.replace(EXECUTES_RETRIES, CORRECT));
-    await page.keyboard.press('Home');
-    await check.click();
-    await notice.getByText('The solution has been edited').waitFor();
-    await page.goto(address.href);
-    await page.reload();
-    await page.getByText('The solution has changed since this trace was saved').waitFor();
-    await page.keyboard.press('Home');
-    await check.click();
-    await notice.getByText('The edited solution has no wrong reply in any of').waitFor();
+  const file = join(directory, 'solution.py');
+  const source = readFileSync(file, 'utf8');
+  writeFileSync(file, source.replace(EXECUTES_RETRIES, CORRECT));
+  await page.keyboard.press('Home');
+  await check.click();
+  await notice.getByText('The solution has been edited').waitFor();
+  await page.goto(address.href);
+  await page.reload();
+  await page.getByText('The solution has changed since this trace was saved').waitFor();
+  await page.keyboard.press('Home');
+  await check.click();
+  await notice.getByText('The edited solution has no wrong reply in any of').waitFor();
 
-    writeFileSync(file, source.replace(EXECUTES_RETRIES, 'if body["missing"]:'));
-    await page.reload();
-    await choose(/^c1 gets the request/);
-    await waitForStep(/c1.*from app/);
-    await choose(/^server receives .* from c1$/);
-    await explanation.getByText("KeyError: 'missing'").waitFor();
-    await page.locator('.source .handler').getByText('"missing"').waitFor();
-  },
-);
+  writeFileSync(file, source.replace(EXECUTES_RETRIES, 'if body["missing"]:'));
+  await page.reload();
+  await choose(/^c1 gets the request/);
+  await waitForStep(/c1.*from app/);
+  await choose(/^server receives .* from c1$/);
+  await explanation.getByText("KeyError: 'missing'").waitFor();
+  await page.locator('.source .handler').getByText('"missing"').waitFor();
+});
 
-wideTest('in lab 2, the guilty step is three clicks from the failure', { skip }, async (t) => {
+test('in lab 2, the guilty step is three clicks from the failure', { skip }, async (t) => {
   const installsLateTransfer = ["'transfer' && state.syncedView !== body.view", "'transfer'"] as const;
   const directory = await solution(t, 'primary-backup', 'typescript', [installsLateTransfer]);
   const [{ failure }] = (await grade(directory, '--only', 'late-messages')).tests;
@@ -152,43 +148,39 @@ const COMPILED = [
 ];
 
 for (const [language, correct, wrong, branch] of COMPILED) {
-  wideTest(
-    `a solution in ${language} is shown, branched, checked, and built again after an edit`,
-    {
-      skip: skip || skipFor(language),
-    },
-    async (t) => {
-      const directory = await solution(t, 'rpc', language, [[correct, wrong]]);
-      const [{ failure }] = (await grade(directory, '--only', 'search-one-client')).tests;
-      const address = await startStudio(t, failure.studio.replace(/^.* studio /, '').split(' '), { cwd: directory });
-      const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-      t.after(() => browser.close());
-      const page = await browser.newPage();
-      page.setDefaultTimeout(PATIENCE_MS);
-      const choose = (name) => page.locator('.choices').getByRole('button', { name }).first().click();
-      const waitForStep = (text) => page.locator('.steps [aria-current]').filter({ hasText: text }).waitFor();
-      const check = page.getByRole('button', { name: 'Check from here' });
+  test(`a solution in ${language} is shown, branched, checked, and built again after an edit`, {
+    skip: skip || skipFor(language),
+  }, async (t) => {
+    const directory = await solution(t, 'rpc', language, [[correct, wrong]]);
+    const [{ failure }] = (await grade(directory, '--only', 'search-one-client')).tests;
+    const address = await startStudio(t, failure.studio.replace(/^.* studio /, '').split(' '), { cwd: directory });
+    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+    t.after(() => browser.close());
+    const page = await browser.newPage();
+    page.setDefaultTimeout(PATIENCE_MS);
+    const choose = (name) => page.locator('.choices').getByRole('button', { name }).first().click();
+    const waitForStep = (text) => page.locator('.steps [aria-current]').filter({ hasText: text }).waitFor();
+    const check = page.getByRole('button', { name: 'Check from here' });
 
-      await page.goto(address);
-      await waitForStep(/c1.*result/);
-      await page.keyboard.press('Home');
-      await choose(/^c1 gets the request/);
-      await choose(/^server receives .* from c1$/);
-      await waitForStep(/server.*call/);
-      await page.locator('.source .handler').getByText(branch).waitFor();
-      assert.equal(await page.evaluate("getComputedStyle(document.querySelector('.source li')).tabSize"), '2');
-      await check.click();
-      await page.locator('.notice').getByText("'linearizability' is violated").waitFor();
+    await page.goto(address);
+    await waitForStep(/c1.*result/);
+    await page.keyboard.press('Home');
+    await choose(/^c1 gets the request/);
+    await choose(/^server receives .* from c1$/);
+    await waitForStep(/server.*call/);
+    await page.locator('.source .handler').getByText(branch).waitFor();
+    assert.equal(await page.evaluate("getComputedStyle(document.querySelector('.source li')).tabSize"), '2');
+    await check.click();
+    await page.locator('.notice').getByText("'linearizability' is violated").waitFor();
 
-      const [file] = globSync(join(directory, '**/[Ss]olution.*'));
-      const source = readFileSync(file, 'utf8');
-      writeFileSync(file, source.replace(wrong, `mistyped${wrong}`));
-      await page.reload();
-      await page.getByText(/cannot build the solution/).waitFor();
-      writeFileSync(file, source.replace(wrong, correct));
-      await page.goto(address);
-      await page.reload();
-      await page.getByText('The solution has changed since this trace was saved').waitFor();
-    },
-  );
+    const [file] = globSync(join(directory, '**/[Ss]olution.*'));
+    const source = readFileSync(file, 'utf8');
+    writeFileSync(file, source.replace(wrong, `mistyped${wrong}`));
+    await page.reload();
+    await page.getByText(/cannot build the solution/).waitFor();
+    writeFileSync(file, source.replace(wrong, correct));
+    await page.goto(address);
+    await page.reload();
+    await page.getByText('The solution has changed since this trace was saved').waitFor();
+  });
 }

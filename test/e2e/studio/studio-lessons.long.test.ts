@@ -20,7 +20,7 @@ import { startRun } from '../../../src/studio/open.ts';
 import { formatLink, NO_LINK } from '../../../src/studio/run-link.ts';
 import type { ProtocolModule } from '../../../src/studio/runs/system.ts';
 import { MAIN } from '../../support/paths.ts';
-import { everyNth, wideTest } from '../../support/seeds.ts';
+import { everyNth } from '../../support/seeds.ts';
 import { CHROMIUM, skip, startStudio } from '../../support/servers/studio-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
@@ -101,57 +101,53 @@ const WORKER_STAND_IN = `window.Worker = class {
   terminate() {}
 }`;
 
-wideTest(
-  'no lesson shows its answer before the student has chosen, and links of 0.3 open the lesson',
-  {
-    skip,
-  },
-  async (t) => {
-    const address = await startStudio(t, []);
-    const page = await openPage(t, `${address}#lessons`);
-    const traces = new Map<string, Trace>();
-    await page.exposeFunction('counterexampleOf', (name: string) => formatTrace(traces.get(name) ?? assert.fail(name)));
-    await page.evaluate(WORKER_STAND_IN);
-    const answers = page.getByRole('group', { name: 'Answers' }).getByRole('button');
-    const names = COURSE.flatMap(({ protocols }) => protocols);
-    for (const name of everyNth(32, names)) {
-      const { lesson, mistake } = await importModule<Mistake>(`${name}/mistake`);
-      const whole = await counterexampleOf(name);
-      traces.set(name, whole);
-      const before = withoutLastSteps(whole, lesson.stepsLeft);
-      // In 0.3, the address bar had this link while the question was shown.
-      await page.goto(address + (await formatLink({ ...NO_LINK, trace: formatTrace(before) })));
-      await page
-        .locator('main', { has: page.getByRole('heading', { name: lesson.title ?? name, exact: true }) })
-        .locator('.options')
-        .waitFor();
-      const seen: Record<'url' | 'title' | 'text' | 'markup' | 'count', string> = await page.evaluate(`({
+test('no lesson shows its answer before the student has chosen, and links of 0.3 open the lesson', {
+  skip,
+}, async (t) => {
+  const address = await startStudio(t, []);
+  const page = await openPage(t, `${address}#lessons`);
+  const traces = new Map<string, Trace>();
+  await page.exposeFunction('counterexampleOf', (name: string) => formatTrace(traces.get(name) ?? assert.fail(name)));
+  await page.evaluate(WORKER_STAND_IN);
+  const answers = page.getByRole('group', { name: 'Answers' }).getByRole('button');
+  const names = COURSE.flatMap(({ protocols }) => protocols);
+  for (const name of everyNth(32, names)) {
+    const { lesson, mistake } = await importModule<Mistake>(`${name}/mistake`);
+    const whole = await counterexampleOf(name);
+    traces.set(name, whole);
+    const before = withoutLastSteps(whole, lesson.stepsLeft);
+    // In 0.3, the address bar had this link while the question was shown.
+    await page.goto(address + (await formatLink({ ...NO_LINK, trace: formatTrace(before) })));
+    await page
+      .locator('main', { has: page.getByRole('heading', { name: lesson.title ?? name, exact: true }) })
+      .locator('.options')
+      .waitFor();
+    const seen: Record<'url' | 'title' | 'text' | 'markup' | 'count', string> = await page.evaluate(`({
       url: location.hash,
       title: document.title,
       text: document.body.textContent.replace(document.querySelector('.options').textContent, ''),
       markup: document.body.innerHTML,
       count: document.querySelector('.count').textContent,
     })`);
-      assert.deepEqual([seen.url, seen.title], [`#lesson=${name}&part=bug`, `${lesson.title} · Coterie studio`]);
-      const verdict = whole.header.reason?.replace(/^'\w+': /, '') ?? assert.fail(name);
-      for (const secret of [lesson.goal, lesson.because, mistake, verdict].map((text) => text.replaceAll('`', '')))
-        assert.ok(!seen.text.includes(secret) && !seen.markup.includes(secret), `${name}: ${secret}`);
-      assert.doesNotMatch(
-        seen.markup,
-        /class="[^"]*\b(?:right|wrong|broken|color-red|properties|source)\b|debugger/,
-        name,
-      );
-      assert.equal(seen.count, `${lastStepNumber(before)} of ${lastStepNumber(before)}`, name);
-    }
-    await answers.first().click();
-    await page.locator('.options .right').waitFor();
+    assert.deepEqual([seen.url, seen.title], [`#lesson=${name}&part=bug`, `${lesson.title} · Coterie studio`]);
+    const verdict = whole.header.reason?.replace(/^'\w+': /, '') ?? assert.fail(name);
+    for (const secret of [lesson.goal, lesson.because, mistake, verdict].map((text) => text.replaceAll('`', '')))
+      assert.ok(!seen.text.includes(secret) && !seen.markup.includes(secret), `${name}: ${secret}`);
+    assert.doesNotMatch(
+      seen.markup,
+      /class="[^"]*\b(?:right|wrong|broken|color-red|properties|source)\b|debugger/,
+      name,
+    );
+    assert.equal(seen.count, `${lastStepNumber(before)} of ${lastStepNumber(before)}`, name);
+  }
+  await answers.first().click();
+  await page.locator('.options .right').waitFor();
 
-    const { header, steps } = startRun('paxos', await importModule<ProtocolModule>('paxos')).branch.trace;
-    const trace = formatTrace({ header: { ...header, options: { lesson: true } }, steps });
-    await page.goto(address + (await formatLink({ ...NO_LINK, trace, step: 0 })));
-    await page.getByText('Several nodes must agree on one value').waitFor();
-  },
-);
+  const { header, steps } = startRun('paxos', await importModule<ProtocolModule>('paxos')).branch.trace;
+  const trace = formatTrace({ header: { ...header, options: { lesson: true } }, steps });
+  await page.goto(address + (await formatLink({ ...NO_LINK, trace, step: 0 })));
+  await page.getByText('Several nodes must agree on one value').waitFor();
+});
 
 test("the source of the user's module is shown as text, and no other file is served", { skip }, async (t) => {
   const cwd = temporaryDirectory(t);
@@ -192,7 +188,7 @@ test("the source of the user's module is shown as text, and no other file is ser
     assert.equal(await statusOf(path), 404, path);
 });
 
-wideTest("a run of the store shows the handler in the store's source", { skip }, async (t) => {
+test("a run of the store shows the handler in the store's source", { skip }, async (t) => {
   const cwd = temporaryDirectory(t);
   const workload = { clients: 1, keys: 1, thinkMs: 200, timeoutMs: 5000 };
   await writeFile(join(cwd, 'short.jsonc'), JSON.stringify({ system: 'store', nodes: 3, workload, durationMs: 1500 }));
@@ -218,7 +214,7 @@ async function serveExportedSite(t: TestContext): Promise<string> {
   return `http://127.0.0.1:${(files.address() as AddressInfo).port}/below/`;
 }
 
-wideTest('the exported site works on a static file server, with its lessons and their source', { skip }, async (t) => {
+test('the exported site works on a static file server, with its lessons and their source', { skip }, async (t) => {
   const address = await serveExportedSite(t);
   const page = await openPage(t, address);
   await page.getByRole('button', { name: 'Crash the leader' }).waitFor();

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
-import { wideTest } from '../../support/seeds.ts';
 import { CHROMIUM, skip, startStudio } from '../../support/servers/studio-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
@@ -58,7 +57,7 @@ test('the home page elects a new leader after a crash, and rests while paused, h
   assert.equal(await page.evaluate('window.frames_'), 0);
 });
 
-wideTest('with reduced motion, the cluster waits for the visitor, and no message moves', { skip }, async (t) => {
+test('with reduced motion, the cluster waits for the visitor, and no message moves', { skip }, async (t) => {
   const page = await newPage(t, { reducedMotion: 'reduce' });
   await page.goto(await startStudio(t, []));
   await page.getByRole('button', { name: 'Play' }).waitFor();
@@ -74,7 +73,7 @@ export const picture = (world) => {
   return { width: 200, height: 20, shapes: [{ type: 'text', x: 0, y: 10, text: '<b>' + greetings + '</b>' }] };
 };`;
 
-wideTest("the page's example runs, draws its own picture, and fails within a fault budget", { skip }, async (t) => {
+test("the page's example runs, draws its own picture, and fails within a fault budget", { skip }, async (t) => {
   const page = await newPage(t);
   await page.goto(`${await startStudio(t, [])}#own`);
   const cwd = temporaryDirectory(t);
@@ -100,7 +99,7 @@ wideTest("the page's example runs, draws its own picture, and fails within a fau
   await page.getByText("'once' is violated").waitFor();
 });
 
-wideTest('check, replay and the studio give a step the same number, and name what was chosen', { skip }, async (t) => {
+test('check, replay and the studio give a step the same number, and name what was chosen', { skip }, async (t) => {
   const file = join(temporaryDirectory(t), 'commit.trace');
   const checked = await runRecorded(['check', 'two-phase-commit', '--mistake', '--trace', file]);
   assert.match(checked.stdout, /after 8 steps.* 4\. a receives [^\n]*choosing false/s);
@@ -117,7 +116,7 @@ wideTest('check, replay and the studio give a step the same number, and name wha
   await page.locator('.take', { hasText: 'chooses false' }).first().waitFor();
 });
 
-wideTest('a scenario of the store opens at its first crash, and its panels fit the window', { skip }, async (t) => {
+test('a scenario of the store opens at its first crash, and its panels fit the window', { skip }, async (t) => {
   const page = await newPage(t);
   await page.goto(await startStudio(t, ['leader-crash', '--seed', '7']));
   await page.locator('.headline', { hasText: 'crashes' }).waitFor();
@@ -130,7 +129,7 @@ wideTest('a scenario of the store opens at its first crash, and its panels fit t
   assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
 });
 
-wideTest('a lesson loads in a few requests', { skip }, async (t) => {
+test('a lesson loads in a few requests', { skip }, async (t) => {
   const page = await newPage(t);
   const requests: string[] = [];
   page.on('request', (request) => requests.push(request.url()));
@@ -140,7 +139,7 @@ wideTest('a lesson loads in a few requests', { skip }, async (t) => {
   assert.ok(requests.length <= REQUESTS_MAX, requests.join('\n'));
 });
 
-wideTest('the questions page shows a result only after the student has answered that question', { skip }, async (t) => {
+test('the questions page shows a result only after the student has answered that question', { skip }, async (t) => {
   const page = await newPage(t);
   const address = await startStudio(t, []);
   const result = page.locator('.answers, .questions pre');

@@ -8,7 +8,6 @@ import type { Loader } from '../../../src/studio/loader.ts';
 import { openLink } from '../../../src/studio/open.ts';
 import { parseLink } from '../../../src/studio/run-link.ts';
 import { MAIN } from '../../support/paths.ts';
-import { wideTest } from '../../support/seeds.ts';
 import { CHROMIUM, skip, startStudio } from '../../support/servers/studio-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
@@ -31,7 +30,7 @@ test('a saved run is served, also if its name has a space', async (t) => {
   assert.equal(status, 200);
 });
 
-wideTest('the size picker opens a new run, which keeps the mistake and the seed', { skip }, async (t) => {
+test('the size picker opens a new run, which keeps the mistake and the seed', { skip }, async (t) => {
   const address = await startStudio(t, ['ricart-agrawala', '--mistake', '--nodes', '2']);
   const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
   t.after(() => browser.close());
@@ -70,90 +69,82 @@ wideTest('the size picker opens a new run, which keeps the mistake and the seed'
   await page.getByRole('alert').getByText('3f + 1').waitFor();
 });
 
-wideTest(
-  'a counterexample can be branched, model checked from the branch, and reopened by its link',
-  {
-    skip,
-  },
-  async (t) => {
-    const address = await startStudio(t, ['transport', '--mistake']);
-    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-    t.after(() => browser.close());
-    const context = await browser.newContext({ permissions: ['clipboard-read', 'clipboard-write'] });
-    const page = await context.newPage();
-    page.setDefaultTimeout(PATIENCE_MS);
-    await page.goto(address);
-    const said = page.locator('.notice');
-    const here = page.locator('.steps [aria-current]');
-    const properties = page.locator('.properties');
-    await properties.getByText('heard: pay Ann 100, pay Ann 100').waitFor();
+test('a counterexample can be branched, model checked from the branch, and reopened by its link', {
+  skip,
+}, async (t) => {
+  const address = await startStudio(t, ['transport', '--mistake']);
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+  t.after(() => browser.close());
+  const context = await browser.newContext({ permissions: ['clipboard-read', 'clipboard-write'] });
+  const page = await context.newPage();
+  page.setDefaultTimeout(PATIENCE_MS);
+  await page.goto(address);
+  const said = page.locator('.notice');
+  const here = page.locator('.steps [aria-current]');
+  const properties = page.locator('.properties');
+  await properties.getByText('heard: pay Ann 100, pay Ann 100').waitFor();
 
-    await page.keyboard.press('ArrowLeft');
-    await properties.getByText('asSent holds').waitFor();
-    assert.equal(await page.locator('.steps li [tabindex="0"]').count(), 1, 'Tab does not stop at every step');
-    await page.keyboard.press('d');
-    await page.locator('.choices button:focus').waitFor();
-    await page.getByRole('button', { name: /"data".* is lost$/ }).click();
-    assert.match((await here.textContent()) ?? '', /data lost/);
-    assert.equal(await page.locator('.branches li').count(), 2, 'what the checker found is still there');
+  await page.keyboard.press('ArrowLeft');
+  await properties.getByText('asSent holds').waitFor();
+  assert.equal(await page.locator('.steps li [tabindex="0"]').count(), 1, 'Tab does not stop at every step');
+  await page.keyboard.press('d');
+  await page.locator('.choices button:focus').waitFor();
+  await page.getByRole('button', { name: /"data".* is lost$/ }).click();
+  assert.match((await here.textContent()) ?? '', /data lost/);
+  assert.equal(await page.locator('.branches li').count(), 2, 'what the checker found is still there');
 
-    await page.getByRole('button', { name: 'Check from here' }).click();
-    await said.getByText(/is violated|No violation/).waitFor();
-    await page.getByRole('button', { name: 'Find likely cause' }).click();
-    await said.getByText(/is the likely cause|No step so far/).waitFor();
+  await page.getByRole('button', { name: 'Check from here' }).click();
+  await said.getByText(/is violated|No violation/).waitFor();
+  await page.getByRole('button', { name: 'Find likely cause' }).click();
+  await said.getByText(/is the likely cause|No step so far/).waitFor();
 
-    await page.getByRole('button', { name: 'Share' }).click();
-    await said.getByText('Link copied').waitFor();
-    const link = await page.evaluate('navigator.clipboard.readText()');
-    const other = await browser.newPage();
-    await other.goto(String(link));
-    assert.equal(await other.locator('.steps [aria-current]').textContent(), await here.textContent());
-    assert.equal(await other.locator('.now .count').textContent(), await page.locator('.now .count').textContent());
-  },
-);
+  await page.getByRole('button', { name: 'Share' }).click();
+  await said.getByText('Link copied').waitFor();
+  const link = await page.evaluate('navigator.clipboard.readText()');
+  const other = await browser.newPage();
+  await other.goto(String(link));
+  assert.equal(await other.locator('.steps [aria-current]').textContent(), await here.textContent());
+  assert.equal(await other.locator('.now .count').textContent(), await page.locator('.now .count').textContent());
+});
 
-wideTest(
-  'a lesson is predicted, reproduced and checked, and a question shows the outcomes of other call semantics',
-  {
-    skip,
-  },
-  async (t) => {
-    const address = await startStudio(t, []);
-    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-    t.after(() => browser.close());
-    const page = await browser.newPage();
-    page.setDefaultTimeout(PATIENCE_MS);
-    await page.goto(`${address}#lessons`);
-    await page.getByRole('link', { name: 'Bounded buffer (producer-consumer)' }).click();
-    const lesson = page.getByRole('region', { name: 'Lesson' });
-    await lesson.getByRole('link', { name: '2. A bug' }).click();
-    await lesson.getByRole('button', { name: 'It stores the letter' }).click();
-    await lesson.getByText('Correct.', { exact: true }).waitFor();
-    // The withheld steps are now part of the run.
-    await page.locator('.count', { hasText: /^(\d+) of (?!\1$)/ }).waitFor();
-    await lesson.getByRole('button', { name: 'Open the debugger at this step' }).click();
-    await page.locator('.properties').waitFor();
-    await page.keyboard.press('End');
-    await page.locator('.properties').getByText('2 letters are in box').waitFor();
+test('a lesson is predicted, reproduced and checked, and a question shows the outcomes of other call semantics', {
+  skip,
+}, async (t) => {
+  const address = await startStudio(t, []);
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+  t.after(() => browser.close());
+  const page = await browser.newPage();
+  page.setDefaultTimeout(PATIENCE_MS);
+  await page.goto(`${address}#lessons`);
+  await page.getByRole('link', { name: 'Bounded buffer (producer-consumer)' }).click();
+  const lesson = page.getByRole('region', { name: 'Lesson' });
+  await lesson.getByRole('link', { name: '2. A bug' }).click();
+  await lesson.getByRole('button', { name: 'It stores the letter' }).click();
+  await lesson.getByText('Correct.', { exact: true }).waitFor();
+  // The withheld steps are now part of the run.
+  await page.locator('.count', { hasText: /^(\d+) of (?!\1$)/ }).waitFor();
+  await lesson.getByRole('button', { name: 'Open the debugger at this step' }).click();
+  await page.locator('.properties').waitFor();
+  await page.keyboard.press('End');
+  await page.locator('.properties').getByText('2 letters are in box').waitFor();
 
-    await lesson.getByRole('link', { name: 'Back to the lesson' }).click();
-    await lesson.getByRole('button', { name: 'Start over' }).click();
-    await page.locator('.count', { hasText: '0 of 0' }).waitFor();
-    await page.locator('.next button', { hasText: 'ann 1' }).first().click();
-    await page.locator('.next button', { hasText: 'bob 1' }).first().click();
-    await lesson.getByText('You reproduced the bug.').waitFor();
-    await lesson.getByRole('link', { name: 'Back to the lesson' }).click();
-    await lesson.getByRole('button', { name: 'Check' }).click();
-    await lesson.getByText(/No violation in any of [\d,]+ states/).waitFor();
-    await lesson.getByRole('link', { name: 'All lessons' }).click();
-    await page.getByRole('img', { name: 'predicted, reproduced, checked' }).waitFor();
+  await lesson.getByRole('link', { name: 'Back to the lesson' }).click();
+  await lesson.getByRole('button', { name: 'Start over' }).click();
+  await page.locator('.count', { hasText: '0 of 0' }).waitFor();
+  await page.locator('.next button', { hasText: 'ann 1' }).first().click();
+  await page.locator('.next button', { hasText: 'bob 1' }).first().click();
+  await lesson.getByText('You reproduced the bug.').waitFor();
+  await lesson.getByRole('link', { name: 'Back to the lesson' }).click();
+  await lesson.getByRole('button', { name: 'Check' }).click();
+  await lesson.getByText(/No violation in any of [\d,]+ states/).waitFor();
+  await lesson.getByRole('link', { name: 'All lessons' }).click();
+  await page.getByRole('img', { name: 'predicted, reproduced, checked' }).waitFor();
 
-    await page.getByRole('link', { name: 'Ask the model checker' }).click();
-    await page.getByRole('button', { name: 'Skip' }).click();
-    await page.getByRole('button', { name: '1', exact: true }).waitFor();
-    await page.getByLabel('Call semantics').selectOption('at least once');
-    await page.getByRole('button', { name: 'Skip' }).click();
-    await page.getByRole('button', { name: '100 new' }).click();
-    await page.getByText('Another copy of PUT(k, 100) arrives only now.').waitFor();
-  },
-);
+  await page.getByRole('link', { name: 'Ask the model checker' }).click();
+  await page.getByRole('button', { name: 'Skip' }).click();
+  await page.getByRole('button', { name: '1', exact: true }).waitFor();
+  await page.getByLabel('Call semantics').selectOption('at least once');
+  await page.getByRole('button', { name: 'Skip' }).click();
+  await page.getByRole('button', { name: '100 new' }).click();
+  await page.getByText('Another copy of PUT(k, 100) arrives only now.').waitFor();
+});

@@ -1,8 +1,5 @@
-import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { op } from '../../../src/exports/coterie.ts';
-import { JobOutcomes } from '../../../src/store/client/recipes/queue/records/job-outcomes.ts';
-import { seedCount, wideTest } from '../../support/seeds.ts';
+import { seedCount } from '../../support/seeds.ts';
 import { simulateDebounce } from './debounce-run.ts';
 
 const { SEED } = process.env;
@@ -10,12 +7,4 @@ const SEEDS = SEED === undefined ? Array.from({ length: seedCount(2, 200) }, (_,
 
 test(`debounced jobs keep every property under faults, in ${SEEDS.length} seeds`, async () => {
   for (const seed of SEEDS) await simulateDebounce(seed);
-});
-
-wideTest('simulation catches a retry of a job that was superseded while it ran', {}, async (t) => {
-  t.mock.method(JobOutcomes.prototype, 'supersede', (id) => op.put(`elsewhere/${id}`, ''));
-  const search = async (): Promise<void> => {
-    for (let seed = 1; seed <= 30; seed += 1) await simulateDebounce(seed);
-  };
-  await assert.rejects(search, /stale value|too many jobs/);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { sample, wideTest } from '../../../../test/support/seeds.ts';
+import { sample } from '../../../../test/support/seeds.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { parseTrace } from '../../../exports/kernel.ts';
 import { openLink } from '../../../studio/open.ts';
@@ -97,7 +97,7 @@ export const spec = { invariants: { isKept: (world) => (isLost(world) ? 'it is l
     assert.equal((await check(explicit, '--faults', 'crashes=1')).code, 1);
   });
 
-  wideTest('does not advise a change to the module of a catalogue entry', {}, async () => {
+  it('does not advise a change to the module of a catalogue entry', async () => {
     for (const flags of [[], ['--faults', 'crashes=1']])
       assert.doesNotMatch((await check('transport', ...flags)).stderr, /disk: 'explicit'/);
   });
@@ -147,7 +147,7 @@ export const check = { budgets: { timers: 2 } };`);
     return [...told.matchAll(/^ +coterie (.*)$/gm)].map(([, typed = '']) => typed.split(' '));
   }
 
-  wideTest('suggests how to search further, as commands that work', {}, async () => {
+  it('suggests how to search further, as commands that work', async () => {
     const { stdout } = await check('examples/lock-service.ts', '--states', '2000');
     assert.match(stdout, /`export const score = \(world\) => /);
     const flags = suggestions(stdout).map((typed) => typed.slice(2).join(' '));
@@ -296,7 +296,7 @@ export const spec = { invariants: { fine: () => ${answer} } };`,
     assert.equal(JSON.parse(stdout).violations[0].steps.length, 6);
   });
 
-  wideTest('searches without reductions on request', {}, async () => {
+  it('searches without reductions on request', async () => {
     const states = async (...flags: string[]) =>
       JSON.parse((await check(LOCK, '--faults', 'timers=1', '--json', ...flags)).stdout).states;
     const reduced = await states();

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { wideTest } from '../../../../test/support/seeds.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
@@ -89,7 +88,7 @@ test('what a process finds in its storage is reported with the step that wrote i
   );
 });
 
-wideTest('a loss in the middle of a long run is among its steps, and is not said to be over', {}, async () => {
+test('a loss in the middle of a long run is among its steps, and is not said to be over', async () => {
   const file = await protocol(
     'pings',
     `
@@ -165,7 +164,7 @@ test('an exception on a real node is reported with its file and line', async () 
   assert.match(stderr, /a failed: .*reading 'field'.*\n {2}at Careless\.onTimer \(.*real\.ts:2:\d+\)\n/);
 });
 
-wideTest('what a node throws ends a real run, whatever its cause is', {}, async () => {
+test('what a node throws ends a real run, whatever its cause is', async () => {
   const file = await protocol(
     'uncloneable',
     `
@@ -260,7 +259,7 @@ for (const [claim, code, spec] of [
     "steps: { ready: (one, next) => ([...one.all(Worker), ...next.all(Worker)].every(([, { isReady }]) => isReady) ? null : 'half') }",
   ],
 ] as const) {
-  wideTest(`in the simulator as in the checker, ${claim}`, {}, async () => {
+  test(`in the simulator as in the checker, ${claim}`, async () => {
     const file = await protocol(claim.replaceAll(' ', '-'), `${BOSSES}\nexport const spec = { ${spec} };`);
     const ends = [await runRecorded(['check', file, '--faults', 'crashes=2']), await runRecorded(['sim', file])];
     assert.deepEqual(

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { seedCount, wideTest } from '../../../../test/support/seeds.ts';
+import { seedCount } from '../../../../test/support/seeds.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
@@ -91,7 +91,7 @@ test('a run that fails nondeterministically, or because of a missing message, is
   );
 });
 
-wideTest('a run in which something never comes reports which message was lost, and why', {}, async () => {
+test('a run in which something never comes reports which message was lost, and why', async () => {
   const file = join(directory, 'once.js');
   const text = `import { Process } from '${new URL('../../../exports/kernel.ts', import.meta.url)}';
 class Server extends Process { onMessage(from) { this.send(from, { type: 'answer' }); } }
@@ -117,20 +117,16 @@ export const spec = { eventually: { done: (w) => w.all(Client).filter(([, c]) =>
   assert.match((await claiming("['fire']")).stderr, /'faults' may only contain crashes, pauses, .*: found "fire"/);
 });
 
-wideTest(
-  'the naive lock of the tutorial fails with a counterexample nearly as short as that of the checker',
-  {},
-  async () => {
-    const { stdout } = await runRecorded(['sim', 'examples/lock/naive.ts', '--seeds', '300']);
-    const [, faults, steps] = / → (\d+), operations.* steps \d+ → (\d+)\n/.exec(stdout) ?? [];
-    assert.deepEqual(
-      [Number(faults), Number(steps)],
-      [1, 8],
-      'it is six for the checker, which does not count two starts',
-    );
-    assert.ok([...stdout.matchAll(/^ +\d+\. /gm)].length <= 9, stdout);
-  },
-);
+test('the naive lock of the tutorial fails with a counterexample nearly as short as that of the checker', async () => {
+  const { stdout } = await runRecorded(['sim', 'examples/lock/naive.ts', '--seeds', '300']);
+  const [, faults, steps] = / → (\d+), operations.* steps \d+ → (\d+)\n/.exec(stdout) ?? [];
+  assert.deepEqual(
+    [Number(faults), Number(steps)],
+    [1, 8],
+    'it is six for the checker, which does not count two starts',
+  );
+  assert.ok([...stdout.matchAll(/^ +\d+\. /gm)].length <= 9, stdout);
+});
 
 test('a crash is reported if what it took away is missing at the end', async () => {
   const file = join(directory, 'absent.ts');
@@ -257,7 +253,7 @@ test('every shipped scenario is listed in the help', async () => {
   for (const file of await readdir('scenarios')) assert.ok(stdout.includes(file.replace('.jsonc', '')), file);
 });
 
-wideTest('part of a year of a cluster is simulated, and saved as a picture', {}, async () => {
+test('part of a year of a cluster is simulated, and saved as a picture', async () => {
   const report = join(directory, 'year.html');
   const typed = ['sim', 'year-of-a-cluster', '--days', '4', '--machines', '20', '--report', report];
   const { code, stdout, stderr } = await runRecorded(typed);

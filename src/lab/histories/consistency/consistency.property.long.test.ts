@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { IS_WIDE, seedCount, wideTest } from '../../../../test/support/seeds.ts';
+import { IS_WIDE, seedCount } from '../../../../test/support/seeds.ts';
 import { Random } from '../../../exports/kernel.ts';
 import { withoutHints } from '../brute-force.fixture.ts';
 import type { Operation } from '../history.ts';
@@ -152,7 +152,7 @@ function replicated(
   });
 }
 
-wideTest('10,000 operations by 30 clients are checked for each model', {}, (t) => {
+test('10,000 operations by 30 clients are checked for each model', (t) => {
   const history = replicated(new Random(1), { clients: 30, count: 10_000, keys: 10, lag: 0 });
   const stale = replicated(new Random(1), { clients: 30, count: 10_000, keys: 10, lag: 12 });
   for (const model of Object.keys(MODELS) as ConsistencyModel[]) {

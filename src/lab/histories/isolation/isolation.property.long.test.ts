@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IS_WIDE, seedCount, wideTest } from '../../../../test/support/seeds.ts';
+import { IS_WIDE, seedCount } from '../../../../test/support/seeds.ts';
 import { Random } from '../../../exports/kernel.ts';
 import { allowsByDefinition, type DecidableModel } from './brute-force.fixture.ts';
 import { type Discipline, execute } from './database.fixture.ts';
@@ -102,7 +102,7 @@ test('what a discipline promises holds, on histories of 200 transactions', () =>
   }
 });
 
-wideTest('10,000 transactions by 30 clients are decided, right or wrong', {}, (t) => {
+test('10,000 transactions by 30 clients are decided, right or wrong', (t) => {
   for (const type of ['append', 'write'] as const) {
     for (const discipline of ['serial', 'snapshot'] as const) {
       const keys = discipline === 'serial' && type === 'write' ? 20 : 500;

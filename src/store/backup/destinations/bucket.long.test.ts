@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { inspect } from 'node:util';
-import { wideTest } from '../../../../test/support/seeds.ts';
 import { S3Server, skipWithoutS3 } from '../../../../test/support/servers/s3-server.ts';
 import { BackgroundDestination } from './background.ts';
 import { bucketSettings } from './bucket.fixture.ts';
@@ -44,7 +43,7 @@ describe('a bucket of SeaweedFS', { skip: skipWithoutS3() }, () => {
     assert.deepEqual(await bucket.read('one/two', signal), Buffer.of(7));
   });
 
-  wideTest('a listing has all objects of a folder with more than a page', {}, async () => {
+  test('a listing has all objects of a folder with more than a page', async () => {
     const bucket = new BucketDestination(newSettings());
     const names = Array.from({ length: 1_010 }, (_, index) => String(index).padStart(4, '0'));
     const pending = names.values();
@@ -70,7 +69,7 @@ describe('a bucket of SeaweedFS', { skip: skipWithoutS3() }, () => {
     }
   });
 
-  wideTest('objects survive a kill of the server, which is reported meanwhile', {}, async () => {
+  test('objects survive a kill of the server, which is reported meanwhile', async () => {
     const bucket = new BucketDestination(newSettings());
     await bucket.create('a', Buffer.of(1), signal);
     await server.kill();

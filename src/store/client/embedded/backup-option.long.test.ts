@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, test } from 'node:test';
 import { freePorts, listen } from '../../../../test/support/ports.ts';
-import { sample, wideTest } from '../../../../test/support/seeds.ts';
+import { sample } from '../../../../test/support/seeds.ts';
 import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../../test/support/until.ts';
@@ -90,7 +90,7 @@ test('no store is created while its destination cannot be read, but one with dat
   await untilUploaded(store, revision);
 });
 
-wideTest("a store with data starts beside another store's backup, and leaves that alone", {}, async () => {
+test("a store with data starts beside another store's backup, and leaves that alone", async () => {
   const [directory, to] = [newPath(), newPath()];
   await (await open(newPath(), { backup: { to } })).close();
   await (await open(directory)).close();
@@ -117,60 +117,52 @@ test('openers of a new shared directory all start, see the backup, and the next 
   );
 });
 
-wideTest(
-  'an opener is not refused for the backup of a shared store that was created during its check',
-  {},
-  async (t) => {
-    const [directory, to] = [newPath(), newPath()];
-    const options = { shared: true, backup: { to } };
-    const { list } = DirectoryDestination.prototype;
-    const [asked, created] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-    t.mock.method(DirectoryDestination.prototype, 'list').mock.mockImplementationOnce(async function (...request) {
-      asked.resolve();
-      await created.promise;
-      return list.apply(this, request);
-    });
-    const slow = open(directory, options);
-    await asked.promise;
-    await using first = await open(directory, options);
-    await untilUploaded(first, 1);
-    created.resolve();
-    await (await slow).close();
-  },
-);
+test('an opener is not refused for the backup of a shared store that was created during its check', async (t) => {
+  const [directory, to] = [newPath(), newPath()];
+  const options = { shared: true, backup: { to } };
+  const { list } = DirectoryDestination.prototype;
+  const [asked, created] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  t.mock.method(DirectoryDestination.prototype, 'list').mock.mockImplementationOnce(async function (...request) {
+    asked.resolve();
+    await created.promise;
+    return list.apply(this, request);
+  });
+  const slow = open(directory, options);
+  await asked.promise;
+  await using first = await open(directory, options);
+  await untilUploaded(first, 1);
+  created.resolve();
+  await (await slow).close();
+});
 
-wideTest('an opener warns if the owner of a shared directory runs no backup', {}, async () => {
+test('an opener warns if the owner of a shared directory runs no backup', async () => {
   const directory = newPath();
   await using _owner = await open(directory, { shared: true });
   await (await open(directory, { shared: true, backup: { to: newPath() } })).close();
   assert.match(await warningOf('backupFailing'), /has no "backup" option/);
 });
 
-wideTest(
-  'only the leader of a cluster follows, and an instance without data joins beside the backup',
-  {},
-  async (t) => {
-    const [cluster, to] = [await clusterOf('a', 'b', 'c'), newPath()];
-    const start = (name: string) => open(newPath(), { name, cluster, backup: { to, intervalMs: 20 } });
-    const stores = new Map(await Promise.all(['a', 'b', 'c'].map(async (name) => [name, await start(name)] as const)));
-    t.after(() => Promise.all([...stores.values()].map((store) => store.close())));
-    const findFollower = () =>
-      eventually(async () => {
-        const statuses = await Promise.all([...stores.values()].map((store) => store.status()));
-        const [only, ...others] = statuses.filter(({ backup }) => backup !== undefined);
-        return others.length === 0 && only?.name === only?.leader && only?.name[0];
-      });
+test('only the leader of a cluster follows, and an instance without data joins beside the backup', async (t) => {
+  const [cluster, to] = [await clusterOf('a', 'b', 'c'), newPath()];
+  const start = (name: string) => open(newPath(), { name, cluster, backup: { to, intervalMs: 20 } });
+  const stores = new Map(await Promise.all(['a', 'b', 'c'].map(async (name) => [name, await start(name)] as const)));
+  t.after(() => Promise.all([...stores.values()].map((store) => store.close())));
+  const findFollower = () =>
+    eventually(async () => {
+      const statuses = await Promise.all([...stores.values()].map((store) => store.status()));
+      const [only, ...others] = statuses.filter(({ backup }) => backup !== undefined);
+      return others.length === 0 && only?.name === only?.leader && only?.name[0];
+    });
 
-    const leader = await findFollower();
-    const { revision } = await stores.get(leader).put('key', 'before');
-    await stores.get(leader).close();
-    assert.equal(await revisionIn(to), revision);
-    stores.set(leader, await start(leader));
-    const next = stores.get(await findFollower());
-    const after = await next.put('key', 'after');
-    await eventually(async () => (await revisionIn(to)) === after.revision);
-  },
-);
+  const leader = await findFollower();
+  const { revision } = await stores.get(leader).put('key', 'before');
+  await stores.get(leader).close();
+  assert.equal(await revisionIn(to), revision);
+  stores.set(leader, await start(leader));
+  const next = stores.get(await findFollower());
+  const after = await next.put('key', 'after');
+  await eventually(async () => (await revisionIn(to)) === after.revision);
+});
 
 test('a request that hangs does not keep a program from exiting', async (t) => {
   const directory = newPath();

@@ -7,8 +7,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { execute } from '../../../../test/support/command.ts';
-import { ROOT } from '../../../../test/support/paths.ts';
-import { sample, wideTest } from '../../../../test/support/seeds.ts';
+import { sample } from '../../../../test/support/seeds.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { skipWithoutPosix } from '../../../../test/support/tools.ts';
 import { ownerOf } from '../../../runtimes/host/directory/directory.ts';
@@ -97,19 +96,6 @@ test('under the permission model, open() names the missing flags and creates not
   for (const error of errors)
     explains(/"\.\/data".*--permission.*Add --allow-addons --allow-worker/)(JSON.parse(error));
   assert.deepEqual(readdirSync(cwd), []);
-});
-
-wideTest('a shared store needs no permission outside its directory and the code', POSIX, async (t) => {
-  const data = temporaryDirectory(t);
-  const program = `${IMPORT_OPEN}
-    for (let start = 0; start < 2; start += 1) {
-      await using store = await open(${JSON.stringify(data)}, { shared: true });
-      console.log(await store.increment('count'));
-    }`;
-  const files = [`--allow-fs-read=${ROOT}`, `--allow-fs-read=${data}`, `--allow-fs-write=${data}`];
-  const flags = ['--permission', ...files, '--allow-addons', '--allow-worker', '--input-type=module'];
-  const { stdout, stderr } = await execute(process.execPath, [...flags, '-e', program]);
-  assert.equal(stdout, '1\n2\n', stderr);
 });
 
 for (const mode of sample(Object.keys(MODES), (mode) => mode === 'plain')) {

@@ -1,83 +1,30 @@
 // Slow: the quick run omits this file.
 // Needs its own process: it replaces a function of node:fs.
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import fs, { appendFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MAIN } from '../../../../test/support/paths.ts';
-import { freePorts } from '../../../../test/support/ports.ts';
-import { sample, wideTest } from '../../../../test/support/seeds.ts';
-import { Subprocess } from '../../../../test/support/subprocess.ts';
+import { sample } from '../../../../test/support/seeds.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
-import { skipWithoutPosix } from '../../../../test/support/tools.ts';
-import { eventually } from '../../../../test/support/until.ts';
 import { DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
-import { connect } from '../connect.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 import { open } from '../open.ts';
 import { listing, MODES, seed } from './directory.fixture.ts';
+import {
+  assertSeed,
+  CHECKED_MS,
+  isLoss,
+  POSIX,
+  REPLACEMENTS,
+  readSeed,
+  remove,
+  SHARED,
+} from './lost-directory.fixture.ts';
 
-const POSIX = { skip: skipWithoutPosix() };
-const SHARED = { shared: true };
-/** Longer than the interval at which a busy node checks its directory. */
-const CHECKED_MS = 20;
 /** Lets the writes that follow a put end, because they would find the loss before a read does. */
 const IDLE_MS = 1_000;
-
-/** If the running store creates or renames a file meanwhile, `rmSync` fails, or returns with files left. */
-function remove(path) {
-  while (existsSync(path)) rmSync(path, { recursive: true, force: true, maxRetries: 10 });
-}
-
-const empty = (directory) => readdirSync(directory).map((name) => remove(join(directory, name)));
-/** Unlike `fs.cp`, this also copies sockets. */
-const copy = (from, to) => execFileSync('cp', ['-a', `${from}/.`, to]);
-
-/** Each leaves another store, or a copy, in the place of a running store. */
-const REPLACEMENTS = {
-  'rm -rf DIR': async (directory) => {
-    remove(directory);
-    await seed(directory, 'new');
-  },
-  'rm -rf DIR/*': async (directory) => {
-    empty(directory);
-    await seed(directory, 'new');
-  },
-  'mv DIR': async (directory) => {
-    renameSync(directory, `${directory}.old`);
-    await seed(directory, 'new');
-  },
-  'a copy of DIR': (directory) => {
-    copy(directory, `${directory}.copy`);
-    remove(directory);
-    renameSync(`${directory}.copy`, directory);
-  },
-  'a copy of DIR/*': (directory) => {
-    copy(directory, `${directory}.copy`);
-    empty(directory);
-    copy(`${directory}.copy`, directory);
-  },
-};
-
-function isLoss({ message }) {
-  assert.match(message, /was deleted, moved or replaced/);
-  assert.doesNotMatch(message, /restore|repair|backup/i);
-  return true;
-}
-
-async function assertSeed(directory, replacement, options = {}) {
-  await using store = await open(directory, options);
-  assert.equal((await store.get('seed')).valueText, replacement.includes('copy') ? 'old' : 'new');
-  assert.equal(await store.get('late'), null);
-}
-
-/** A call that is in flight when a client finds another store fails. */
-async function readSeed(store) {
-  return (await eventually(() => store.get('seed').catch(() => null))).valueText;
-}
 
 const CASES = Object.keys(MODES).flatMap((mode) => Object.keys(REPLACEMENTS).map((how) => [mode, how]));
 
@@ -193,74 +140,6 @@ for (const how of sample(Object.keys(REPLACEMENTS), (how) => how === 'rm -rf DIR
     await sleep(CHECKED_MS);
     for (const store of [client, owner]) assert.equal(await readSeed(store), how.includes('copy') ? 'old' : 'new');
     assert.deepEqual([await owner.increment('count'), await client.increment('count')], [1, 2]);
-  });
-}
-
-wideTest('an idle owner gives way to a new owner', POSIX, async (t) => {
-  const warnings = collectWarnings(t);
-  const directory = join(temporaryDirectory(t), 'data');
-  await using old = await open(directory, SHARED);
-  remove(directory);
-  await using successor = await open(directory, SHARED);
-  await successor.put('seed', 'new');
-  isLoss(await eventually(() => warnings.find(({ code }) => code === 'ownerFailed')));
-  assert.equal(await readSeed(old), 'new');
-});
-
-wideTest('a client that has moved to the new store takes it over without waiting for quiet', POSIX, async (t) => {
-  collectWarnings(t);
-  const directory = join(temporaryDirectory(t), 'data');
-  await using client = await open(directory, SHARED);
-  remove(directory);
-  await using successor = await open(directory, SHARED);
-  await successor.put('seed', 'new');
-  await eventually(async () => (await readSeed(client)) === 'new');
-  const logging = setInterval(() => appendFileSync(join(directory, 'application.log'), 'line\n'), 50);
-  try {
-    await successor.close();
-    assert.equal(await client.increment('count'), 1);
-  } finally {
-    clearInterval(logging);
-  }
-});
-
-wideTest('no client writes into a directory that is half deleted, or creates it again', POSIX, async (t) => {
-  collectWarnings(t);
-  const directory = join(temporaryDirectory(t), 'data');
-  await using _owner = await open(directory, SHARED);
-  await using client = await open(directory, SHARED);
-  remove(join(directory, 'wal'));
-  const failed = sleep(CHECKED_MS).then(() => assert.rejects(client.get('seed'), isLoss));
-  await eventually(() => !readdirSync(directory).some((name) => name.startsWith('claim-')));
-  const names = readdirSync(directory);
-  for (let step = 0; step < 10; step += 1) {
-    await sleep(50);
-    mkdirSync(join(directory, 'storage', String(step)));
-    assert.deepEqual(readdirSync(directory), names);
-  }
-  remove(directory);
-  await failed;
-  assert.equal(existsSync(directory), false);
-  await seed(directory, 'new');
-  assert.equal(await readSeed(client), 'new');
-});
-
-for (const how of Object.keys(REPLACEMENTS)) {
-  wideTest(`after ${how}, a server exits, says why, and touches nothing`, POSIX, async (t) => {
-    const directory = join(temporaryDirectory(t), 'data');
-    const at = `127.0.0.1:${(await freePorts(1))[0]}`;
-    const flags = ['--data', directory, '--client', at, '--record'];
-    await using server = new Subprocess('server').spawn(process.execPath, [MAIN, 'serve', ...flags]);
-    await server.line(/serving clients/);
-    await using client = connect(at, { timeoutMs: 2_000 });
-    await eventually(() => client.put('seed', 'old').catch(() => null));
-    await REPLACEMENTS[how](directory);
-    const before = listing(directory);
-    await assert.rejects(client.put('late', 'lost'), { code: /unavailable|unknownOutcome/ });
-    assert.equal(await server.ended, 1);
-    isLoss({ message: server.complaints });
-    assert.deepEqual(listing(directory), before);
-    await assertSeed(directory, how);
   });
 }
 

@@ -2,15 +2,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe } from 'node:test';
-import { wideSuite } from '../../../../test/support/seeds.ts';
 import { open } from '../open.ts';
 import { storeSuite } from '../store.suite.ts';
 import type { Store } from '../store.ts';
 
 const newDirectory = (): Promise<string> => mkdtemp(join(tmpdir(), 'coterie-shared-'));
 
-// Starting an owner takes longer than most tests, so only the hunt starts one for each.
-wideSuite('as its owner', {}, () => {
+describe('as its owner', () => {
   storeSuite('a shared store', async () => {
     const directory = await newDirectory();
     const store = await open(directory, { shared: true });

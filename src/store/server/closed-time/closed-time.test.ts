@@ -5,7 +5,7 @@ import fs, { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { sample, wideTest } from '../../../../test/support/seeds.ts';
+import { sample } from '../../../../test/support/seeds.ts';
 import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../../test/support/until.ts';
@@ -158,7 +158,7 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), '');
   });
 
-  wideTest('counts before any of several sharing openers gets a response', {}, async () => {
+  it('counts before any of several sharing openers gets a response', async () => {
     const directory = newStore();
     passHours(directory, 2);
     assert.deepEqual(await Promise.all([1, 2, 3].map(() => keysIn(directory, { shared: true }))), [
@@ -192,7 +192,7 @@ describe('the time for which a store is closed', () => {
     assert.deepEqual([await keysIn(directory), closes], ['long', 1]);
   });
 
-  wideTest('is nothing once the store has had a second member', {}, async () => {
+  it('is nothing once the store has had a second member', async () => {
     const directory = newStore();
     const member = await startAs(directory, { occasion: 'open' });
     assert.equal(await member.changeMembers({ type: 'addLearner', node: 'other' }), null);
@@ -214,7 +214,7 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), 'long');
   });
 
-  wideTest('counts in a store with authentication', {}, async () => {
+  it('counts in a store with authentication', async () => {
     const directory = newStore();
     const member = await startAs(directory, { occasion: 'open' });
     for (const action of ['addUser', 'grantRole', 'enable'])
@@ -225,7 +225,7 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), 'long');
   });
 
-  wideTest('is nothing for a restored store', {}, async () => {
+  it('is nothing for a restored store', async () => {
     const [directory, backup, restored] = [newStore(), newPath(), newPath()];
     {
       await using store = await open(directory);
@@ -256,7 +256,7 @@ describe('the time for which a store is closed', () => {
     });
   }
 
-  wideTest('revokes many leases, and a lease with many keys, before open() resolves', {}, async () => {
+  it('revokes many leases, and a lease with many keys, before open() resolves', async () => {
     const directory = newStore();
     {
       await using store = await open(directory);
@@ -332,7 +332,7 @@ describe('the record of a running store', () => {
     assert.equal(JSON.parse(readClockFile(directory)).renewedByMs, renewedByMs);
   });
 
-  wideTest('follows the clocks while the store is idle', {}, async (t) => {
+  it('follows the clocks while the store is idle', async (t) => {
     const directory = newStore();
     await using store = await open(directory);
     await store.get('long');

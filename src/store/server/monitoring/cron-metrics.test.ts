@@ -1,10 +1,8 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { wideTest } from '../../../../test/support/seeds.ts';
 import { until } from '../../../../test/support/until.ts';
 import { connect, op, type Store } from '../../../exports/coterie.ts';
-import { realEnvironment } from '../real-environment.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
 import { CRONS, cronMetrics } from './cron-metrics.ts';
 import { Sampler } from './sampler.ts';
@@ -83,21 +81,4 @@ test('a cron is overdue if nothing runs it, or a run outlasts the next due time,
   const anonymous = new Map(cronMetrics(sample, false).map(([name, , series]) => [name, series]));
   assert.deepEqual(anonymous.get('coterie_cron_last_run_failed'), [[{}, 2]]);
   assert.doesNotMatch(JSON.stringify([...anonymous]), /stopped|hung/);
-});
-
-wideTest('a collection reads a limited number of crons', {}, async () => {
-  await using served = await serveMember();
-  await using store = connect(served.address, LONG_TIMEOUT);
-  for (let first = 0; first < 1_100; first += 100) {
-    const body = (at: number) => op.put(`cron/c${first + at}/body/@daily UTC`, JSON.stringify(new Date(0)));
-    await store.commit({ success: Array.from({ length: 100 }, (_, at) => body(at)) });
-  }
-  const sample = await new Sampler(CRONS, {
-    hasLeader: false,
-    isSharded: false,
-    catchUp: assert.fail,
-    environment: { ...realEnvironment, setTimer: () => () => {} },
-    call: (request) => served.member.call(request, LONG_TIMEOUT),
-  }).sample();
-  assert.deepEqual([sample.crons.length, sample.isComplete], [1_000, false]);
 });

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { sample, wideTest } from '../../../../test/support/seeds.ts';
+import { sample } from '../../../../test/support/seeds.ts';
 import { temporaryProject } from '../programs.fixture.ts';
 import { assertReplays, retry, verdictsWith } from './points.fixture.ts';
 
@@ -69,34 +69,6 @@ describe('a pause at a fault point', () => {
       assert.match(await verdictOf(t, options, appending(hold, true, prefix)), /^simulate: survived a pause at /);
     });
   }
-
-  wideTest(
-    'finds a write without a fence in an embedded cluster, whose leader may be the one that pauses',
-    {},
-    async (t) => {
-      const test = (options) => {
-        const path = file(`import { open } from 'coterie'; import { createServer } from 'node:http';
-        const { NAME } = process.env;
-        const store = await open('data', { name: NAME, cluster: { a: 'a:2380', b: 'b:2380', c: 'c:2380' } });
-        const append = () => store.lock('lock', async (lock) => {
-          const list = (await store.get('list'))?.valueText ?? '';
-          await store.transact((tx) => void tx.put('list', list + NAME), ${options});
-        });
-        const handle = (url) => (url === '/list' ? store.get('list').then((kv) => kv.valueText) : append());
-        createServer(({ url }, response) => handle(url).then((text) => response.end(text), () => response.destroy())).listen(80);`);
-        return async ({ start, healed }) => {
-          await Promise.all([...'abc'].map((NAME) => start(NAME, path, { port: 80, env: { NAME } })));
-          const append = (name, index) => sleep(100 * index).then(() => retry(() => fetch(`http://${name}/append`)));
-          await Promise.all([...[...'ab'].map(append), healed()]);
-          const list = await (await fetch('http://c/list')).text();
-          assert.equal(new Set(list).size, 2, 'a write was lost');
-        };
-      };
-      const options = { members: 0, faultsUntilMs: 5_000 };
-      assert.match(await verdictOf(t, options, test('{}')), /a write was lost.* paused just before txn/s);
-      assert.match(await verdictOf(t, options, test('{ if: lock.holds }')), /^simulate: survived a pause at all/);
-    },
-  );
 
   it('finds a job that outlives its lease', async (t) => {
     const test =

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { wideTest } from '../../../../test/support/seeds.ts';
 import { shardableNode } from '../../sharding/node.ts';
 import { GroupReplica } from '../../sharding/shard/replica.ts';
 import { parseScenario } from '../parse-scenario.ts';
@@ -93,7 +92,7 @@ test('in hard days nothing that was acknowledged is lost, the store heals, and a
   assert.match(htmlReport(year, summary), /lost writes +0\n/);
 });
 
-wideTest('the same seed gives the same year, which is audited also when it is cut short', {}, () => {
+test('the same seed gives the same year, which is audited also when it is cut short', () => {
   const year = () => simulated(new Year(hardDays(12, { lossyRack: 3, diskFailure: 3 }), 5), 5);
   const summary = year();
   assert.ok(summary.failure === null && summary.days < 10);

@@ -1,0 +1,41 @@
+/** Runs the scripts of a fresh clone, beyond the `npm start` that every toolchain runs. */
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { sample } from '../../support/seeds.ts';
+import { MACHINE, STRICTEST, TOOLCHAINS } from './toolchains.ts';
+import { shell, Workspace } from './workspace.ts';
+
+const workspace = new Workspace();
+
+for (const toolchain of sample(TOOLCHAINS, (each) => each === STRICTEST || each === MACHINE)) {
+  const { name, path, skip } = toolchain;
+
+  describe(`on ${name}`, { skip }, () => {
+    test("'npm test' works in the clone that was packed", async () => {
+      const { clone } = await workspace.followReadme(toolchain);
+      // The second file reads the output of `npm pack --json`, which has another form in npm 12.
+      const files = 'src/kernel/version.test.ts test/manual/shipped-pages.test.ts';
+      assert.match(await shell(`npm test -- ${files}`, clone, path), /\bpass [1-9]/);
+    });
+
+    test('a fresh clone runs the studio, and builds nothing', async () => {
+      const clone = await workspace.freshClone();
+      await shell('npm run -s coterie -- studio --out site', clone, path);
+      assert.ok(existsSync(join(clone, 'site/src/kernel/library.bundle.js')));
+      assert.equal(existsSync(join(clone, 'dist')), false);
+      assert.equal(existsSync(join(clone, 'node_modules/typescript')), false);
+    });
+  });
+}
+
+// node-version.long.test.ts has the short form, with a stand-in for npm.
+test("with ignore-scripts, the advice of 'npm start' works", { skip: STRICTEST.skip }, async () => {
+  const clone = await workspace.freshClone();
+  const run = (line: string) => shell(line, clone, STRICTEST.path, { npm_config_ignore_scripts: 'true' });
+  const { stderr } = await run('npm start -- --help').then(assert.fail, (failure) => failure);
+  assert.match(stderr, /needs Node 24\.3 or later, and this is Node 22\./);
+  await run(/^ {2}(npm .*)/m.exec(stderr)?.[1] ?? assert.fail(stderr));
+  assert.match(await run('npm start -- --help'), /--client/);
+});

@@ -1,0 +1,36 @@
+/** Installs the package from a git URL, as docs/guide/install.md says. */
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { sample } from '../../support/seeds.ts';
+import { MACHINE, STRICTEST, TOOLCHAINS, USUAL } from './toolchains.ts';
+import {
+  assertExampleRuns,
+  blockWith,
+  COMPILING,
+  missingFiles,
+  pathsInTarball,
+  REUSING_BUILD,
+  shell,
+  Workspace,
+} from './workspace.ts';
+
+const workspace = new Workspace();
+
+for (const toolchain of sample(TOOLCHAINS, (each) => each === STRICTEST || each === MACHINE)) {
+  const { name, path, skip } = toolchain;
+
+  test(`an installation from git, with the manual's setting, survives 'npm ci' on ${name}`, { skip }, async () => {
+    const cwd = await workspace.emptyProject();
+    await writeFile(join(cwd, '.npmrc'), await blockWith('allow-git', 'docs/guide/install.md'));
+    const command = await blockWith('git+file', 'docs/guide/install.md');
+    const install = command.trim().replace('file:///path/to/checkout', `${pathToFileURL(await workspace.checkout())}`);
+    await shell(install, cwd, path, toolchain === USUAL ? COMPILING : REUSING_BUILD);
+    await shell('npm ci --omit=dev', cwd, path, REUSING_BUILD);
+    const { tarball } = await workspace.followReadme(USUAL);
+    assert.deepEqual(missingFiles(cwd, await pathsInTarball(tarball)), []);
+    await assertExampleRuns(cwd, process.execPath);
+  });
+}
