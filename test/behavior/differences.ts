@@ -27,7 +27,7 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     program: 'more large writes at once than the leader queues for its clients',
-    versions: ['0.6', '0.7'],
+    versions: ['0.7'],
     modes: ['embedded', 'shared'],
     now: { errors: { ok: 25 }, exists: false },
     reason: "A store of one member refuses none of its own process's calls as overloaded.",
@@ -48,14 +48,14 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     program: 'a bulk update of entries that another program has formatted',
-    versions: ['0.6', '0.7'],
+    versions: ['0.7'],
     modes: MODES,
     now: { changed: 0, text: '{ "a": 1 }' },
     reason: 'updateMany compared texts, so it wrote entries whose JSON value was the same.',
   },
   {
     program: 'a short and a long timeout in a stall',
-    versions: ['0.6', '0.7'],
+    versions: ['0.7'],
     modes: ['embedded', 'shared'],
     now: { short: { unknownOutcome: 1 }, long: { ok: 1 } },
     reason: 'open() had no timeoutMs, and warned of it as an unknown option.',

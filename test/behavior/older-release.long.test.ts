@@ -1,0 +1,3 @@
+import { OLDER_RELEASE, testPrograms } from './compare.ts';
+
+testPrograms(OLDER_RELEASE);
