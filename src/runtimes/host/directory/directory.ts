@@ -158,6 +158,14 @@ export class DataDirectory {
     await this.#save({ ...this.#identity, history });
     await makeDirectory(this.file(WAL_FOLDER));
     this.guard.start(currentIncarnation(history));
+    await this.disk.joinGuard();
+  }
+
+  /** Makes the guard require the folder `storage`, which must exist. @internal */
+  holdStorage(): void {
+    this.guard.hold('storage');
+    // The disk thread writes nothing in that folder, so it need not be waited for. Its next operation reports a loss.
+    this.#retries.run(() => this.disk.joinGuard()).catch(() => undefined);
   }
 
   /** @internal */

@@ -1,6 +1,15 @@
 // Needs its own process: one test replaces `statSync`.
 import assert from 'node:assert/strict';
-import fs, { chmodSync, cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import fs, {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -8,6 +17,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { skipWithoutPosix } from '../../../../test/support/tools.ts';
 import { DirectoryGuard } from './guard.ts';
+import { DirectoryLock } from './lock.ts';
 
 /** Longer than a tick of the file system's clock. */
 const TICK_MS = 20;
@@ -50,6 +60,33 @@ for (const [name, lose] of Object.entries(LOSSES)) {
       code: 'directoryLost',
       message: /"\.\/\.data" was deleted, moved or replaced/,
     });
+  });
+
+  test(`another thread's check fails when the directory ${name}`, { skip: skipWithoutPosix() }, async (t) => {
+    const { path, guard } = await guarded(t);
+    const other = new DirectoryGuard(structuredClone(guard.shared));
+    other.join();
+    t.after(() => other.leave());
+    other.check();
+    lose(path);
+    assert.equal(other.isOwn(), false);
+  });
+
+  if (name.includes('overwritten')) continue;
+  test(`the check of a start fails when the directory ${name}`, { skip: skipWithoutPosix() }, async (t) => {
+    const path = join(temporaryDirectory(t), 'data');
+    mkdirSync(path);
+    const lock = await DirectoryLock.take(path);
+    t.after(() => lock.release());
+    const guard = DirectoryGuard.create(path, path, structuredClone(lock.claim));
+    guard.check();
+    await sleep(TICK_MS);
+    // A socket cannot be copied.
+    for (const entry of readdirSync(path, { withFileTypes: true }))
+      if (entry.isSocket()) rmSync(join(path, entry.name));
+    guard.check();
+    lose(path);
+    assert.equal(guard.isOwn(), false);
   });
 }
 

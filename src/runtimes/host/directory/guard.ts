@@ -9,6 +9,12 @@
  *
  * A starting node has neither yet, and relies on the claim file of its lock. Once it runs, missing lock files prove
  * nothing. Nor does a file that cannot be examined. A loss is final, for all threads.
+ *
+ * On Deno a descriptor is valid only in the thread that has opened it, so each thread holds the folders itself:
+ *   1. The node's thread opens a folder (`hold`).
+ *   2. Another thread opens the same path (`join`), and reports back.
+ *   3. The node's thread checks. If its folder is still at the path, both threads hold the same folder. Otherwise the
+ *      directory is lost for both. Only after this step may the other thread be given work in the folder.
  */
 import { type BigIntStats, closeSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -33,9 +39,8 @@ export class DirectoryLostError extends Error {
   }
 }
 
-/** A file that is held open, by any thread of this process. */
-export interface HeldFile {
-  readonly descriptor: number;
+/** Identifies a file for any thread. The file no longer changes, and is held open, so no other gets its inode number. */
+export interface HeldFile extends Pick<BigIntStats, 'dev' | 'ino' | 'ctimeNs'> {
   readonly path: string;
 }
 
@@ -47,13 +52,13 @@ export interface SharedGuard {
   readonly name: string;
   /** The claim file of the directory's lock, or null if it is not locked. */
   readonly claim: HeldFile | null;
-  /** The state, the descriptors of the folders, and the name of the incarnation. */
+  /** The state, whether each folder is required, and the name of the incarnation. */
   readonly memory: SharedArrayBuffer;
 }
 
-const [STATE, INCARNATION_BYTES, FIRST_DESCRIPTOR] = [0, 1, 2];
-const INCARNATION_AT = (FIRST_DESCRIPTOR + FOLDERS.length) * Int32Array.BYTES_PER_ELEMENT;
-const NOT_HELD = -1;
+const [STATE, INCARNATION_BYTES, FIRST_FOLDER] = [0, 1, 2];
+const INCARNATION_AT = (FIRST_FOLDER + FOLDERS.length) * Int32Array.BYTES_PER_ELEMENT;
+const REQUIRED = 1;
 const MEMORY_BYTES = 64;
 /** A guard has ended once its directory is lost or closed, and then fails every check. */
 const [STARTING, RUNNING, ENDED] = [0, 1, 2];
@@ -62,14 +67,14 @@ export class DirectoryGuard {
   readonly shared: SharedGuard;
   readonly #words: Int32Array;
   readonly #folders: readonly string[];
+  /** This thread's descriptors of the folders, by path. */
+  readonly #held = new Map<string, number>();
   readonly #identityFile: string;
   /** The change time of identity.json when this thread last found the incarnation in it. */
   #identityChangedNs: bigint | null = null;
 
   static create(path: string, name: string = path, claim: HeldFile | null = null): DirectoryGuard {
-    const memory = new SharedArrayBuffer(MEMORY_BYTES);
-    new Int32Array(memory).fill(NOT_HELD, FIRST_DESCRIPTOR, FIRST_DESCRIPTOR + FOLDERS.length);
-    return new DirectoryGuard({ path, name, claim, memory });
+    return new DirectoryGuard({ path, name, claim, memory: new SharedArrayBuffer(MEMORY_BYTES) });
   }
 
   constructor(shared: SharedGuard) {
@@ -90,18 +95,36 @@ export class DirectoryGuard {
     Atomics.store(this.#words, STATE, RUNNING);
   }
 
-  /** Makes later checks require this folder, which must exist. */
+  /** Makes later checks require this folder, which must exist. Threads that already use the guard must then `join`. */
   hold(folder: Folder): void {
-    const at = FIRST_DESCRIPTOR + FOLDERS.indexOf(folder);
-    if (this.#words[at] === NOT_HELD) Atomics.store(this.#words, at, openSync(join(this.shared.path, folder), 'r'));
+    this.#open(join(this.shared.path, folder));
+    Atomics.store(this.#words, FIRST_FOLDER + FOLDERS.indexOf(folder), REQUIRED);
   }
 
-  close(): void {
-    Atomics.store(this.#words, STATE, ENDED);
-    for (const index of FOLDERS.keys()) {
-      const descriptor = Atomics.exchange(this.#words, FIRST_DESCRIPTOR + index, NOT_HELD);
-      if (descriptor !== NOT_HELD) closeSync(descriptor);
+  /**
+   * Opens the folders that the node's thread holds. That thread must check afterwards.
+   * @throws if a folder exists but cannot be opened, as when no descriptor is free
+   */
+  join(): void {
+    try {
+      for (const [index, path] of this.#folders.entries())
+        if (Atomics.load(this.#words, FIRST_FOLDER + index) === REQUIRED) this.#open(path);
+    } catch (error) {
+      if (!isGone(error)) throw error;
+      this.#markLost();
     }
+  }
+
+  /** Closes this thread's descriptors. Not every runtime does that when a thread ends. */
+  leave(): void {
+    for (const descriptor of this.#held.values()) closeSync(descriptor);
+    this.#held.clear();
+  }
+
+  /** Makes all later checks fail, in all threads. */
+  close(): void {
+    this.#markLost();
+    this.leave();
   }
 
   isOwn(): boolean {
@@ -130,15 +153,27 @@ export class DirectoryGuard {
     Atomics.store(this.#words, STATE, ENDED);
   }
 
+  #open(folder: string): void {
+    if (!this.#held.has(folder)) this.#held.set(folder, openSync(folder, 'r'));
+  }
+
   #hasClaim(): boolean {
     const { claim } = this.shared;
-    return claim === null || isOpenAt(claim.descriptor, claim.path);
+    if (claim === null) return true;
+    try {
+      const found = statSync(claim.path, { bigint: true });
+      return hasSameInode(found, claim) || found.ctimeNs === claim.ctimeNs; // as in `isOpenAt`
+    } catch (error) {
+      return !isGone(error);
+    }
   }
 
   #hasFolders(): boolean {
     return this.#folders.every((path, index) => {
-      const descriptor = Atomics.load(this.#words, FIRST_DESCRIPTOR + index);
-      return descriptor === NOT_HELD || isOpenAt(descriptor, path);
+      if (Atomics.load(this.#words, FIRST_FOLDER + index) !== REQUIRED) return true;
+      const descriptor = this.#held.get(path);
+      // Until this thread has joined, it can only see that there is a folder.
+      return descriptor === undefined ? mayExist(path) : isOpenAt(descriptor, path);
     });
   }
 
@@ -162,13 +197,29 @@ export function isOpenAt(descriptor: number, path: string): boolean {
   try {
     const held = fstatSync(descriptor, { bigint: true });
     const found = statSync(path, { bigint: true });
-    if (held.ino === found.ino && held.dev === found.dev) return true;
+    if (hasSameInode(found, held)) return true;
     // Inode numbers are unstable on some mounts. No copy has the change time of its original, which may be changing now.
     return isChangedBetween(found, held, fstatSync(descriptor, { bigint: true }));
   } catch (error) {
-    // The descriptor is closed if the thread that opened it has ended.
-    return !(isMissing(error) || ['ENOTDIR', 'ESTALE', 'EBADF'].some((code) => isError(error, code)));
+    return !isGone(error);
   }
+}
+
+function mayExist(path: string): boolean {
+  try {
+    statSync(path);
+    return true;
+  } catch (error) {
+    return !isGone(error);
+  }
+}
+
+function isGone(error: unknown): boolean {
+  return isMissing(error) || isError(error, 'ENOTDIR') || isError(error, 'ESTALE');
+}
+
+function hasSameInode(found: BigIntStats, held: Pick<BigIntStats, 'dev' | 'ino'>): boolean {
+  return found.ino === held.ino && found.dev === held.dev;
 }
 
 function isChangedBetween({ ctimeNs }: BigIntStats, before: BigIntStats, after: BigIntStats): boolean {

@@ -26,7 +26,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { closeSync, existsSync, openSync, readdirSync, statSync, unlinkSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, fstatSync, openSync, readdirSync, statSync, unlinkSync, writeSync } from 'node:fs';
 import { readdir, readFile, unlink } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -192,7 +192,8 @@ export class DirectoryLock {
   /** The claim file, which stays open until the lock is released. */
   get claim(): HeldFile {
     assert(this.#claim !== null, 'a lock that is held has a claim file');
-    return { descriptor: this.#claim, path: this.#claimPath };
+    const { dev, ino, ctimeNs } = fstatSync(this.#claim, { bigint: true });
+    return { path: this.#claimPath, dev, ino, ctimeNs };
   }
 
   /**

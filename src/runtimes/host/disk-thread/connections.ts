@@ -54,15 +54,20 @@ export function connectToDiskThread(disk: SharedDisk | null): DiskConnection {
 interface NodeThreadData<Data> {
   readonly data: Data;
   readonly diskPort: MessagePort;
+  readonly hasThreadEnded: Int32Array;
 }
 
 /** Starts a thread that runs a node, and shares the disk thread with it. It must begin with `enterNodeThread`. */
 export function startNodeThread<Message>(script: ThreadScript, options: ThreadOptions<Message>): Thread {
   const { port: diskPort, close } = connectToDiskThread(null);
-  const data: NodeThreadData<unknown> = { data: options.data, diskPort };
+  const hasThreadEnded = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  const data: NodeThreadData<unknown> = { data: options.data, diskPort, hasThreadEnded };
   try {
     const thread = startThread(script, { ...options, data, transferList: [diskPort] });
-    void thread.ended.then(close);
+    void thread.ended.then(() => {
+      Atomics.store(hasThreadEnded, 0, 1);
+      close();
+    });
     return thread;
   } catch (error) {
     close();
@@ -75,7 +80,8 @@ export function enterNodeThread<Data>(): ThreadData<Data> {
   const { port, data: shared }: ThreadData<NodeThreadData<Data>> = workerData;
   const ended = Promise.withResolvers<Error>();
   shared.diskPort.on('close', () => ended.resolve(new Error('the thread that writes the log has ended')));
-  const accept = (connection: Connection): void => send(shared.diskPort, connection);
+  const accept = ({ port, disk }: Connection): void =>
+    send(shared.diskPort, { port, disk: disk && { ...disk, hasThreadEnded: shared.hasThreadEnded } });
   current = { accept, ended: ended.promise, stop: () => {}, connections: 0 };
   return { port, data: shared.data };
 }

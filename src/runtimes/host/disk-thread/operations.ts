@@ -20,26 +20,24 @@ const DSYNC = WRITES_ARE_DURABLE ? constants.O_DSYNC : 0;
  */
 const CHECK_INTERVAL_MS = 20;
 
-/** Two descriptors of one file. Any thread of the process can use them. */
-export interface Descriptors {
-  readonly synced: number;
-  /** Without O_DSYNC. */
-  readonly cached: number;
-}
-
 interface OpenFile {
   path: string;
-  readonly cached: number;
   nextCheckMs: number;
 }
 
 export class DiskOperations {
   readonly #guard: DirectoryGuard;
-  /** The open files, by their synced descriptor. */
+  /** The open files, by their descriptor. Other threads use that only as a name: see guard.ts. */
   readonly #files = new Map<number, OpenFile>();
+  /** The descriptors of `keepOpen`, by path. */
+  readonly #kept = new Map<string, number>();
 
   constructor(guard: DirectoryGuard) {
     this.#guard = guard;
+  }
+
+  joinGuard(): void {
+    this.#guard.join();
   }
 
   lengthOf(path: string): number {
@@ -52,14 +50,20 @@ export class DiskOperations {
     return spaceOf(statfsSync(directory)).freeBytes;
   }
 
-  create(path: string): Descriptors {
-    const descriptors = this.#open(path, constants.O_CREAT | constants.O_TRUNC);
+  create(path: string): number {
+    const descriptor = this.#open(path, constants.O_CREAT | constants.O_TRUNC);
     copyOwner(dirname(path), path);
-    return descriptors;
+    return descriptor;
   }
 
-  open(path: string): Descriptors {
+  open(path: string): number {
     return this.#open(path, 0);
+  }
+
+  /** Checks that an open file is still at its path. */
+  checkFile(descriptor: number): void {
+    const file = this.#file(descriptor);
+    this.#guard.checkFile(descriptor, file.path);
   }
 
   write(descriptor: number, bytes: Uint8Array, at: number): void {
@@ -73,18 +77,25 @@ export class DiskOperations {
     if (!WRITES_ARE_DURABLE) fdatasyncSync(descriptor);
   }
 
-  syncDescriptor(descriptor: number): void {
-    fdatasyncSync(descriptor);
+  /** Opens a file until `closeAll`, unless it is open already. */
+  keepOpen(path: string): number {
+    const descriptor = this.#kept.get(path) ?? this.open(path);
+    this.#kept.set(path, descriptor);
+    return descriptor;
+  }
+
+  syncKept(path: string): void {
+    fdatasyncSync(this.keepOpen(path));
   }
 
   close(descriptor: number): void {
-    const { cached } = this.#file(descriptor);
-    this.#files.delete(descriptor);
-    closeSync(cached);
+    assert(this.#files.delete(descriptor), `descriptor ${descriptor} is not an open file of this disk`);
     closeSync(descriptor);
   }
 
   closeAll(): void {
+    this.#guard.leave();
+    this.#kept.clear();
     for (const descriptor of this.#files.keys()) this.close(descriptor);
   }
 
@@ -113,17 +124,11 @@ export class DiskOperations {
     }
   }
 
-  #open(path: string, flags: number): Descriptors {
+  #open(path: string, flags: number): number {
     this.#guard.check();
-    const cached = openSync(path, constants.O_RDWR | flags, privateMode(path));
-    try {
-      const synced = openSync(path, constants.O_RDWR | DSYNC);
-      this.#files.set(synced, { path, cached, nextCheckMs: 0 });
-      return { synced, cached };
-    } catch (error) {
-      closeSync(cached);
-      throw error;
-    }
+    const descriptor = openSync(path, constants.O_RDWR | DSYNC | flags, privateMode(path));
+    this.#files.set(descriptor, { path, nextCheckMs: 0 });
+    return descriptor;
   }
 
   #file(descriptor: number): OpenFile {

@@ -10,6 +10,8 @@ import { SharedWrite } from './shared-write.ts';
 export interface SharedDisk {
   readonly guard: SharedGuard;
   readonly write: SharedArrayBuffer;
+  /** If the disk belongs to a thread of `startNodeThread`: a word that is set to 1 once that thread has ended. */
+  readonly hasThreadEnded?: Int32Array;
 }
 
 /** Hands over the port of one disk or, without a disk, a port on which another thread sends these messages. */
@@ -27,12 +29,17 @@ export type DiskReply = null | { readonly result: unknown } | { readonly failure
 
 export function acceptConnection({ port, disk }: Connection): void {
   if (disk === null) port.on('message', acceptConnection);
-  else serveDisk(port, new DiskOperations(new DirectoryGuard(disk.guard)), new SharedWrite(disk.write));
+  else serveDisk(port, disk);
 }
 
-function serveDisk(port: MessagePort, operations: DiskOperations, sharedWrite: SharedWrite): void {
-  const serve = (request: DiskRequest): void =>
+function serveDisk(port: MessagePort, { guard, write, hasThreadEnded }: SharedDisk): void {
+  const operations = new DiskOperations(new DirectoryGuard(guard));
+  const sharedWrite = new SharedWrite(write);
+  const serve = (request: DiskRequest): void => {
+    // The directory's lock ends with the node's thread, so another node may have taken over while the request waited.
+    if (hasThreadEnded !== undefined && Atomics.load(hasThreadEnded, 0) === 1) return;
     port.postMessage(execute(operations, request ?? ['write', ...sharedWrite.load()]));
+  };
   // A port delivers up to a thousand messages in a row. Deferring the work lets the other ports take turns. The write in
   // shared memory need not wait, because a disk sends it only while it has no other request.
   port.on('message', (request: DiskRequest) => (request === null ? serve(request) : defer(() => serve(request))));

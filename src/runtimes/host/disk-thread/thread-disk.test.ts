@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { MessageChannel } from 'node:worker_threads';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { skipWithoutPosix } from '../../../../test/support/tools.ts';
 import { DirectoryGuard } from '../directory/guard.ts';
+import { acceptConnection } from './service.ts';
+import { SharedWrite } from './shared-write.ts';
 import { ThreadDisk } from './thread-disk.ts';
 
 function openDisk(t) {
@@ -14,7 +19,7 @@ function openDisk(t) {
   guard.start('aaaaaaaaaaaa');
   const disk = new ThreadDisk(guard);
   t.after(() => disk.close().then(() => guard.close()));
-  return { path, disk };
+  return { path, disk, guard };
 }
 
 test('a file is written at the given offsets, also after a rename, and the caller keeps its buffer', async (t) => {
@@ -91,4 +96,45 @@ test('a write to a file that was deleted by itself fails', { skip: skipWithoutPo
   const file = await disk.create(name);
   rmSync(name);
   await assert.rejects(file.write(Buffer.from('lost'), 0), { code: 'directoryLost' });
+});
+
+test('a folder that is replaced before the disk thread holds it is a loss', { skip: skipWithoutPosix() }, async (t) => {
+  const { path, disk, guard } = openDisk(t);
+  await disk.joinGuard();
+  const storage = join(path, 'storage');
+  mkdirSync(storage);
+  guard.hold('storage');
+  rmSync(storage, { recursive: true });
+  mkdirSync(storage);
+  await assert.rejects(disk.joinGuard(), { code: 'directoryLost' });
+  await assert.rejects(disk.replace(join(path, 'small'), 'ours'), { code: 'directoryLost' });
+});
+
+test('a file that is replaced before both threads have opened it is a loss', {
+  skip: skipWithoutPosix(),
+}, async (t) => {
+  const { path, disk } = openDisk(t);
+  await disk.joinGuard();
+  const name = join(path, 'wal', 'segment');
+  const created = disk.create(name);
+  // This thread does not receive the reply while it blocks.
+  while (!existsSync(name)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+  rmSync(name);
+  writeFileSync(name, 'theirs');
+  await assert.rejects(created, { code: 'directoryLost' });
+});
+
+test('a request is dropped if the thread of its node has ended', async (t) => {
+  const { path, guard } = openDisk(t);
+  const hasThreadEnded = new Int32Array(new SharedArrayBuffer(4));
+  const { port1: port, port2 } = new MessageChannel();
+  t.after(() => port.close());
+  acceptConnection({ port: port2, disk: { guard: guard.shared, write: new SharedWrite().memory, hasThreadEnded } });
+  port.postMessage(['replace', join(path, 'early'), 'text']);
+  await once(port, 'message');
+  port.postMessage(['replace', join(path, 'late'), 'text']);
+  await once(port2, 'message');
+  hasThreadEnded[0] = 1;
+  await setImmediate();
+  assert.deepEqual(readdirSync(path).sort(), ['early', 'wal']);
 });

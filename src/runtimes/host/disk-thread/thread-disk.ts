@@ -5,13 +5,13 @@
  * stall every write. Nor can they block the node's own thread, because a slow disk would then delay reads and
  * heartbeats. Only the operations of a start use the pool, and so overlap with the start of the thread.
  */
-import { writeSync } from 'node:fs';
+import { closeSync, openSync, writeSync } from 'node:fs';
 import { assert } from '../../../kernel/assert.ts';
 import type { DirectoryGuard } from '../directory/guard.ts';
 import { type Disk, type DurableFile, localDisk } from '../disk.ts';
 import { keepProcess } from '../time.ts';
 import { connectToDiskThread, type DiskConnection } from './connections.ts';
-import type { Descriptors, DiskOperations } from './operations.ts';
+import type { DiskOperations } from './operations.ts';
 import type { DiskReply, DiskRequest, Operation, OperationName } from './service.ts';
 import { SharedWrite } from './shared-write.ts';
 
@@ -25,17 +25,31 @@ export class ThreadDisk implements Disk {
   readonly list: Disk['list'] = localDisk.list;
   readonly read: Disk['read'] = localDisk.read;
   readonly sync: Disk['sync'] = localDisk.sync;
+  readonly #guard: DirectoryGuard;
   readonly #sharedWrite = new SharedWrite();
   readonly #connection: DiskConnection;
   /** Replies arrive in the order of the requests. */
   readonly #pending: PendingRequest[] = [];
+  /** This thread's own descriptors of the open files, for `note`. */
+  readonly #noting = new Set<number>();
   #failure: Error | null = null;
   #closed: Promise<void> | null = null;
 
   constructor(guard: DirectoryGuard) {
+    this.#guard = guard;
     this.#connection = connectToDiskThread({ guard: guard.shared, write: this.#sharedWrite.memory });
     this.#connection.port.on('message', (reply: DiskReply) => this.#onReply(reply)).unref();
     this.#connection.port.on('close', () => void this.#onDisconnected());
+    this.joinGuard().catch(() => undefined); // the guard may hold folders already
+  }
+
+  /**
+   * Makes the disk thread hold the same folders as this thread. Call it whenever the guard holds another.
+   * @throws DirectoryLostError
+   */
+  async joinGuard(): Promise<void> {
+    await this.#call(['joinGuard']);
+    this.#guard.check();
   }
 
   lengthOf(path: string): Promise<number> {
@@ -47,11 +61,11 @@ export class ThreadDisk implements Disk {
   }
 
   async create(path: string): Promise<DurableFile> {
-    return this.#fileOf(await this.#call(['create', path]));
+    return this.#fileOf(path, await this.#call(['create', path]));
   }
 
   async open(path: string): Promise<DurableFile> {
-    return this.#fileOf(await this.#call(['open', path]));
+    return this.#fileOf(path, await this.#call(['open', path]));
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -66,9 +80,13 @@ export class ThreadDisk implements Disk {
     return this.#call(['syncDirectory', directory]);
   }
 
-  /** Syncs a file that the caller has opened, before any operation that is requested later. */
-  syncDescriptor(descriptor: number): Promise<void> {
-    return this.#call(['syncDescriptor', descriptor]);
+  /**
+   * Returns a function that syncs a file which the caller writes itself, before any operation that is requested later.
+   * The file is opened now and closed with the disk, so that a sync needs no free descriptor.
+   */
+  prepareSync(path: string): () => Promise<void> {
+    this.#call(['keepOpen', path]).catch(() => undefined); // a sync tries again
+    return () => this.#call(['syncKept', path]);
   }
 
   /** Replaces a small file atomically and durably. */
@@ -78,6 +96,7 @@ export class ThreadDisk implements Disk {
 
   /** Waits for the operations that have begun, and closes the files that are still open. Never rejects. */
   close(): Promise<void> {
+    for (const descriptor of this.#noting) this.#stopNoting(descriptor);
     this.#closed ??= this.#call(['closeAll'])
       .catch(() => undefined)
       .then(() => this.#connection.close());
@@ -85,14 +104,38 @@ export class ThreadDisk implements Disk {
     return this.#closed;
   }
 
-  #fileOf({ synced, cached }: Descriptors): DurableFile {
+  /** Opens the disk thread's file in this thread too. If it is still at its path afterwards, both have the same file. */
+  async #fileOf(path: string, synced: number): Promise<DurableFile> {
+    let cached: number | null = null;
+    const close = async (): Promise<void> => {
+      if (cached !== null) this.#stopNoting(cached); // first, because the last close of a deleted file is slow
+      cached = null;
+      if (this.#failure === null) await this.#call(['close', synced]); // otherwise it is closed with the disk
+    };
+    try {
+      if (this.#failure !== null) throw this.#failure;
+      cached = openSync(path, 'r+');
+      this.#noting.add(cached);
+      await this.#call(['checkFile', synced]);
+    } catch (error) {
+      await close();
+      this.#guard.check();
+      throw error;
+    }
     return {
       write: (bytes, at) => this.#write(synced, bytes, at),
       // Copying a few bytes to the page cache is much cheaper than a message to the thread.
-      note: async (bytes, at) => void writeSync(cached, bytes, 0, bytes.length, at),
-      // If the thread has ended, the file is closed already.
-      close: () => (this.#failure === null ? this.#call(['close', synced]) : Promise.resolve()),
+      note: async (bytes, at) => {
+        if (this.#failure !== null) throw this.#failure;
+        assert(cached !== null, `"${path}" is closed`);
+        writeSync(cached, bytes, 0, bytes.length, at);
+      },
+      close,
     };
+  }
+
+  #stopNoting(descriptor: number): void {
+    if (this.#noting.delete(descriptor)) closeSync(descriptor);
   }
 
   #write(descriptor: number, bytes: Uint8Array, at: number): Promise<void> {

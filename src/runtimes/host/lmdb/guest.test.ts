@@ -2,7 +2,7 @@
 /** The engine in a process whose thread pool, descriptors and directories are somebody else's. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Subprocess } from '../../../../test/support/subprocess.ts';
@@ -141,6 +141,19 @@ test('an engine whose directory was replaced touches nothing there, and closes',
   await engine.close();
   assert.deepEqual(describeFiles(directory), before);
   await successor.close();
+});
+
+test('the first flush touches nothing in a copy that has taken the place of the directory', async (t) => {
+  const directory = join(temporaryDirectory(t), 'data');
+  const engine = openGuarded(t, directory);
+  engine.storage('kv').set('key', VALUE);
+  const flushed = engine.storage('kv').flush();
+  renameSync(directory, `${directory}.old`); // before the writer thread has started
+  cpSync(`${directory}.old`, directory, { recursive: true });
+  const before = describeFiles(directory);
+  await assert.rejects(flushed, { code: 'directoryLost' });
+  await engine.close();
+  assert.deepEqual(describeFiles(directory), before);
 });
 
 test('a flush fails if only the files of the storage were deleted', async (t) => {

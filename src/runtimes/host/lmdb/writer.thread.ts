@@ -53,6 +53,7 @@ const pendingSlices = new Map<string, Uint8Array[]>();
 let lastRequest: Promise<void> = Promise.resolve();
 
 loadLmdb(); // a thread cannot load it again after a failure, so that failure must end the thread
+guard.join();
 
 port.on('message', (input: WriterInput) => {
   if (input.type === 'slice') slicesOf(input.storage).push(input.bytes);
@@ -104,6 +105,7 @@ async function handle(request: WriterRequest): Promise<void> {
 
 async function closeAndExit(): Promise<void> {
   for (const { root } of environments.values()) await root.close();
+  guard.leave();
   process.exit(); // ends this thread only
 }
 

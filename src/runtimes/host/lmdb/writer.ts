@@ -87,6 +87,7 @@ export class LmdbWriter {
     this.#connection ??= withDescriptorsForThread(directory, async () => {
       const connection = new WriterConnection({ directory, guard: guard.shared });
       await connection.request({ type: 'ping' });
+      guard.isOwn(); // if the thread has joined the guard in another directory, all its requests now fail
       return connection;
     }).catch((error) => {
       this.#connection = null;

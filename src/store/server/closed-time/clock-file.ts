@@ -57,8 +57,8 @@ export class ClockFile implements ClockRecords {
   readonly #path: string;
   /** Null until the first write, and after `close`. */
   #descriptor: number | null = null;
-  /** Resolves when the disk thread no longer uses the descriptor. */
-  #synced: Promise<void> = Promise.resolve();
+  /** Null until the file has been opened. */
+  #sync: (() => Promise<void>) | null = null;
 
   /** @param directory  has recorded the current start */
   constructor(directory: DataDirectory) {
@@ -76,6 +76,7 @@ export class ClockFile implements ClockRecords {
     const line = encodeRecord({ ...clock, starts, incarnation: incarnations.at(-1)?.name ?? '' });
     try {
       this.#descriptor ??= this.#open();
+      this.#sync ??= this.#directory.disk.prepareSync(this.#path);
       if (this.#isOwn(this.#descriptor) && writeSync(this.#descriptor, line, 0) < line.length) this.#discard();
     } catch {
       this.#discard();
@@ -83,15 +84,17 @@ export class ClockFile implements ClockRecords {
   }
 
   sync(): void {
-    if (this.#descriptor === null) return;
-    this.#synced = this.#directory.disk.syncDescriptor(this.#descriptor).catch(() => this.#discard());
+    if (this.#descriptor !== null) this.#sync?.().catch(() => this.#discard());
   }
 
   close(): void {
     const descriptor = this.#descriptor;
     this.#descriptor = null;
-    // The store's own files report a failed disk.
-    if (descriptor !== null) this.#synced.then(() => closeSync(descriptor)).catch(() => undefined);
+    try {
+      if (descriptor !== null) closeSync(descriptor);
+    } catch {
+      // The store's own files report a failed disk.
+    }
   }
 
   #open(): number {
