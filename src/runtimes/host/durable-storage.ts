@@ -12,8 +12,6 @@ export interface StorageEngine {
   readonly file?: string;
   /** Free space inside the files, which new data uses before the files grow. */
   readonly reusableBytes?: number;
-  /** Whether flushes wait for a check of the files. @internal */
-  readonly isChecking?: boolean;
   /** Returns the storage with this name, creating it if needed. Repeated calls return the same object. */
   storage(name: string): DurableStorage;
   /** Lists non-empty storages. Must include at least the numbered storages of child processes. */

@@ -349,11 +349,6 @@ export class Host {
     return this.#storage.reusableBytes;
   }
 
-  /** Whether flushes wait for the check of the storage after an unclean exit. @internal */
-  get isCheckingStorage(): boolean {
-    return this.#storage.isChecking;
-  }
-
   /** Returns the free space inside the storage files to the file system. Flushes wait until this is done. */
   reclaim(): Promise<void> {
     return this.#storage.reclaim();

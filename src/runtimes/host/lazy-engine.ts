@@ -20,10 +20,6 @@ export class LazyEngine {
     return this.#engine?.reusableBytes ?? 0;
   }
 
-  get isChecking(): boolean {
-    return this.#engine?.isChecking ?? false;
-  }
-
   storage(name: string): DurableStorage {
     let storage = this.#storages.get(name);
     if (storage === undefined) {

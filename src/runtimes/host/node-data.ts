@@ -77,7 +77,7 @@ export async function openNodeData(
     );
     opened.push(knownPeers);
     const { guard } = directory;
-    const owner = { guard, onCreated: () => directory.holdStorage(), onFull, onFailed: walCallbacks.onFailed };
+    const owner = { guard, onCreated: () => directory.holdStorage(), onFull };
     const storagePath = directory.file('storage');
     const storage = new LazyEngine(
       () => options.openStorage?.(storagePath, onFull) ?? LmdbEngine.openFor(storagePath, owner),

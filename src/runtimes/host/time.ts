@@ -6,6 +6,7 @@
  * moment. Every use checks for that: the clock then continues from its last reading, and pending timers move over.
  */
 
+import { runInNewContext } from 'node:vm';
 import { MessageChannel } from 'node:worker_threads';
 
 /** Node fires a timer at once if it is set for longer than this. */
@@ -87,18 +88,18 @@ export function realNow(): number {
   return 1_000 * process.uptime();
 }
 
-/** Returns the wall clock, or null while a test has replaced it or the timers. */
-export function wallNow(): number | null {
-  if (checkedDate.now !== Date.now || checkedDate.date !== Date)
-    checkedDate = { date: Date, now: Date.now, isReal: isBuiltIn(Date, 'Date') && isBuiltIn(Date.now, 'now') };
-  return checkedDate.isReal && !isFake(setTimeout) ? Date.now() : null;
+/** `Date` of a context of its own, which neither a test nor a framework has replaced. Next.js wraps the global one. */
+let unpatchedDate: DateConstructor | null = null;
+
+/** Returns the machine's wall clock, whatever the global `Date` says. */
+export function realWallNow(): number {
+  unpatchedDate ??= runInNewContext('Date') as DateConstructor;
+  return unpatchedDate.now();
 }
 
-let checkedDate: { date?: unknown; now?: unknown; isReal: boolean } = { isReal: false };
-
-/** A proxy or a bound function also prints as native code, but without a name. */
-function isBuiltIn(candidate: unknown, name: string): boolean {
-  return Function.prototype.toString.call(candidate) === `function ${name}() { [native code] }`;
+/** Returns the machine's wall clock, or null under fake timers, which detach `monotonicNow` from it. */
+export function wallNow(): number | null {
+  return isFake(setTimeout) ? null : realWallNow();
 }
 
 /** The time that a test controls. It is null without fake timers, and 0 if they come without a clock. */

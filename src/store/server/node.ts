@@ -40,8 +40,6 @@ export interface MemberNode {
   pinsOf(process: string): StoragePins;
   /** Free space inside the storage files. Absent in a simulation. */
   readonly reusableBytes?: number;
-  /** Whether flushes wait for the check of the storage after an unclean exit. Absent in a simulation. */
-  readonly isCheckingStorage?: boolean;
   /** Returns the free space inside the storage files to the file system. */
   reclaim(): Promise<void>;
   /**

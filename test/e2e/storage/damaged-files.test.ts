@@ -5,8 +5,9 @@ import { readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { open } from '../../../src/exports/coterie.ts';
+import { nameBoot } from '../../../src/runtimes/host/boot.ts';
 import { LmdbEngine } from '../../../src/runtimes/host/lmdb/engine.ts';
-import { writeStamp } from '../../../src/runtimes/host/lmdb/stamp.ts';
+import { lastFlushStamp, writeStamp } from '../../../src/runtimes/host/lmdb/stamp.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const WRITE_AND_DIE = `
@@ -15,11 +16,15 @@ const WRITE_AND_DIE = `
   await store.put('key', 'the last write');
   process.kill(process.pid, 'SIGKILL');`;
 
+async function writeAndDie(directory: string): Promise<void> {
+  const client = import.meta.resolve('../../../src/exports/coterie.ts');
+  await once(spawn(process.execPath, ['--input-type=module', '-e', WRITE_AND_DIE, client, directory]), 'exit');
+}
+
 /** Kills a store right after an acknowledgement, and damages the record of that write. */
 async function damageLastWrite(t: TestContext, { losesMark }: { losesMark: boolean }): Promise<[string, string]> {
   const directory = temporaryDirectory(t);
-  const client = import.meta.resolve('../../../src/exports/coterie.ts');
-  await once(spawn(process.execPath, ['--input-type=module', '-e', WRITE_AND_DIE, client, directory]), 'exit');
+  await writeAndDie(directory);
   const file = join(directory, 'wal', '0000000001.wal');
   const segment = await readFile(file);
   const at = segment.lastIndexOf('the last write');
@@ -45,7 +50,7 @@ test('a database file that was emptied or deleted is named, with the remedy', as
   }
 });
 
-test('damage that the check in the background finds stops the store, and the next start repairs a key', async (t) => {
+test('a store that exits without a close is checked at every second start, which repairs a key', async (t) => {
   const directory = temporaryDirectory(t);
   const [storage, file] = [join(directory, 'storage'), join(directory, 'storage', 'data.mdb')];
   await (await open(directory)).close();
@@ -53,17 +58,18 @@ test('damage that the check in the background finds stops the store, and the nex
   for (const key of ['row-15', 'row-35']) engine.storage('unused').set(key, Uint8Array.of(1));
   await engine.storage('unused').flush();
   await engine.close();
+  await writeAndDie(directory);
   await writeFile(file, (await readFile(file, 'latin1')).replaceAll('row-35', 'row-05'), 'latin1');
-  writeStamp(storage, 'last-flush', file); // a failing disk changes no timestamp
+  writeStamp(storage, lastFlushStamp(nameBoot()), file); // a failing disk changes no timestamp
 
-  let acknowledged = 0;
-  const write = async (): Promise<void> => {
-    await using store = await open(directory);
-    for (; ; acknowledged += 1) await store.put(`key/${acknowledged}`, '');
-  };
-  await assert.rejects(write(), /data\.mdb" is damaged: .* out of order/);
-  await using repaired = await open(directory);
-  assert.ok((await repaired.count({ prefix: 'key/' })) >= acknowledged);
+  const isRepaired = [];
+  for (let run = 0; run < 2; run += 1) {
+    await writeAndDie(directory);
+    isRepaired.push((await readFile(file)).includes('row-35'));
+  }
+  assert.deepEqual(isRepaired, [false, true]);
+  await using store = await open(directory);
+  assert.equal((await store.get('key')).version, 303);
 });
 
 test('open warns about a damaged last record that could be a torn write', async (t) => {

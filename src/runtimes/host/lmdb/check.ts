@@ -60,9 +60,8 @@ export function explainDamage(error: unknown, file: string): unknown {
 /**
  * - `header`: checks only the meta pages and the size
  * - `repair`: also checks the trees, and corrects keys. LMDB must not have the file open
- * - `inspect`: also checks the trees, and changes nothing
  */
-export type CheckMode = 'header' | 'repair' | 'inspect';
+export type CheckMode = 'header' | 'repair';
 
 /**
  * Checks an LMDB file before it is opened. Returns a description of the damage, or null if the file is valid or
@@ -73,7 +72,7 @@ export function findDataFileFault(path: string, mode: CheckMode): string | null 
   if (!HAS_KNOWN_LAYOUT) return null;
   let file: number;
   try {
-    file = openSync(path, mode === 'inspect' ? 'r' : 'r+');
+    file = openSync(path, 'r+');
   } catch (error) {
     if (isMissing(error)) return null;
     throw error;
@@ -124,9 +123,9 @@ function checkDataFile(file: number, mode: CheckMode): void {
   const contentBytes = (latest.lastPage + 1) * latest.pageBytes;
   const bytesMin = contentBytes - UNWRITTEN_PAGES_MAX * latest.pageBytes;
   if (bytesMin > size) throw new DataFileFault(`the file has ${size} bytes, but its pages need at least ${bytesMin}`);
-  if (mode !== 'header') checkTrees(file, latest, mode === 'repair');
+  if (mode === 'repair') checkTrees(file, latest, true);
   // Extend the file, because accessing a mapped page beyond its end raises SIGBUS.
-  if (mode !== 'inspect' && contentBytes > size) ftruncateSync(file, contentBytes);
+  if (contentBytes > size) ftruncateSync(file, contentBytes);
 }
 
 /**

@@ -1,7 +1,7 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
-import { mkdirSync, readFileSync, statSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { seedCount } from '../../../../test/support/seeds.ts';
@@ -9,12 +9,13 @@ import { temporaryDirectory } from '../../../../test/support/temporary-directory
 import { Random } from '../../../kernel/random.ts';
 import { DirectoryGuard } from '../directory/guard.ts';
 import { loadLmdb } from '../installation.ts';
-import { findDataFileFault } from './check.ts';
+import { readSnapshot } from './check.ts';
 import { currentEnvironment } from './compaction.ts';
 import { copyEnvironment } from './copy.ts';
 import { LmdbEngine } from './engine.ts';
-import { dataFileOf, openEnvironment, openRawDatabase, storagesIn } from './environment.ts';
+import { dataFileOf, openEnvironment, openRawDatabase, storageDatabaseName } from './environment.ts';
 import { readPageSize } from './large-pages.fixture.ts';
+import { checkTrees } from './tree-check.ts';
 
 const PAGE_SIZES = [4_096, 16_384, 65_536];
 /** Values within a leaf, in one overflow page, in several, and in more than the copy's buffer holds. */
@@ -47,6 +48,21 @@ async function writeRandomly(directory: string, model: Model, random: Random, fl
   }
   for (const [name, rows] of model) assert.deepEqual(new Map(engine.storage(name).entries('', 'z')), rows);
   await engine.close();
+}
+
+function assertUndamaged(environment: string): void {
+  const file = openSync(dataFileOf(environment), 'r');
+  try {
+    checkTrees(file, readSnapshot(file), false);
+  } finally {
+    closeSync(file);
+  }
+}
+
+function storagesIn(root): string[] {
+  const prefix = storageDatabaseName('');
+  const names = Array.from(root.getKeys(), String).filter((name) => name.startsWith(prefix));
+  return names.map((name) => name.slice(prefix.length));
 }
 
 /** Returns the shape of each tree, and a hash of each row. */
@@ -88,7 +104,7 @@ for (let seed = 0; seed < seedCount(2, 60); seed += 1) {
     assert.deepEqual(await describe(ours), await describe(theirs));
     assert.equal(await readPageSize(ours), pageSize);
     await writeRandomly(ours, model, random, 25);
-    assert.equal(findDataFileFault(dataFileOf(currentEnvironment(ours)), 'inspect'), null);
+    assertUndamaged(currentEnvironment(ours));
   });
 }
 
@@ -96,7 +112,7 @@ test('a copy of an environment that was never written takes writes', async (t) =
   const [original, ours] = [temporaryDirectory(t), join(temporaryDirectory(t), 'ours')];
   await copy(original, ours);
   await writeRandomly(ours, new Map(), new Random(1), 3);
-  assert.equal(findDataFileFault(dataFileOf(ours), 'inspect'), null);
+  assertUndamaged(ours);
 });
 
 test('a copy holds no bytes of deleted rows', async (t) => {

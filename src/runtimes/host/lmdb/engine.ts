@@ -12,15 +12,7 @@ import { runBeforeExit } from '../thread.ts';
 import { realSleep } from '../time.ts';
 import { checkLockFile } from './check.ts';
 import { currentEnvironment, measureFreePages, nextEnvironment } from './compaction.ts';
-import {
-  dataFileOf,
-  lockFileOf,
-  openEnvironment,
-  PREFIX_BYTES,
-  SHARED,
-  storageDatabaseName,
-  storagesIn,
-} from './environment.ts';
+import { dataFileOf, lockFileOf, openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './environment.ts';
 import { Integrity } from './integrity.ts';
 import { StorageOpenError } from './open-error.ts';
 import { ShortageRetries } from './shortage.ts';
@@ -54,8 +46,6 @@ interface EngineOwner {
   readonly onCreated?: () => void;
   /** Called when a flush starts waiting for disk space or file descriptors. */
   readonly onFull: (cause?: unknown) => void;
-  /** Called if a check in the background finds damage. Null makes every check run before the file is opened. */
-  readonly onFailed: ((error: Error) => void) | null;
 }
 
 /**
@@ -93,7 +83,7 @@ export class LmdbEngine implements StorageEngine {
    */
   static open(directory: string, onFull: (cause?: unknown) => void = () => undefined): LmdbEngine {
     // A guard that is never started passes every check.
-    return LmdbEngine.openFor(directory, { guard: DirectoryGuard.create(directory), onFull, onFailed: null });
+    return LmdbEngine.openFor(directory, { guard: DirectoryGuard.create(directory), onFull });
   }
 
   /** Opens the engine of a running node. @internal */
@@ -107,14 +97,20 @@ export class LmdbEngine implements StorageEngine {
     }
   }
 
-  private constructor(directory: string, { guard, onCreated, onFull, onFailed }: EngineOwner) {
+  private constructor(directory: string, { guard, onCreated, onFull }: EngineOwner) {
     const retries = new ShortageRetries(guard, onFull);
     this.#directory = directory;
     this.#guard = guard;
     this.#retries = retries;
     this.#environment = currentEnvironment(directory);
-    this.#integrity = new Integrity(this.file, { directory, guard, retries, onFailed });
-    this.#writer = new LmdbWriter({ directory, guard, retries, onDamage: (error) => this.#integrity.distrust(error) });
+    this.#integrity = new Integrity(this.file, directory, guard);
+    this.#writer = new LmdbWriter({
+      directory,
+      guard,
+      retries,
+      stamp: this.#integrity.flushStamp,
+      onDamage: (error) => this.#integrity.distrust(error),
+    });
     checkLockFile(lockFileOf(this.#environment));
     this.#root = openAsReader(this.#environment);
     try {
@@ -124,16 +120,10 @@ export class LmdbEngine implements StorageEngine {
       void this.#root.close();
       throw error;
     }
-    this.#integrity.start();
   }
 
   get file(): string {
     return dataFileOf(this.#environment);
-  }
-
-  /** Whether flushes wait for the check after an unclean exit. @internal */
-  get isChecking(): boolean {
-    return this.#integrity.isChecking;
   }
 
   /** As measured after the last flush, or else now. */
@@ -177,7 +167,6 @@ export class LmdbEngine implements StorageEngine {
   async close(): Promise<void> {
     this.#isClosing = true;
     this.#retries.stop();
-    await this.#integrity.abandon();
     for (const storage of this.#storages.values()) await storage.close();
     await this.#lastShared.catch(() => undefined);
     await this.#compaction;
@@ -192,7 +181,6 @@ export class LmdbEngine implements StorageEngine {
     if (database === undefined) {
       // Opening a database for the first time writes to the file.
       this.#guard.check();
-      if (this.isChecking && !storagesIn(this.#root).includes(name)) this.#integrity.finishNow();
       database = openDatabase(this.#root, name);
       this.#databases.set(name, database);
       this.#reusableBytes = null;
@@ -207,7 +195,7 @@ export class LmdbEngine implements StorageEngine {
   }
 
   async #flush(name: string, writes: Iterable<Write>): Promise<void> {
-    const flush = Promise.all([this.#integrity.checked, this.#compaction]).then(() => this.#write(name, writes));
+    const flush = this.#compaction.then(() => this.#write(name, writes));
     this.#flushes.add(flush);
     try {
       await flush;
@@ -232,7 +220,6 @@ export class LmdbEngine implements StorageEngine {
 
   /** Compacts the database file, once no snapshot is pinned. Rejects if the disk has no space for a copy. */
   async reclaim(): Promise<void> {
-    await this.#integrity.checked;
     while (this.#isPinned) await realSleep(PIN_POLL_MS);
     if (this.#isClosing) return;
     // Compact after the flushes that are running now, and make later flushes wait for the compaction. Waiting for a

@@ -60,17 +60,8 @@ export function lockFileOf(environment: string): string {
   return join(environment, 'lock.mdb');
 }
 
-const STORAGE_PREFIX = 'storage/';
-
 export function storageDatabaseName(storage: string): string {
-  return STORAGE_PREFIX + storage;
-}
-
-/** Returns the names of the storages that have a database in the environment. */
-export function storagesIn(root: RootDatabase<Buffer, string>): string[] {
-  root.resetReadTxn(); // another thread may just have created one
-  const names = Array.from(root.getKeys(), String).filter((name) => name.startsWith(STORAGE_PREFIX));
-  return names.map((name) => name.slice(STORAGE_PREFIX.length));
+  return `storage/${storage}`;
 }
 
 /** A storage's database as the writer thread uses it: keys are bytes, and values end with their checksum. */

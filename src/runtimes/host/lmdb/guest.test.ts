@@ -118,7 +118,7 @@ function openGuarded(t: TestContext, directory: string): LmdbEngine {
   const guard = DirectoryGuard.create(directory);
   guard.start('incarnation');
   t.after(() => guard.close());
-  return LmdbEngine.openFor(join(directory, 'storage'), { guard, onFull: () => {}, onFailed: () => {} });
+  return LmdbEngine.openFor(join(directory, 'storage'), { guard, onFull: () => {} });
 }
 
 function describeFiles(directory: string): string[] {

@@ -1,36 +1,40 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
-import { eventually } from '../../../../test/support/until.ts';
-import { DirectoryGuard } from '../directory/guard.ts';
+import { nameBoot } from '../boot.ts';
 import { LmdbEngine } from './engine.ts';
-import { removeStamp, writeStamp } from './stamp.ts';
+import { CLEAN_CLOSE, lastFlushStamp, removeStamp, type Stamp, writeStamp } from './stamp.ts';
 
 const VALUE = Uint8Array.of(1);
+const LAST_FLUSH = lastFlushStamp(nameBoot());
 
-function openForNode(directory: string, failures: Error[] = []): LmdbEngine {
-  const guard = DirectoryGuard.create(directory);
-  return LmdbEngine.openFor(directory, { guard, onFull: () => {}, onFailed: (error) => failures.push(error) });
-}
+const stampsIn = (directory: string) =>
+  ['clean-close', 'last-flush'].filter((name) => existsSync(join(directory, name)));
 
 /** Closes the engine, and puts its stamps back as a kill at this moment would have left them. */
 async function kill(engine: LmdbEngine, directory: string): Promise<void> {
   const path = join(directory, 'last-flush');
   const stamp = existsSync(path) ? readFileSync(path) : null;
   await engine.close();
-  removeStamp(directory, 'clean-close');
-  if (stamp === null) removeStamp(directory, 'last-flush');
+  removeStamp(directory, CLEAN_CLOSE);
+  if (stamp === null) rmSync(path, { force: true });
   else writeFileSync(path, stamp);
+}
+
+async function flush(engine: LmdbEngine, ...keys: string[]): Promise<void> {
+  for (const key of keys) engine.storage('kv').set(key, VALUE);
+  await engine.storage('kv').flush();
 }
 
 async function killedAfterFlush(t: TestContext): Promise<{ directory: string; file: string }> {
   const directory = temporaryDirectory(t);
-  const engine = openForNode(directory);
-  for (const key of ['row-15', 'row-25', 'row-35', 'row-45']) engine.storage('kv').set(key, VALUE);
-  await engine.storage('kv').flush();
+  const engine = LmdbEngine.open(directory);
+  await flush(engine, 'row-15', 'row-25', 'row-35', 'row-45');
+  engine.storage('other');
+  await flush(engine, 'row-55');
   await kill(engine, directory);
   return { directory, file: engine.file };
 }
@@ -40,90 +44,80 @@ function damage(file: string): void {
   writeFileSync(file, readFileSync(file, 'latin1').replaceAll('row-35', 'row-05'), { encoding: 'latin1', flag: 'r+' });
 }
 
-test('a file that is as the last flush left it is checked in the background, before the next flush', async (t) => {
-  const { directory } = await killedAfterFlush(t);
-  const engine = openForNode(directory);
-  assert.deepEqual(engine.storage('kv').get('row-35'), VALUE);
-  assert.equal(engine.isChecking, true);
-  engine.storage('kv').set('later', VALUE);
-  await engine.storage('kv').flush();
-  assert.equal(engine.isChecking, false);
-  await engine.close();
-  assert.deepEqual(
-    [existsSync(join(directory, 'clean-close')), existsSync(join(directory, 'last-flush'))],
-    [true, false],
-  );
-});
+/** Only the check at a start repairs the damage, so this shows whether one has run. */
+const isRepaired = (file: string): boolean => readFileSync(file).includes('row-35');
 
-test('a kill without a flush, after a clean open, a passed check or a compaction, leaves a stamp too', async (t) => {
-  const { directory } = await killedAfterFlush(t);
-  await LmdbEngine.open(directory).close();
-  let engine = openForNode(directory);
-  assert.equal(engine.isChecking, false);
-  for (let start = 0; start < 4; start += 1) {
-    engine.storage('kv');
-    if (start === 3) await engine.reclaim();
-    await kill(engine, directory);
-    engine = openForNode(directory);
-    assert.equal(engine.isChecking, true, `start ${start}`);
-    await eventually(() => !engine.isChecking);
-  }
-  await engine.close();
-});
-
-test('a close abandons the check and its flushes, and the start after two such checks blocks', async (t) => {
-  const { directory, file } = await killedAfterFlush(t);
-  const { ctimeMs } = statSync(file);
-  for (let start = 0; start < 2; start += 1) {
-    const engine = openForNode(directory);
-    assert.equal(engine.isChecking, true);
-    engine.storage('kv').set('later', VALUE);
-    const refused = assert.rejects(engine.storage('kv').flush(), /closed before .* had been checked/);
-    await Promise.all([engine.close(), refused]);
-    assert.equal(existsSync(join(directory, 'clean-close')), false);
-  }
-  assert.equal(statSync(file).ctimeMs, ctimeMs);
-  const engine = openForNode(directory);
-  assert.equal(engine.isChecking, false);
-  await engine.close();
-});
-
-test('a modified file is checked and repaired before it is opened', async (t) => {
-  const { directory, file } = await killedAfterFlush(t);
+/** Damages the file as a failing disk does, which changes no timestamp. */
+function damageSilently(directory: string, file: string, stamp: Stamp): void {
   damage(file);
-  const engine = openForNode(directory);
-  assert.equal(engine.isChecking, false);
-  assert.deepEqual(engine.storage('kv').get('row-35'), VALUE);
-  await engine.close();
+  assert.ok(writeStamp(directory, stamp, file));
+}
+
+/** A start writes no stamp if, and only if, it has skipped the check after an unclean exit. */
+function openAfterKill(directory: string): { engine: LmdbEngine; hasSkippedCheck: boolean } {
+  const engine = LmdbEngine.open(directory);
+  return { engine, hasSkippedCheck: stampsIn(directory).length === 0 };
+}
+
+test('the first start after a kill skips the check, and the second in a row does not, despite flushes', async (t) => {
+  const { directory, file } = await killedAfterFlush(t);
+  damageSilently(directory, file, LAST_FLUSH);
+  const first = LmdbEngine.open(directory);
+  first.storage('other').set('later', VALUE);
+  await first.storage('other').flush();
+  await kill(first, directory);
+  assert.equal(isRepaired(file), false);
+  await LmdbEngine.open(directory).close();
+  assert.equal(isRepaired(file), true);
 });
 
-for (const [finder, find] of Object.entries({
-  'the thread': (engine) => {
-    engine.storage('kv').set('later', VALUE);
-    return engine.storage('kv').flush();
-  },
-  'the creation of a storage': async (engine) => engine.storage('new'),
+test('a start that has skipped the check writes no stamp until it closes, not even for a compaction', async (t) => {
+  const { directory } = await killedAfterFlush(t);
+  const engine = LmdbEngine.open(directory);
+  await flush(engine, 'later');
+  await engine.reclaim();
+  assert.deepEqual(stampsIn(directory), []);
+  await engine.close();
+  assert.deepEqual(stampsIn(directory), ['clean-close']);
+});
+
+for (const [work, run] of Object.entries({
+  nothing: async (engine) => engine.storage('kv'),
+  'a flush': (engine) => flush(engine, 'later'),
+  'a compaction': (engine) => engine.reclaim(),
 } satisfies Record<string, (engine: LmdbEngine) => Promise<unknown>>)) {
-  test(`damage that ${finder} finds stops the node before any write, and the next start repairs it`, async (t) => {
+  test(`of starts that do ${work} and are killed, each skips the check after a checked or a clean one`, async (t) => {
+    const { directory } = await killedAfterFlush(t);
+    await LmdbEngine.open(directory).close();
+    const skips = [];
+    for (let start = 0; start < 4; start += 1) {
+      const { engine, hasSkippedCheck } = openAfterKill(directory);
+      skips.push(hasSkippedCheck);
+      await run(engine);
+      await kill(engine, directory);
+    }
+    assert.deepEqual(skips, [false, true, false, true]);
+  });
+}
+
+for (const [when, stamp] of Object.entries({
+  'it was modified': null,
+  'the machine has restarted': lastFlushStamp('an earlier one'),
+  '0.8 wrote the stamp, which names no boot': { name: 'last-flush', suffix: '' } as const,
+})) {
+  test(`after a kill, the file is checked and repaired before it is opened if ${when}`, async (t) => {
     const { directory, file } = await killedAfterFlush(t);
-    damage(file);
-    writeStamp(directory, 'last-flush', file); // a failing disk changes no timestamp
-    const damaged = readFileSync(file);
-    const failures: Error[] = [];
-    const engine = openForNode(directory, failures);
-    await assert.rejects(find(engine), { code: 'storageOpen', message: /is damaged: .* out of order.*from a backup/ });
-    assert.equal(failures.length, 1);
-    await kill(engine, directory);
-    assert.ok(readFileSync(file).equals(damaged));
-    const repaired = openForNode(directory);
-    assert.equal(repaired.isChecking, false);
-    assert.deepEqual(repaired.storage('kv').get('row-35'), VALUE);
-    await repaired.close();
+    if (stamp === null) damage(file);
+    else damageSilently(directory, file, stamp);
+    const engine = LmdbEngine.open(directory);
+    assert.deepEqual(engine.storage('kv').get('row-35'), VALUE);
+    await engine.close();
   });
 }
 
 test('damage that a read or a compaction finds removes the stamp at once', async (t) => {
   const { directory, file } = await killedAfterFlush(t);
+  await LmdbEngine.open(directory).close();
   for (const find of [
     async (engine: LmdbEngine) => engine.storage('kv').get('row-35'),
     (engine: LmdbEngine) => engine.reclaim(),

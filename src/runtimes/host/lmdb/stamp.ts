@@ -2,10 +2,10 @@
  * A stamp is a small file with the inode, size and timestamps of the LMDB database file. If they still match at the next
  * start, nothing else has written to that file.
  *
- *     clean-close   written by a clean close. The next start does not check the B-trees, and neither does 0.7's
- *     last-flush    written by each start and each flush. The next start checks them in the background
+ *     clean-close   written by a clean close. Releases since 0.7 write and accept the same text
+ *     last-flush    written by a start and its flushes. A second line names the machine's boot, which 0.8 refuses
  *
- * A missing, torn or outdated stamp only makes the start check the trees before it goes on. So a stamp is never synced,
+ * A missing, torn or outdated stamp only makes the start check the trees (integrity.ts). So a stamp is never synced,
  * and a failure to write one is ignored. The caller checks the directory's guard.
  */
 
@@ -23,15 +23,19 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 
-export type StampName = 'clean-close' | 'last-flush';
-
 export interface Stamp {
-  /** How many starts in a row have begun a check of this file in the background, and have not finished it. */
-  readonly unfinishedChecks: number;
+  readonly name: 'clean-close' | 'last-flush';
+  /** The text that follows the fingerprint. */
+  readonly suffix: string;
 }
 
-/** The line that follows the fingerprint, unless its number would be 0. */
-const UNFINISHED_LINE = /^unfinished checks (\d+)\n$/;
+export const CLEAN_CLOSE: Stamp = { name: 'clean-close', suffix: '' };
+
+/** A power failure can damage the file and keep its timestamps, so this stamp holds only in the boot that wrote it. */
+export function lastFlushStamp(boot: string): Stamp {
+  return { name: 'last-flush', suffix: `boot ${boot}\n` };
+}
+
 /**
  * The stamp file is rewritten until its timestamp is later than the database file's. These attempts, `WRITE_RETRY_MS`
  * apart, outlast one tick of the file system's clock, which is up to 16 ms on common ones.
@@ -40,11 +44,11 @@ const WRITE_ATTEMPTS_MAX = 20;
 const WRITE_RETRY_MS = 1;
 
 /** Stamps the database file as it is now, and returns whether it could. Blocks until the next tick if the file is new. */
-export function writeStamp(directory: string, name: StampName, dataFile: string, unfinishedChecks = 0): boolean {
+export function writeStamp(directory: string, { name, suffix }: Stamp, dataFile: string): boolean {
   let stamp: number | null = null;
   try {
     const data = statSync(dataFile, { bigint: true });
-    const text = fingerprint(data) + (unfinishedChecks === 0 ? '' : `unfinished checks ${unfinishedChecks}\n`);
+    const text = fingerprint(data) + suffix;
     // Overwritten in place, because ext4 writes a file to the disk at once after it was emptied.
     stamp = openSync(join(directory, name), constants.O_WRONLY | constants.O_CREAT, 0o600);
     for (let attempt = 0; attempt < WRITE_ATTEMPTS_MAX; attempt += 1) {
@@ -60,14 +64,14 @@ export function writeStamp(directory: string, name: StampName, dataFile: string,
   }
 }
 
-/** Removes a stamp. Returns it if the database file is unmodified since it was written, or else null. */
-export function consumeStamp(directory: string, name: StampName, dataFile: string): Stamp | null {
-  const stamp = readStamp(join(directory, name), dataFile);
-  return removeStamp(directory, name) ? stamp : null;
+/** Removes a stamp, and returns whether the database file is unmodified since it was written. */
+export function consumeStamp(directory: string, stamp: Stamp, dataFile: string): boolean {
+  const isValid = matches(directory, stamp, dataFile);
+  return removeStamp(directory, stamp) && isValid;
 }
 
 /** Returns whether it has removed the stamp. */
-export function removeStamp(directory: string, name: StampName): boolean {
+export function removeStamp(directory: string, { name }: Stamp): boolean {
   try {
     unlinkSync(join(directory, name));
     return true;
@@ -76,16 +80,13 @@ export function removeStamp(directory: string, name: StampName): boolean {
   }
 }
 
-function readStamp(path: string, dataFile: string): Stamp | null {
+function matches(directory: string, { name, suffix }: Stamp, dataFile: string): boolean {
+  const path = join(directory, name);
   try {
     const [stamp, data] = [statSync(path, { bigint: true }), statSync(dataFile, { bigint: true })];
-    const [text, expected] = [readFileSync(path, 'utf8'), fingerprint(data)];
-    if (!text.startsWith(expected) || !isLater(stamp, data)) return null;
-    if (text === expected) return { unfinishedChecks: 0 };
-    const count = UNFINISHED_LINE.exec(text.slice(expected.length))?.[1];
-    return count === undefined ? null : { unfinishedChecks: Number(count) };
+    return readFileSync(path, 'utf8') === fingerprint(data) + suffix && isLater(stamp, data);
   } catch {
-    return null;
+    return false;
   }
 }
 

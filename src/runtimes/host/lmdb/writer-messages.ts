@@ -1,10 +1,13 @@
 /** The messages between `LmdbWriter` and its thread. An environment is named by its path. */
 import type { SharedGuard } from '../directory/guard.ts';
+import type { Stamp } from './stamp.ts';
 
 export interface WriterData {
   /** The storage directory, which holds all environments and the stamps. */
   readonly directory: string;
   readonly guard: SharedGuard;
+  /** The stamp to write after each change of the database file, or null for none. */
+  readonly stamp: Stamp | null;
 }
 
 /** Each request gets one reply, in order. */

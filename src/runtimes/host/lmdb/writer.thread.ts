@@ -123,7 +123,7 @@ function environmentAt(path: string): OpenEnvironment {
 }
 
 function stamp(environment: string): void {
-  if (guard.isOwn()) writeStamp(directory, 'last-flush', dataFileOf(environment));
+  if (data.stamp !== null && guard.isOwn()) writeStamp(directory, data.stamp, dataFileOf(environment));
 }
 
 function slicesOf(storage: string): Uint8Array[] {

@@ -22,6 +22,7 @@ export interface WriterOptions {
   readonly directory: string;
   readonly guard: DirectoryGuard;
   readonly retries: ShortageRetries;
+  readonly stamp: WriterData['stamp'];
   readonly onDamage: (error: unknown) => void;
 }
 
@@ -83,9 +84,9 @@ export class LmdbWriter {
   }
 
   #connect(): Promise<WriterConnection> {
-    const { directory, guard } = this.#options;
+    const { directory, guard, stamp } = this.#options;
     this.#connection ??= withDescriptorsForThread(directory, async () => {
-      const connection = new WriterConnection({ directory, guard: guard.shared });
+      const connection = new WriterConnection({ directory, guard: guard.shared, stamp });
       await connection.request({ type: 'ping' });
       guard.isOwn(); // if the thread has joined the guard in another directory, all its requests now fail
       return connection;

@@ -15,9 +15,9 @@ import {
   statSync,
   writeSync,
 } from 'node:fs';
-import { hostname, uptime } from 'node:os';
 import { crc32 } from 'node:zlib';
 import { count, finite, record, text } from '../../../kernel/data/schema.ts';
+import { nameBoot } from '../../../runtimes/host/boot.ts';
 import type { DataDirectory } from '../../../runtimes/host/directory/directory.ts';
 import { privateMode } from '../../../runtimes/host/file-modes.ts';
 import { now } from '../../../runtimes/host/runtime.ts';
@@ -26,8 +26,6 @@ import type { ClockRecord, ClockRecords } from './closed-time.ts';
 
 export const CLOCK_FILE = 'clock.json';
 const FILE_BYTES = 512;
-/** Where the system does not name its boots, their times are compared to this precision. */
-const BOOT_TIME_STEP_MS = 10_000;
 
 interface StoredRecord extends ClockRecord {
   /** The directory's count of starts, and the name of that start, which distinguishes directories with the same count. */
@@ -143,14 +141,4 @@ function checksumOf({
   boot,
 }: Omit<StoredRecord, 'checksum'>): number {
   return crc32([starts, incarnation, process, originMs, renewedByMs, boot].join());
-}
-
-/** If one boot gets two names, less time is counted. Two boots must not get the same name. */
-function nameBoot(): string {
-  try {
-    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-  } catch {
-    const bootedAtMs = Date.now() - 1_000 * uptime();
-    return `${crc32(hostname())}/${Math.round(bootedAtMs / BOOT_TIME_STEP_MS)}`;
-  }
 }

@@ -414,7 +414,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
       timeoutMs: TRANSACTIONS_TIMEOUT_MS,
       isCancelled: () => this.lifecycle.failure !== null,
     });
-    if (!this.node.isCheckingStorage) await this.#replicas.flush();
+    await this.#replicas.flush();
     this.#closedTime?.close(this.#context);
     await this.node.close();
     this.#dispatcher.failAll(`member ${this.name} was closed`);
