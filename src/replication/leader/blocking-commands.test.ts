@@ -68,3 +68,48 @@ test('the announcement ends with the estimated time', () => {
   group.run(1_000);
   assert.ok(group.others(leader).some((node) => group.replica(node).isLeader));
 });
+
+/** Returns how long the others take to replace a leader that hears nobody, while its own client keeps sending. */
+function failoverUnderOneWayCut(names: string, estimateMs: number, everyMs: number, cutAtMs: number): number {
+  const group = new Group(names, { machine: machineWithEstimate(estimateMs) });
+  const leader = group.lead();
+  group.execute(leader, 'opens the session');
+  const others = group.others(leader);
+  const isReplaced = () => others.some((node) => group.replica(node).isLeader);
+  const startedAtMs = group.sim.nowMs;
+  for (let passedMs = 0; passedMs < 60_000 && !isReplaced(); passedMs += 50) {
+    if (passedMs === cutAtMs) group.sim.partition(others.map((node) => [node, leader]));
+    if (passedMs % everyMs === 0) group.command(leader, LARGE, 60_000);
+    group.run(50, isReplaced);
+  }
+  return group.sim.nowMs - startedAtMs - cutAtMs;
+}
+
+for (const names of ['abc', 'abcde']) {
+  test(`large commands delay the failover from a leader of ${names.length} that hears nobody by at most 4 s`, () => {
+    for (const everyMs of [350, 900, 3_700]) {
+      for (const cutAtMs of [100, 3_000]) {
+        const usualMs = failoverUnderOneWayCut(names, 0, everyMs, cutAtMs);
+        const delayMs = failoverUnderOneWayCut(names, 60_000, everyMs, cutAtMs) - usualMs;
+        assert.ok(usualMs > 0 && delayMs <= 4_000, `every ${everyMs} ms, cut at ${cutAtMs} ms: ${delayMs} ms later`);
+      }
+    }
+  });
+}
+
+for (const [when, rests] of [
+  ['that keeps hearing its followers', false],
+  ['of a group that was quiescent', true],
+] as const) {
+  test(`a leader ${when} announces each large command in full`, () => {
+    const group = new Group('abc', { machine: machineWithEstimate(60_000), rests });
+    const leader = group.lead();
+    const replica = group.replica(leader);
+    for (const pauseMs of [100, 3_000, 3_000, 4_500, 60_000, 0]) {
+      group.execute(leader, LARGE);
+      assert.ok(replica.leader.term.contact.busyMs(replica.leader.term.beatAtMs) > 3_900);
+      group.run(pauseMs);
+      if (pauseMs === 60_000) assert.equal(replica.quiescence?.isQuiescent ?? false, rests);
+    }
+  });
+}

@@ -195,7 +195,7 @@ export class Leader extends Role {
       proposedBytes: 0,
       beat: 0,
       progress: new Map(),
-      contact: new QuorumContact(),
+      contact: new QuorumContact(this.now()),
       timeout: new RetryTimeout(replica.timing.retryMs),
       drainRate: new DrainRate(),
       window: replica.quiescence === null ? null : createProposalWindow(),
@@ -407,12 +407,12 @@ export class Leader extends Role {
     return null;
   }
 
-  private nextBatch(term: Term, bytesMax: number, timeMs: number, { learner, limits, timing }: Replica): Value {
+  private nextBatch(term: Term, bytesMax: number, timeMs: number, replica: Replica): Value {
+    const { learner, limits } = replica;
     const commands = takeBatch(term, bytesMax);
     for (const command of commands) {
       if (command.type !== 'execute' || !isLarge(command.body.length)) continue;
-      const executionMs = learner.machine.estimateExecutionMs?.(command.body) ?? 0;
-      if (executionMs > timing.electionMs) term.contact.expectExecution(executionMs - timing.electionMs, this.now());
+      term.contact.expectExecution(learner.machine.estimateExecutionMs?.(command.body) ?? 0, this.now(), replica);
     }
     return batchOf(commands, timeMs, limits.packedCommandsMin, learner.membership.format);
   }

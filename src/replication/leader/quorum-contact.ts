@@ -11,7 +11,8 @@
  *   2. Much later it steps down (Raft's CheckQuorum).
  *
  * A command that takes long to execute silences first the leader and then its followers. From its proposal until the
- * estimated end, the leader takes neither step, and its messages ask the followers to wait as well (`busyMs`).
+ * estimated end, the leader takes neither step, and its messages ask the followers to wait as well (`busyMs`). All such
+ * commands together explain at most `BUSY_MS_MAX` of one silence: a leader that hears nobody can still propose them.
  */
 import type { NodeId } from '../../kernel/address.ts';
 import { isAcceptQuorum } from '../membership/membership.ts';
@@ -27,7 +28,7 @@ const SILENT_TIMEOUTS_CHOSEN = 2;
 const LEASE_WIDENING = 1.25;
 /** The lease shrinks by this factor with each heartbeat at which it holds. */
 const LEASE_NARROWING = 0.99;
-/** Bounds by how much a command can delay the failover from a leader that has really stopped. */
+/** Bounds by how much commands can delay the failover from a leader that has really stopped, or is cut off. */
 const BUSY_MS_MAX = 4_000;
 
 /** Returns the silence after which a leader with a lease of `leaseMs` considers a member down. */
@@ -46,10 +47,26 @@ export class QuorumContact {
   isCutOff = false;
   /** Time until which the execution of a command explains any member's silence. */
   busyUntilMs: number = Number.NEGATIVE_INFINITY;
+  /** Time of the election, or of the last wake-up from quiescence, during which no member responds. */
+  activeSinceMs: number;
 
-  /** Records the proposal of a command that may block each member for this much longer than the election timeout. */
-  expectExecution(excessMs: number, nowMs: number): void {
-    this.busyUntilMs = nowMs + Math.max(this.busyMs(nowMs), Math.min(excessMs, BUSY_MS_MAX));
+  constructor(nowMs: number) {
+    this.activeSinceMs = nowMs;
+  }
+
+  /** Records the proposal of a command that may block each member for this long. */
+  expectExecution(executionMs: number, nowMs: number, replica: Replica): void {
+    const { electionMs } = replica.timing;
+    if (executionMs <= electionMs) return;
+    const endMs = nowMs + Math.min(executionMs - electionMs, BUSY_MS_MAX);
+    const limitMs = this.silentSinceMs(replica) + electionMs + BUSY_MS_MAX;
+    this.busyUntilMs = Math.max(this.busyUntilMs, Math.min(endMs, limitMs));
+  }
+
+  /** Returns the time since which responses have been expected, and no phase-2 quorum has sent any. */
+  private silentSinceMs(replica: Replica): number {
+    const timesMs = [...this.heardAtMs.values()].filter((atMs) => this.hasHeardQuorumSince(atMs, replica));
+    return Math.max(this.activeSinceMs, ...timesMs);
   }
 
   /** Returns the time that is left of `busyUntilMs`. */

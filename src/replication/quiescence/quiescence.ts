@@ -88,6 +88,7 @@ export class Quiescence extends Role {
     if (leader.term !== null) {
       leader.term.leaseMs = 0; // restart at the minimum lease length; it lapsed only from idleness
       leader.term.awakeSinceMs = this.now();
+      leader.term.contact.activeSinceMs = this.now();
       this.subscribe({});
       return this.setTimer('heartbeat', 0);
     }
