@@ -31,7 +31,7 @@ export interface NodeData {
 
 /** What a host and a store keep in a data directory. Its other entries, and its own mode, are the user's. */
 const OWN_ENTRIES = [
-  ...['storage', 'wal', 'identity.json', 'incarnations', 'peers.json', 'reserve', 'clock.json'],
+  ...['storage', 'wal', 'identity.json', 'incarnations', 'peers.json', 'reserve', 'clock.json', 'clock-latest.json'],
   ...['recording', 'request-reply', 'format-2', 'removed.json', 'lost-data.json', 'duplicate.json', 'retention.json'],
 ];
 

@@ -23,6 +23,7 @@ import { privateMode } from '../../../runtimes/host/file-modes.ts';
 import { now } from '../../../runtimes/host/runtime.ts';
 import { wallNow } from '../../../runtimes/host/time.ts';
 import type { ClockRecord, ClockRecords } from './closed-time.ts';
+import { readLatestTime, writeLatestTime } from './latest-time-file.ts';
 
 export const CLOCK_FILE = 'clock.json';
 const FILE_BYTES = 512;
@@ -47,10 +48,10 @@ const storedRecordV1 = record<StoredRecord>({
 
 export class ClockFile implements ClockRecords {
   readonly previous: ClockRecord | null;
+  readonly latestWallMs: number | null;
   readonly boot: string = nameBoot();
   readonly hadPeers: boolean;
   readonly nodeNow: () => number = now;
-  readonly wallNow: () => number | null = wallNow;
   readonly #directory: DataDirectory;
   readonly #path: string;
   /** Null until the first write, and after `close`. */
@@ -64,8 +65,17 @@ export class ClockFile implements ClockRecords {
     this.#directory = directory;
     this.#path = directory.file(CLOCK_FILE);
     this.hadPeers = existsSync(directory.file('peers.json'));
+    this.latestWallMs = readLatestTime(directory);
     const stored = readRecord(this.#path);
     this.previous = stored?.starts === starts - 1 && stored.incarnation === incarnations.at(-2)?.name ? stored : null;
+  }
+
+  wallNow(): number | null {
+    return wallNow();
+  }
+
+  writeLatestWall(wallMs: number): void {
+    writeLatestTime(this.#directory, wallMs);
   }
 
   write(clock: ClockRecord | null): void {

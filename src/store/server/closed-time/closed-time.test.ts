@@ -1,5 +1,5 @@
 // Slow: the quick run omits this file.
-// Needs its own process: it replaces `Date` and functions of node:fs.
+// Needs its own process: it replaces `Date`, timers and functions of node:fs.
 import assert from 'node:assert/strict';
 import fs, { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -17,6 +17,7 @@ import { put } from '../../machine/requests.ts';
 import { startMember } from '../member/start-member.ts';
 import { enableSharding } from '../served.fixture.ts';
 import { CLOCK_FILE, ClockFile, encodeRecord } from './clock-file.ts';
+import { LATEST_TIME_FILE } from './latest-time-file.ts';
 
 const newPath = pathsIn(temporaryDirectory());
 const HOUR_MS = 3_600_000;
@@ -24,8 +25,14 @@ const ENTRY = new URL('../../../exports/coterie.ts', import.meta.url);
 
 const readClockFile = (directory: string): string => readFileSync(join(directory, CLOCK_FILE), 'utf8');
 
-/** Has the effect of waiting, if there is a record. */
+/** Has the effect of waiting. */
 function passHours(directory: string, hours: number, changes = {}): void {
+  const latest = join(directory, LATEST_TIME_FILE);
+  if (existsSync(latest))
+    writeFileSync(
+      latest,
+      JSON.stringify({ wallMs: JSON.parse(readFileSync(latest, 'utf8')).wallMs - hours * HOUR_MS }),
+    );
   const text = readClockFile(directory);
   if (text === '') return;
   const record = JSON.parse(text);
@@ -237,24 +244,42 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(restored), 'long,short');
   });
 
+  // Next.js wraps `Date` in the same ways.
   for (const [fake, install] of Object.entries({
-    Date: (t) => t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 2 * HOUR_MS }),
-    'Date.now': (t, now = Date.now) => t.mock.method(Date, 'now', () => now() + 2 * HOUR_MS),
+    Date: (t) => t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 20 * HOUR_MS }),
+    'Date.now': (t, now = Date.now) => t.mock.method(Date, 'now', () => now() + 20 * HOUR_MS),
   })) {
-    it(`is nothing if ${fake} is faked at either end`, async (t) => {
+    it(`is the real time if ${fake} is replaced at either end`, async (t) => {
       const directory = newStore();
+      passHours(directory, 2);
       install(t);
-      assert.equal(await keysIn(directory), 'long,short');
+      assert.equal(await keysIn(directory), 'long');
+      t.mock.reset();
+      passHours(directory, 7);
+      assert.equal(await keysIn(directory), 'long');
+      install(t);
+      await keysIn(directory);
       t.mock.reset();
       passHours(directory, 2);
-      const store = await open(directory);
-      assert.notEqual(await store.get('short'), null);
-      install(t);
-      await store.close();
-      t.mock.reset();
-      assert.equal(readClockFile(directory), '');
+      assert.equal(await keysIn(directory), '');
     });
   }
+
+  it('is nothing if the timers are faked at either end', async (t) => {
+    const directory = newStore();
+    passHours(directory, 2);
+    t.mock.timers.enable({ now: Date.now() });
+    assert.equal(await keysIn(directory), 'long,short');
+    t.mock.reset();
+    passHours(directory, 2);
+    const store = await open(directory);
+    assert.notEqual(await store.get('short'), null);
+    t.mock.timers.enable({ now: Date.now() });
+    await store.close();
+    t.mock.reset();
+    passHours(directory, 2);
+    assert.equal(await keysIn(directory), 'long,short');
+  });
 
   it('revokes many leases, and a lease with many keys, before open() resolves', async () => {
     const directory = newStore();
@@ -274,6 +299,106 @@ describe('the time for which a store is closed', () => {
     assert.equal(await keysIn(directory), 'long');
     // The long revocation has deleted the checkpoint of the other lease, which must have got it back.
     passHours(directory, 9);
+    assert.equal(await keysIn(directory), '');
+  });
+});
+
+describe('a wrong clock', () => {
+  const YEAR_HOURS = 365 * 24;
+
+  /** Returns a function that sets by how many hours the machine's clock is ahead. */
+  function controlClock(t) {
+    let offsetMs = 0;
+    t.mock.method(ClockFile.prototype, 'wallNow', () => Date.now() + offsetMs);
+    return (hours: number) => {
+      offsetMs = hours * HOUR_MS;
+    };
+  }
+
+  /** Opens and closes the store once with each offset of the clock, and returns the keys that each run saw. */
+  async function runAt(t, directory: string, offsetsHours: number[]): Promise<string[]> {
+    const setClock = controlClock(t);
+    const seen = [];
+    for (const hours of offsetsHours) {
+      setClock(hours);
+      seen.push(await keysIn(directory));
+    }
+    return seen;
+  }
+
+  for (const [runs, offsets] of Object.entries({
+    'one run': [-YEAR_HOURS],
+    'two runs in a row': [-YEAR_HOURS, -YEAR_HOURS],
+    'two runs, the second less so': [-YEAR_HOURS, -100],
+    'two runs, the second more so': [-100, -YEAR_HOURS],
+  })) {
+    it(`deletes nothing after it was behind in ${runs}, and time then counts again`, async (t) => {
+      const seen = await runAt(t, newStore(), [...offsets, 0, 2]);
+      assert.deepEqual(seen, [...offsets.map(() => 'long,short'), 'long,short', 'long']);
+    });
+  }
+
+  it('deletes nothing after it was behind in the first run after 0.8, which remembers no latest time', async (t) => {
+    const directory = newStore();
+    rmSync(join(directory, LATEST_TIME_FILE));
+    const seen = await runAt(t, directory, [-YEAR_HOURS, -YEAR_HOURS, 0, 2]);
+    assert.deepEqual(seen, ['long,short', 'long,short', 'long,short', 'long']);
+  });
+
+  it('is recognized after a server has used the directory', async (t) => {
+    const directory = newStore();
+    await (await startAs(directory)).close();
+    assert.equal((await runAt(t, directory, [-YEAR_HOURS, 0])).at(-1), 'long,short');
+  });
+
+  it('is compared with the end of a long run that was killed, and not with its start', async (t) => {
+    const [directory, killed] = [newStore(), newPath()];
+    const setClock = controlClock(t);
+    {
+      await using store = await open(directory);
+      setClock(100);
+      await store.put('x', '');
+      cpSync(directory, killed, { recursive: true });
+    }
+    setClock(50);
+    await keysIn(killed);
+    setClock(100);
+    assert.equal(await keysIn(killed), 'long,short,x');
+  });
+
+  for (const [change, [first, last], expected] of [
+    ['deletes nothing if it is set back during a run', [0, -YEAR_HOURS], 'long,short'],
+    ['does not stop the counting if it is corrected during a run', [-YEAR_HOURS, 0], 'long'],
+  ] as const) {
+    it(change, async (t) => {
+      const directory = newStore();
+      const setClock = controlClock(t);
+      setClock(first);
+      const store = await open(directory);
+      setClock(last);
+      await store.close();
+      setClock(2);
+      assert.equal(await keysIn(directory), expected);
+    });
+  }
+
+  it('that was ahead suspends the counting until that date', async (t) => {
+    const seen = await runAt(t, newStore(), [0.5, 0, 0.4, 5, 5.4, 7]);
+    assert.deepEqual(seen, [...Array(5).fill('long,short'), 'long']);
+  });
+
+  it('that was ahead is forgotten with the two files that the manual names', async (t) => {
+    const directory = newPath();
+    const setClock = controlClock(t);
+    setClock(YEAR_HOURS);
+    await keysIn(directory);
+    for (const name of ['clock.json', 'clock-latest.json']) rmSync(join(directory, name));
+    setClock(0);
+    {
+      await using store = await open(directory);
+      await store.put('short', '', { ttlMs: HOUR_MS });
+    }
+    setClock(2);
     assert.equal(await keysIn(directory), '');
   });
 });

@@ -10,6 +10,9 @@
  *
  * Renewals must not wait for the disk, so their updates are not synced. Their time is therefore believed only after a
  * clean close, or if the machine has not restarted. Otherwise a lease without a checkpoint gets its full TTL again.
+ *
+ * If a run's clock is behind, the next start would take the correction for closed time. So the store also remembers the
+ * latest wall time that any run has seen, and keeps no record while the clock shows an earlier one.
  */
 import type { ClockResumption, Term } from '../../../replication/leader/leader.ts';
 import { everyone } from '../../../replication/membership/membership.ts';
@@ -35,14 +38,18 @@ export interface ClockRecord {
 export interface ClockRecords {
   /** The record of the start immediately before this one, or null. */
   readonly previous: ClockRecord | null;
+  /** The latest wall time that earlier starts have written, or null. */
+  readonly latestWallMs: number | null;
   /** Differs after a restart of the machine, and on another machine. */
   readonly boot: string;
   /** Whether the directory remembers another member. */
   readonly hadPeers: boolean;
   /** The clock of the node's processes. */
   nodeNow(): number;
-  /** Returns null while a test fakes the time. */
+  /** Returns null while a test fakes the timers. */
   wallNow(): number | null;
+  /** Replaces `latestWallMs` for all later starts. After a failure, the earlier time stays. */
+  writeLatestWall(wallMs: number): void;
   /** Replaces the record, so that it survives the end of the process. After a failure there is no record. */
   write(record: ClockRecord | null): void;
   /** Makes the record survive a power failure, before any later write to the log does. */
@@ -58,6 +65,8 @@ const CLOSED = 'closed';
 const JITTER_MS = 4;
 /** An `originMs` that is too high only counts too little, and is corrected once it is off by this much. */
 const EXCESS_MS_MAX = 1_000;
+/** The latest wall time is written again once the clock has passed it by this much. */
+const LATEST_STEP_MS = 1_000;
 
 export class ClosedTime {
   readonly #records: ClockRecords;
@@ -65,16 +74,21 @@ export class ClosedTime {
   /** False for a command on a directory that `open()` did not use last, such as a server's, and after `close`. */
   #isRecording: boolean;
   #record: ClockRecord | null = null;
+  /** The latest wall time that any run has seen, to within `LATEST_STEP_MS`. */
+  #latestWallMs: number;
   /** What the last update saw. Reads change none of it, and so cost no reading of a clock. */
   #seen: { readonly term: Term | null; readonly chosen: number; readonly renewedMs: number } | null = null;
 
   constructor(records: ClockRecords, occasion: Occasion) {
     const { previous } = records;
-    const wallMs = records.wallNow();
     this.#records = records;
     this.#isRecording = occasion !== 'command' || previous !== null;
-    if (previous === null || wallMs === null) return;
+    this.#latestWallMs = records.latestWallMs ?? Number.NEGATIVE_INFINITY;
+    if (previous === null) return;
     const { process, originMs, renewedByMs, boot } = previous;
+    this.#noteWall(originMs - EXCESS_MS_MAX + renewedByMs); // 0.8 writes no latest time, but its record implies one
+    const wallMs = this.#readWall();
+    if (wallMs === null) return;
     const isComplete = boot === CLOSED || boot === records.boot;
     const resumption = {
       offsetMs: wallMs - originMs - records.nodeNow(),
@@ -123,11 +137,25 @@ export class ClosedTime {
     const { membership } = core.learner;
     if (everyone(membership).length + membership.removed.length > 1 || this.#records.hadPeers) return null;
     const nodeMs = this.#records.nodeNow(); // read first, so that a delay before the next line counts too little
-    const wallMs = this.#records.wallNow();
+    const wallMs = this.#readWall();
     if (wallMs === null) return null;
     if (term === null) return this.#record;
     const originMs = chooseOrigin(wallMs - (term.reachedMs + nodeMs - term.sinceMs), this.#record?.originMs);
     return { process, originMs, renewedByMs: Math.ceil(Math.max(term.reachedMs, store.leases.renewedMs)), boot };
+  }
+
+  /** Returns the wall clock, or null if it is faked or behind a time that it has shown before. */
+  #readWall(): number | null {
+    const wallMs = this.#records.wallNow();
+    if (wallMs === null || wallMs < this.#latestWallMs) return null;
+    this.#noteWall(wallMs);
+    return wallMs;
+  }
+
+  #noteWall(wallMs: number): void {
+    if (wallMs < this.#latestWallMs + LATEST_STEP_MS) return;
+    this.#latestWallMs = wallMs;
+    this.#records.writeLatestWall(wallMs);
   }
 
   #save(record: ClockRecord | null): void {

@@ -26,6 +26,7 @@ export class SimulatedDirectory extends SimulatedMachine {
   readonly #latest: { definition: NodeDefinition };
   #user: DirectoryUser | null = null;
   #clockRecord: ClockRecord | null = null;
+  #latestWallMs: number | null = null;
 
   constructor(name: NodeId, definition: NodeDefinition, host: HostingMachine, isInMemory: boolean) {
     const latest = { definition };
@@ -54,10 +55,14 @@ export class SimulatedDirectory extends SimulatedMachine {
     this.#clockRecord = null;
     return {
       previous,
+      latestWallMs: this.#latestWallMs,
       boot: 'simulated', // no crash loses an update
       hadPeers: false,
       nodeNow: host.now,
       wallNow: host.dateMs,
+      writeLatestWall: (wallMs) => {
+        this.#latestWallMs = wallMs;
+      },
       write: (record) => {
         this.#clockRecord = record;
       },
