@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { connect } from '../../src/exports/coterie.ts';
 import { execute } from '../support/command.ts';
-import { IS_WIDE } from '../support/seeds.ts';
 import { TestCluster } from '../support/servers/cluster.ts';
 import { Etcd, isEtcdMissing } from '../support/servers/etcd.ts';
 import { skipUnless, skipWithoutClients } from '../support/tools.ts';
@@ -56,7 +55,7 @@ describe("others' clients pass the same tests here as on a real etcd", { skip: i
   const isToozThere = spawnSync(PYTHON, ['-c', 'import testtools, fixtures, tooz.tests']).status === 0;
   const noTooz = skipUnless(isToozThere, 'needs tooz: apt-get install python3-tooz python3-testtools python3-fixtures');
   compare('tooz, its locks and groups', inPython('test_coordination.TestAPI'), noTooz);
-  if (IS_WIDE) compare('tooz, its partitions', inPython('test_partitioner.TestPartitioner'), noTooz);
+  compare('tooz, its partitions', inPython('test_partitioner.TestPartitioner'), noTooz);
 
   for (const asked of ['member list', 'endpoint status', 'endpoint hashkv', 'endpoint health', 'role list']) {
     it(`etcdctl ${asked} prints the same fields`, async () => {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IS_WIDE } from '../support/seeds.ts';
-import { grade, solution, testMistakes, testReference, testSampledReference, testSkeletons } from './grading.ts';
+import { grade, solution, testMistakes, testSampledReference, testSkeletons } from './grading.ts';
 
 testSkeletons('consensus', 'one-client');
 testSampledReference('consensus', 'raft');
@@ -356,9 +355,7 @@ testMistakes('consensus', 'paxos', [
   },
 ]);
 
-for (const language of IS_WIDE ? ['go', 'java'] : []) {
-  for (const seed of ['7', '20261229']) testReference('consensus', language, '--seed', seed);
-}
+for (const language of ['go', 'java']) testSampledReference('consensus', language, ['7', '20261229']);
 
 testMistakes('consensus', 'go', [
   {

@@ -19,7 +19,7 @@ import { skipWithout } from '../support/tools.ts';
 const SOLUTIONS = fileURLToPath(new URL('solutions/', import.meta.url));
 /** A busy machine must not turn a step into a hang. */
 const STEP_TIMEOUT_MS = 120_000;
-/** Outside the hunt, this lab stands for all in what they share: the languages' libraries, and the grading of mistakes. */
+/** Outside the hunt, this lab stands for all in the grading of mistakes. */
 const FIRST_LAB = 'rpc';
 const SAMPLED_TESTS_STEP = 10;
 /** Enough for one run of each fault. */
@@ -113,13 +113,16 @@ export function testReference(lab, name, ...flags) {
 }
 
 /**
- * `npm run hunt` grades the solution whole. The long suite runs one seed of some simulations and a few fault points,
- * in TypeScript and, for the first lab, in Python.
+ * The long suite runs one seed of some simulations and a few fault points. `npm run hunt` grades the solution whole,
+ * once under each of `gradingSeeds`, or without any under the lab's own seeds.
  */
-export function testSampledReference(labName, name) {
-  if (IS_WIDE) return testReference(labName, name);
+export function testSampledReference(labName, name, gradingSeeds: readonly string[] = []) {
+  if (IS_WIDE) {
+    if (gradingSeeds.length === 0) testReference(labName, name);
+    for (const seed of gradingSeeds) testReference(labName, name, '--seed', seed);
+    return;
+  }
   const language = languageOf(name);
-  if (language !== 'typescript' && !(language === 'python' && labName === FIRST_LAB)) return;
   test(`the ${name} solution of ${labName} passes a sample of the simulations`, {
     skip: skipFor(language),
   }, async (t) => {

@@ -1,7 +1,7 @@
-import { testMistakes, testSampledReference, testSkeletons } from './grading.ts';
+import { testMistakes, testReference, testSampledReference, testSkeletons } from './grading.ts';
 
 testSkeletons('rpc', 'one-client');
-testSampledReference('rpc', 'typescript');
+testReference('rpc', 'typescript');
 testSampledReference('rpc', 'python');
 testSampledReference('rpc', 'go');
 testSampledReference('rpc', 'java');

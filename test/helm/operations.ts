@@ -1,7 +1,7 @@
 /**
  * Runs the commands of docs/operations/helm*.md against a real Kubernetes control plane, with `Kubelet` in place of the
  * nodes. test/release/release.long.test.ts starts it in private network, mount and process namespaces, so the kernel
- * removes all that it leaves. The short form omits scaling, and the upgrade with slow DNS.
+ * removes all that it leaves.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -27,8 +27,7 @@ const CONTROLLERS = 'statefulset,job,garbagecollector,pvc-protection,serviceacco
 const DNS_CACHE_SECONDS = 8;
 const PASSWORD = 'root-password';
 
-const [directory, chart, imageFile, form] = process.argv.slice(2);
-assert(form === 'short' || form === 'whole', `the form must be "short" or "whole" (got "${form}")`);
+const [directory, chart, imageFile] = process.argv.slice(2);
 process.env['TMPDIR'] = directory;
 const image = await unpackImage(imageFile, mkdtempSync(join(directory, 'image-')));
 const network = new Network();
@@ -192,10 +191,8 @@ async function operate(): Promise<void> {
     echo ${PASSWORD} | kubectl exec coterie-0 -- coterie user add root
     kubectl exec coterie-0 -- coterie user grant root root
     kubectl exec coterie-0 -- coterie auth enable`);
-  if (form === 'whole') {
-    await scale();
-    await upgradeWithSlowDns();
-  }
+  await scale();
+  await upgradeWithSlowDns();
 
   await follow('Back up');
   {

@@ -1,7 +1,6 @@
 /**
  * Builds a release, and runs the files that it ships in a Debian root without Node. No container engine, kubelet or
- * systemd is involved. With RELEASE_DIRECTORY set, it tests all files there instead of building them. Otherwise, and
- * outside the hunt, it tests only that the Debian package, the image and the chart keep their data.
+ * systemd is involved. With RELEASE_DIRECTORY set, it tests the files there instead of building them.
  */
 
 import assert from 'node:assert/strict';
@@ -16,7 +15,6 @@ import { REUSE_BUILD } from '../support/built.ts';
 import { execute } from '../support/command.ts';
 import { ROOT } from '../support/paths.ts';
 import { Program } from '../support/program.ts';
-import { IS_WIDE } from '../support/seeds.ts';
 import { skipUnless, skipWithout, tool } from '../support/tools.ts';
 import { until } from '../support/until.ts';
 import { inSandbox, privateNetwork, type Sandbox, signalSandbox, succeed, unpackImage } from './sandbox.ts';
@@ -33,8 +31,6 @@ const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const WRONG_NODE = '#!/bin/sh\necho "the wrong Node ran" >&2\nexit 1\n';
 
 const GIVEN = process.env['RELEASE_DIRECTORY'];
-const IS_WHOLE = IS_WIDE || Boolean(GIVEN);
-const wholeTest = IS_WHOLE ? test : () => {};
 
 const skip =
   skipWithout('mmdebstrap', 'umoci', 'skopeo', 'bwrap', 'dpkg-deb', 'ip', 'etcd', 'etcdctl') ||
@@ -67,9 +63,7 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
     release = GIVEN ? resolve(GIVEN) : join(work, 'release');
     // The fastest compression saves CPU time, and changes nothing that is tested.
     const env = { ...process.env, ...REUSE_BUILD, NODE_OPTIONS: undefined, GZIP: '--fast' };
-    const targets = IS_WHOLE ? [] : ['deb', 'image', 'chart'];
-    if (!GIVEN)
-      await promisify(execFile)('npm', ['run', 'release', '--', ...targets, '--out', release], { cwd: ROOT, env });
+    if (!GIVEN) await promisify(execFile)('npm', ['run', 'release', '--', '--out', release], { cwd: ROOT, env });
   });
   afterEach(() => Program.killAll());
   after(() => rmSync(work, { recursive: true }));
@@ -85,12 +79,12 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
     return debian;
   }
 
-  wholeTest('has a checksum for each of its files', async () => {
+  test('has a checksum for each of its files', async () => {
     const checked = await succeed('sha256sum', ['--check', '--strict', 'SHA256SUMS'], { cwd: release });
     assert.deepEqual(new Set(checked.split('\n')), new Set(Object.values(FILES).map((file) => `${file}: OK`)));
   });
 
-  wholeTest('has an archive that runs without Node, and ignores another Node', async (t) => {
+  test('has an archive that runs without Node, and ignores another Node', async (t) => {
     const debian = await cleanDebian(t);
     const home = `/opt/with space/${NAME}`;
     await shell(debian, `mkdir '/opt/with space'; tar -xzf /mnt/${FILES.archive} -C '/opt/with space'`);
@@ -220,7 +214,7 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
     assert.equal(await stop('SIGTERM'), 0);
   });
 
-  wholeTest("has an etcd image that takes etcd's flags, and includes etcdctl", async (t) => {
+  test("has an etcd image that takes etcd's flags, and includes etcdctl", async (t) => {
     const image = await unpackImage(join(release, FILES.etcdImage), newDirectory());
     assert.deepEqual([image.user, image.env], [undefined, { PATH }]);
     // A container engine creates the mount point.
@@ -234,11 +228,11 @@ describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
     assert.equal(await stop('SIGTERM'), 0);
   });
 
-  test('has a chart that installs the image, replaces a member, backs up and restores as documented', async () => {
+  test('has a chart that installs the image, replaces a member, scales, upgrades, backs up and restores as documented', async () => {
     const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
     const script = [process.execPath, join(ROOT, 'test/helm/operations.ts'), newDirectory()];
     const files = [join(release, FILES.chart), join(release, FILES.image)];
-    const operations = new Program('unshare', [...namespaces, ...script, ...files, IS_WHOLE ? 'whole' : 'short']);
+    const operations = new Program('unshare', [...namespaces, ...script, ...files]);
     assert.equal(await operations.ended, 0, operations.complaints);
   });
 });

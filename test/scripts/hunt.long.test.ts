@@ -32,7 +32,6 @@ const LEFT_TO_THE_HUNT = [
   'test/course/rpc',
   'test/course/sharding',
   'test/course/teacher',
-  'test/deprecated/member-modules',
   'test/e2e/lab/catalogue',
   'test/e2e/lab/external-nodes',
   'test/e2e/package/clone',
@@ -45,7 +44,6 @@ const LEFT_TO_THE_HUNT = [
   'test/manual/lab',
   'test/manual/tutorial',
   'test/questions/questions',
-  'test/release/release',
   'test/scripts/benchmarks',
   'test/stacks/stacks',
 ].map((name) => `${name}.long.test.ts`);

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { IS_WIDE } from '../../../test/support/seeds.ts';
 import { importModule } from '../../cli/modules/import-module.ts';
@@ -28,8 +29,13 @@ describe(`each rule is needed, and ${IS_WIDE ? 'every' : 'the first'} scenario h
     });
   }
 
-  if (!IS_WIDE) return;
   test('in so many states and steps', (t) => {
+    if (!IS_WIDE) {
+      const golden = readFileSync(new URL('rules.txt', import.meta.url), 'utf8').split('\n');
+      for (const line of lines)
+        assert.ok(golden.includes(line), `rules.txt lacks this; rewrite it with SEEDS=wide and --update:\n${line}`);
+      return;
+    }
     t.assert.fileSnapshot(`${lines.join('\n')}\n`, 'src/protocols/sharded-store/rules.txt', { serializers: [String] });
   });
 });

@@ -1,7 +1,7 @@
 /** Runs the suites in a namespace of a sharded store, as a user whose only permission is on its prefix. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { IS_WIDE, sample } from '../../../test/support/seeds.ts';
+import { sample } from '../../../test/support/seeds.ts';
 import { connect } from '../../exports/coterie.ts';
 import { AuthRequest } from '../api/command_pb.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../server/served.fixture.ts';
@@ -35,8 +35,8 @@ before(async () => {
 const connectAs = (user: string) => connect(served.address, { ...LONG_TIMEOUT, user, password: 'password' });
 const NAME = 'a namespace with one permission';
 
-// namespace.test.ts runs the store's suite in a namespace, and sharded.test.ts runs it and that of locks on shards.
-if (IS_WIDE) storeSuite(NAME, () => storeInNamespace(connectAs('root'), connectAs('tenant'), true));
+storeSuite(NAME, () => storeInNamespace(connectAs('root'), connectAs('tenant'), true));
+// sharded.test.ts runs the suite of locks on shards.
 for (const suite of sample([lockSuite, queueSuite, recipesSuite], (each) => each !== lockSuite))
   suite(NAME, () => clientsInNamespace(connectAs('root'), () => connectAs('tenant')));
 

@@ -23,7 +23,7 @@ import { storeSuite } from '../../../src/store/client/store.suite.ts';
 import { TestClient } from '../../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { coterie } from '../../support/command.ts';
 import { MAIN } from '../../support/paths.ts';
-import { IS_WIDE, sample } from '../../support/seeds.ts';
+import { sample } from '../../support/seeds.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { Etcd, isEtcdMissing } from '../../support/servers/etcd.ts';
 import { Subprocess } from '../../support/subprocess.ts';
@@ -76,6 +76,12 @@ const SERVERS: readonly { readonly name: string; readonly skip: string | false; 
   },
 ];
 
+/** The servers with which the commands run. They use only the client, which the suites test with each server. */
+const COMMAND_SERVERS = sample(
+  SERVERS.map(({ name }) => name),
+  (name) => name === 'three members',
+);
+
 for (const { name, skip, start } of SERVERS) {
   describe(name, { skip }, () => {
     let served: Served;
@@ -96,7 +102,7 @@ for (const { name, skip, start } of SERVERS) {
       await store.delete({ prefix: '' });
       return { store, tearDown: () => store.close() };
     });
-    if (IS_WIDE && name === 'a real etcd') storeSuite('a namespace', () => storeInNamespace(connectTo(), connectTo()));
+    if (name === 'a real etcd') storeSuite('a namespace', () => storeInNamespace(connectTo(), connectTo()));
 
     it('serves locks to clients that have no recipe of their own', async () => {
       using client = new TestClient(address);
@@ -170,8 +176,7 @@ for (const { name, skip, start } of SERVERS) {
       }
     });
 
-    // The commands use only the client, which the suites have tested with each server.
-    if (!IS_WIDE && name !== 'three members') return;
+    if (!COMMAND_SERVERS.includes(name)) return;
 
     it('coterie lock runs a command while it holds the lock, and ends as it does', async () => {
       const script = 'echo $COTERIE_LOCK_KEY; exit 7';

@@ -3,12 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NODES } from '../../support/nodes.ts';
-import { IS_WIDE, sample } from '../../support/seeds.ts';
+import { sample } from '../../support/seeds.ts';
 
 const SUITES = {
   "the simulator's replacements of Node": ['src/runtimes/programs/**/*.test.ts'],
-  // test/clients/tools.long.test.ts also simulates programs on each version.
-  ...(IS_WIDE && { 'simulated programs': ['src/store/simulated/{isolation.long,embedded/stores}.test.ts'] }),
+  'simulated programs': ['src/store/simulated/{isolation.long,embedded/stores}.test.ts'],
   'the store': ['src/store/client/open.test.ts'],
 };
 
