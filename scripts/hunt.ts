@@ -1,4 +1,4 @@
-/** `npm run hunt`: the searches for faults that take too long for CI. */
+/** `npm run hunt`: new seeds, and all seeds and cases of the tests of which CI runs a sample. */
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';

@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util';
 import { COMPILE_CACHE, fillCompileCache } from './test/compile-cache.ts';
 import { DURATIONS_FILE, recordCosts, seconds } from './test/durations.ts';
 import { groupFiles } from './test/groups.ts';
+import { rotate, rotationOf } from './test/rounds.ts';
 import { runGroup } from './test/run-group.ts';
 import { onlyQuick, type Selection, SUITES, type Suite, select, suiteOf, withoutQuick } from './test/select.ts';
 import { Summary } from './test/summary.ts';
@@ -26,11 +27,15 @@ const USAGE = `Usage: npm test -- [PATH...] [flags]
 Without a PATH, runs the quick tests: most unit tests and a few guards. With --long, --only, --name or --update,
 it selects from all tests instead.
 A PATH is a test file, a folder, or a source file with tests of the same name.
+A file that reports no test fails, except with --name.
 
       --check         Check types, lint and unused code, then run all tests but the long ones: npm run check
       --skip-quick    Leave out the quick tests, for a run that follows npm test
       --long          Also run the files named *.long.test.ts. One that is named as a PATH always runs
       --only SUITE    Run only one suite: ${SUITES.join(', ')}
+      --round N       Of the long files, run only the guards and round N of CI, modulo the number in .ci/round-count
+      --guards        Of the long files, run only the guards, which are in every round
+      --skip-guards   Of the long files, leave out the guards
   -t, --name PATTERN  Run only the tests whose name matches this regular expression. May be repeated
   -v, --verbose       Print each test and its output. The default for one file, and with --name
       --isolate       Run each file in a process of its own, as --name also does
@@ -45,6 +50,8 @@ interface Plan extends Selection {
   readonly isQuickRun: boolean;
   /** Number of short files that the quick run or --skip-quick leaves out. */
   readonly omittedShort: number;
+  /** Number of long files that --round, --guards or --skip-guards leaves out. */
+  readonly omittedByRotation: number;
   readonly check: boolean;
   readonly names: RegExp[];
   readonly testTimeoutMs: number;
@@ -70,6 +77,9 @@ function planOrExit(): Plan {
         'skip-quick': { type: 'boolean', default: false },
         long: { type: 'boolean' },
         only: { type: 'string' },
+        round: { type: 'string' },
+        guards: { type: 'boolean' },
+        'skip-guards': { type: 'boolean' },
         name: { type: 'string', short: 't', multiple: true },
         // The name of the same flag in `node --test`.
         'test-name-pattern': { type: 'string', multiple: true },
@@ -86,6 +96,7 @@ function planOrExit(): Plan {
       process.exit(0);
     }
     const suites = suitesOf(values.only, values.long ?? false);
+    const rotation = rotationOf(values);
     // npm starts a script in the project's root, and keeps the user's folder in INIT_CWD.
     const selection =
       positionals.length === 0
@@ -93,7 +104,8 @@ function planOrExit(): Plan {
         : select(positionals, process.env['INIT_CWD'] ?? '.', suites);
     const names = [...(values.name ?? []), ...(values['test-name-pattern'] ?? [])].map((name) => new RegExp(name));
     const isQuickRun = positionals.length + names.length === 0 && !SELECTING_FLAGS.some((flag) => values[flag]);
-    let { files } = selection;
+    const rotated = rotation === null ? selection.files : rotate(selection.files, rotation);
+    let files = rotated;
     if (isQuickRun) files = onlyQuick(files);
     else if (values['skip-quick']) files = withoutQuick(files);
     return {
@@ -101,7 +113,8 @@ function planOrExit(): Plan {
       files,
       names,
       omittedLong: selection.omittedLong,
-      omittedShort: selection.files.length - files.length,
+      omittedShort: rotated.length - files.length,
+      omittedByRotation: selection.files.length - rotated.length,
       isQuickRun,
       verbose: values.verbose ?? (names.length > 0 || files.length === 1),
       testTimeoutMs: timeoutMsOf(values.timeout, files),
@@ -184,7 +197,10 @@ async function runTests(plan: Plan): Promise<void> {
       const startedAt = performance.now();
       await runGroup(group.files, { nodeFlags: nodeFlagsOf(plan), testTimeoutMs, signal: stop.signal }, summary);
       // With a name filter, only a part of each file has run.
-      if (names.length === 0) recordCosts(summary.costs);
+      if (names.length === 0) {
+        recordCosts(summary.costs);
+        for (const file of group.files) summary.requireResult(file);
+      }
       ended += group.files.length;
       const mark = summary.hasFailure(group.files) ? '✖' : '✔';
       const progress = `[${String(ended).padStart(String(files.length).length)}/${files.length} files]`;
@@ -203,10 +219,11 @@ async function runTests(plan: Plan): Promise<void> {
   if (summary.hasFailure(files)) process.exitCode = 1;
 }
 
-function printOmitted({ isQuickRun, omittedShort, omittedLong }: Plan): void {
+function printOmitted({ isQuickRun, omittedShort, omittedLong, omittedByRotation }: Plan): void {
   if (isQuickRun) {
     console.log('\nThis was the quick run. To run what it left out:');
     console.log(`  npm run check       types, lint and ${omittedShort} slower test files, as well as these`);
     console.log(`  npm run test:long   ${omittedLong} long test files`);
   } else if (omittedLong > 0) console.log(`Long test files left out: ${omittedLong}. Add --long to run them.`);
+  if (omittedByRotation > 0) console.log(`Long test files left to other runs of CI: ${omittedByRotation}.`);
 }

@@ -9,6 +9,7 @@ permissions:
   contents: read
 
 jobs:
+  # Unlike a plain .ci/run, these parts cover all rounds of the long tests, whatever .ci/round says.
   parts:
     runs-on: ubuntu-latest
     timeout-minutes: 5

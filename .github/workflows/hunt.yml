@@ -1,4 +1,4 @@
-# Runs new seeds, and the exhaustive forms of the tests of which CI runs a sample. `npm run hunt -- --list` prints their files.
+# Runs new seeds, and the whole matrices of the tests of which CI runs a sample. `npm run hunt -- --list` prints their files.
 name: Hunt
 
 on:

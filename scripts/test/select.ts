@@ -5,13 +5,17 @@ import { relative, resolve, sep } from 'node:path';
 export const SUITES = ['unit', 'e2e', 'long'] as const;
 export type Suite = (typeof SUITES)[number];
 
-/** The quick run has the tests in `src/` without the first of these lines, and the other tests with the second. */
+/**
+ * The quick run has the tests in `src/` without the first of these lines, and the other tests with the second.
+ * A long file is never in the quick run. With the second line, it is in every round of CI.
+ */
 const SLOW = /^\/\/ Slow: /m;
 const GUARD = /^\/\/ Guard: /m;
 const END_TO_END = /^test\/(e2e|clients)\//;
 /** Slow files start first, so that no file runs alone at the end. `node --test` would sort alphabetically. */
 const ORDER = [
   /^test\/(course|release)\/.*long|e2e\/\w+\/(install|released-data|upgrade)/,
+  /^test\/(monitoring|soak)\/.*long|e2e\/package\/(clone|compiled|from-git|other-toolchains)\./,
   /e2e\/\w+\/(coordination|tour)\.|admin-fuzz|simulation\/seeds\.|^test\/(api|etcd-users|real-nodes)\//,
   /^src\/protocols\/(mistakes|sharded-store\/.*)\.long|client\/examples\.long|programs\/shop\.long/,
   /^src\/(store\/(client|server)|protocols|cli)\/(?!.*\.long\.)|^test\/simulation\/(?!.*\.long\.)/,
@@ -72,10 +76,13 @@ export function withoutQuick(files: readonly string[]): string[] {
   return rest;
 }
 
+export function isMarkedAsGuard(file: string): boolean {
+  return GUARD.test(readFileSync(file, 'utf8'));
+}
+
 function isInQuickRun(file: string): boolean {
   if (suiteOf(file) === 'long') return false;
-  const text = readFileSync(file, 'utf8');
-  return file.startsWith('src/') ? !SLOW.test(text) : GUARD.test(text);
+  return file.startsWith('src/') ? !SLOW.test(readFileSync(file, 'utf8')) : isMarkedAsGuard(file);
 }
 
 function testsOf(path: string, all: readonly string[], typed: string): string[] {

@@ -23,6 +23,13 @@ export class Summary {
     if (this.#isVerbose || result.outcome === 'fail') console.log(`${MARKS[result.outcome]} ${result.name} (${file})`);
   }
 
+  /** Fails a file that has ended without reporting a test. A skipped test or suite counts as reported. */
+  requireResult(file: string): void {
+    if (this.results.some((result) => result.file === file)) return;
+    const detail = 'A test file must declare a test. If a test cannot run here, declare it with the option `skip`.';
+    this.addResult(file, { outcome: 'fail', name: 'the file reported no test', detail });
+  }
+
   addOutput(file: string, text: string): void {
     if (this.#isVerbose) process.stdout.write(text);
     else this.#outputs.set(file, ((this.#outputs.get(file) ?? '') + text).slice(-OUTPUT_CHARACTERS_MAX));

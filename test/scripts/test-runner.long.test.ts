@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
+import { roundCount } from '../../scripts/test/rounds.ts';
 import { select } from '../../scripts/test/select.ts';
 import { until } from '../support/until.ts';
 
@@ -63,6 +64,10 @@ test('a wrong flag, suite or pattern is a usage error', () => {
     [['--lnog'], /Unknown option '--lnog'/],
     [['--only', 'short'], /--only must be one of unit, e2e, long/],
     [['--timeout', '5s'], /--timeout must be from 1/],
+    [['--only', 'long', '--round', '1.5'], /--round must be a whole number .*\(got "1\.5"\)/],
+    [['--only', 'long', '--round', '1', '--guards'], /--guards cannot be combined/],
+    [['--only', 'long', '--guards'], /leaves no test to run/],
+    [['--round', '1'], /use them with npm run test:long/],
     [['--name', '('], /Invalid regular expression/],
   ]) {
     const { status, output } = npmTest(...args);
@@ -87,6 +92,21 @@ test('the quick run and --skip-quick share no file and miss none, and a path sel
   assert.match(quick.output, /npm run check .* 2 slower test files.*\n +npm run test:long +2 long test files\n$/);
   assert.deepEqual(passed(npmTest('--verbose', '--skip-quick')), ['other', 'slow']);
   assert.deepEqual(passed(npmTest('--verbose', 'src')), ['a job runs', 'slow']);
+  rmSync('.tmp', { recursive: true });
+});
+
+test('each round runs the guard, and one of the rounds runs each other long file', (t) => {
+  write('test/guard.long.test.ts', `// Guard: every round of CI includes this file.\n${testFile(`'guard'`)}`);
+  t.after(() => rmSync('test/guard.long.test.ts'));
+  const passed = (...flags) =>
+    npmTest('--verbose', '--only', 'long', ...flags)
+      .output.match(/(?<=^✔ ).*(?= \()/gm)
+      .sort();
+  const rounds = Array.from({ length: roundCount() }, (_, round) => passed('--round', `${round}`));
+  assert.deepEqual(rounds.flat().sort(), [...rounds.map(() => 'guard'), 'it lasts', 'many jobs run']);
+  assert.deepEqual(passed('--guards'), ['guard']);
+  assert.deepEqual(passed('--skip-guards'), ['it lasts', 'many jobs run']);
+  assert.deepEqual(passed(), ['guard', 'it lasts', 'many jobs run']);
   rmSync('.tmp', { recursive: true });
 });
 
@@ -155,6 +175,21 @@ test('every kind of failure names its file, and the files after it still run', (
   assert.doesNotMatch(output, /\bfine|node:internal/);
   const ended = JSON.parse(readFileSync('.tmp/test-durations.json', 'utf8'));
   for (const [name] of healthy) assert(`src/folder/${name}.test.ts` in ended, name);
+});
+
+test('a file that reports no test fails, unless a name filter has left its tests out', (t) => {
+  const empty = { blank: '', conditional: `if (false) test('x', () => {});`, suite: `describe('x', () => {});` };
+  const files = {
+    ...empty,
+    passing: `test('fine', () => {});`,
+    'skipped-suite': `describe('x', { skip: 'no tool' }, () => {});`,
+    'skipped-test': `test('x', { skip: 'no tool' }, () => {});`,
+  };
+  const { status, output } = runFolder(t, files);
+  assert.equal(status, 1);
+  assert.deepEqual(output.match(/[\w-]+(?=\.test\.ts: the file reported no test)/g), Object.keys(empty), output);
+  assert.match(output, /ℹ pass 1\nℹ fail 3\nℹ skipped 2\n/);
+  assert.equal(runFolder(t, files, '--name', 'fine').status, 0);
 });
 
 test('a crash names its test, and loses no earlier result', (t) => {

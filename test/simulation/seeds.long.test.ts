@@ -1,3 +1,4 @@
+// Guard: every round of CI includes this file.
 import { test } from 'node:test';
 import { seedCount } from '../support/seeds.ts';
 import { assertHolds } from './holds.ts';

@@ -1,3 +1,4 @@
+// Guard: every round of CI includes this file.
 /**
  * Runs a program on one data directory again and again. Each run misbehaves in random ways under a load of writes, and
  * has a random ending. The next run must find every write that was acknowledged.
