@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -75,7 +76,7 @@ export class S3Server implements AsyncDisposable {
     return this.#process.kill();
   }
 
-  /** Starts the server, after killing it if it runs. Resolves once it accepts objects, which takes about 15 s after a kill. */
+  /** Starts the server, after killing it if it runs. Resolves once it accepts conditional writes, after about 15 s. */
   async restart(): Promise<void> {
     await this.kill();
     const directory = this.#directory;
@@ -104,16 +105,20 @@ export class S3Server implements AsyncDisposable {
 
   async #untilWritable(): Promise<void> {
     const client = new AwsClient({ ...CREDENTIALS, service: 's3', region: 'us-east-1', retries: 0 });
-    const put = async (path: string, body: string | null): Promise<number | null> => {
-      const response = await client.fetch(`${this.endpoint}/${path}`, { method: 'PUT', body }).catch(() => null);
+    const put = async (path: string, body: string | null, headers = {}): Promise<number | null> => {
+      const response = await client
+        .fetch(`${this.endpoint}/${path}`, { method: 'PUT', body, headers })
+        .catch(() => null);
       await response?.body?.cancel();
       return response?.status ?? null;
     };
     await until(
       async () => {
         if (!this.#process.isRunning) return false;
-        const hasBucket = [200, 409].includes((await put(BUCKET, null)) ?? 0);
-        return (hasBucket && (await put(`${BUCKET}/ready`, 'ready')) === 200) || undefined;
+        if (![200, 409].includes((await put(BUCKET, null)) ?? 0)) return undefined;
+        if ((await put(`${BUCKET}/ready`, 'ready')) !== 200) return undefined;
+        // A new server stalls conditional writes for about 13 s longer, which is nearly a backup's timeout.
+        return (await put(`${BUCKET}/ready-${randomUUID()}`, 'ready', { 'if-none-match': '*' })) === 200 || undefined;
       },
       () => 'SeaweedFS accepts no object',
     );
