@@ -21,8 +21,10 @@ import { writeContents04 } from './contents-0.4.ts';
 import { writeContents05 } from './contents-0.5.ts';
 import { writeContents06 } from './contents-0.6.ts';
 import { writeContents07 } from './contents-0.7.ts';
+import { writeContents08 } from './contents-0.8.ts';
 import { writeLaterContents } from './later-contents.ts';
 import { type StoredGroup, storedGroups } from './stored-groups.ts';
+import { writeEmbeddedBackup, writeShardedBackup } from './write-continuous-backups.ts';
 
 const FIXTURES = {
   'one-member': oneMember,
@@ -32,6 +34,8 @@ const FIXTURES = {
   recovered,
   'mid-deploy': midDeploy,
   backup,
+  'continuous-embedded': continuousEmbedded,
+  'continuous-sharded': continuousSharded,
   lab,
   chunks,
 };
@@ -71,8 +75,13 @@ async function withCluster(count: number, flags: string[], use: (cluster: TestCl
   await use(cluster).finally(() => cluster.close());
 }
 
-/** Fills a cluster, and saves what the release reads back. */
-async function fill({ endpoints }: Members, out: string): Promise<void> {
+async function fill(members: Members, out: string): Promise<void> {
+  await fillKeys(members, out);
+  await writeUsers((line, input) => run(`${line} --endpoints ${members.endpoints}`, { input }));
+}
+
+/** Writes all contents but the users, and saves what the release reads back. */
+async function fillKeys({ endpoints }: Members, out: string): Promise<void> {
   await using store = release.connect(endpoints, { timeoutMs: 60_000 });
   const compacted = await writeContents(store);
   await writeLaterContents(release, endpoints);
@@ -80,8 +89,8 @@ async function fill({ endpoints }: Members, out: string): Promise<void> {
   await writeContents05(store);
   await writeContents06(store);
   await writeContents07(store);
+  await writeContents08(store);
   await writeFile(join(out, 'expected.json'), JSON.stringify({ keys: await describeKeys(store), compacted }, null, 2));
-  await writeUsers((line, input) => run(`${line} --endpoints ${endpoints}`, { input }));
 }
 
 async function putShortLived({ endpoints }: Members): Promise<void> {
@@ -120,6 +129,18 @@ function backup(out: string): Promise<void> {
   return withCluster(1, [], async (cluster) => {
     await fill(cluster, out);
     await run(`backup ${join(out, 'store.backup')} --user root --endpoints ${cluster.endpoints}`);
+  });
+}
+
+async function continuousEmbedded(out: string): Promise<void> {
+  await writeEmbeddedBackup(out, release, run);
+  await removeLocks(out);
+}
+
+function continuousSharded(out: string): Promise<void> {
+  return withCluster(1, [], async (cluster) => {
+    await writeShardedBackup(out, release, run, cluster, () => fillKeys(cluster, out));
+    await saveMembers(cluster, out);
   });
 }
 
@@ -230,7 +251,7 @@ async function midDeploy(out: string): Promise<void> {
   await removeLocks(out);
 }
 
-/** The claim files of killed nodes name this machine's paths. */
+/** The claim files of nodes name this machine's paths. */
 async function removeLocks(parent: string): Promise<void> {
   for (const file of globSync(join(parent, '*/{claim,lock}-*'))) await rm(file);
 }
