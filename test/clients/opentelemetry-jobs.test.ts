@@ -19,6 +19,7 @@ const RELEASES = {
   '0.5': '67963e5b',
   '0.6': '5aeba2db',
   '0.7': 'efeaf377',
+  '0.8': '72b55418',
 };
 
 describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () => {
@@ -227,7 +228,9 @@ describe('jobs under the OpenTelemetry SDK', { skip: skipWithoutClients() }, () 
   });
 
   // 0.3 is the strictest about fields that it does not know.
-  for (const [version, commit] of sample(Object.entries(RELEASES), ([version]) => ['0.3', '0.7'].includes(version))) {
+  for (const [version, commit] of sample(Object.entries(RELEASES), ([version]) =>
+    ['0.3', '0.7', '0.8'].includes(version),
+  )) {
     test(`a worker of ${version} runs and retries traced jobs`, async (t) => {
       const release = await unpackRelease(commit);
       const cluster = await TestCluster.start(1);

@@ -11,6 +11,7 @@ import { verifyContents04, writeContents04 } from './contents-0.4.ts';
 import { verifyContents05, writeContents05 } from './contents-0.5.ts';
 import { verifyContents06, writeContents06 } from './contents-0.6.ts';
 import { verifyContents07, writeContents07 } from './contents-0.7.ts';
+import { verifyContents08, verifyProgressCursor, writeContents08 } from './contents-0.8.ts';
 import { MONTH_MS } from './later-contents.ts';
 
 /** A running deploy. Versions are minor versions, such as 7 for 0.7. */
@@ -39,6 +40,12 @@ export const CONTENTS: Readonly<Record<string, Contents>> = {
   indexes: { write: writeContents05, verify: verifyContents05 },
   namespaces: { write: writeContents06, verify: verifyContents06 },
   cursors: { writtenSince: 7, verifiedSince: 7, write: writeContents07, verify: verifyContents07 },
+  delays: {
+    writtenSince: 8,
+    verifiedSince: 8,
+    write: writeContents08,
+    verify: (view) => verifyProgressCursor(view).then(() => verifyContents08(view)),
+  },
   debounced: {
     writtenSince: 8,
     verifiedSince: 7,

@@ -1,8 +1,8 @@
 /**
  * Deploys and rolls back real processes beside 0.5 and later releases, under load.
  *
- * Member a runs the release, and b this version. Member c goes to this version and back, and a chosen member leads at
- * the start of each step. The hunt runs every combination, and then finishes each deploy.
+ * Member a runs the release, and b this version. Member c goes to this version and back, and then the deploy is
+ * finished. A chosen member leads at the start of each step. The hunt runs every combination.
  */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -11,11 +11,11 @@ import { maintenanceService } from '../../../src/store/api/maintenance_pb.ts';
 import { connectBackend } from '../../../src/store/client/connect.ts';
 import { unpackRelease } from '../../releases/archives.ts';
 import { ROOT } from '../../support/paths.ts';
-import { IS_WIDE, sample } from '../../support/seeds.ts';
+import { sample } from '../../support/seeds.ts';
 import { Load } from '../../support/servers/load.ts';
 import { type Machine, threeMachines, untilOnlyVoters } from '../../support/servers/machines.ts';
 
-const RELEASES = { '0.5': '67963e5b', '0.6': '5aeba2db', '0.7': 'efeaf377' } as const;
+const RELEASES = { '0.5': '67963e5b', '0.6': '5aeba2db', '0.7': 'efeaf377', '0.8': '72b55418' } as const;
 /** The leader's position in the cluster. */
 const LEADERS = { 'the release': 0, 'this version': 1, 'the outgoing member': 2 };
 const DEPLOYS = [
@@ -33,7 +33,13 @@ const CASES = Object.keys(RELEASES).flatMap((version) => {
   );
 });
 
-const USUAL = ['instances beside 0.6, new host starts first, led by the release'];
+/** Together these have each release, kind, order and leader. */
+const USUAL = [
+  'instances beside 0.5, old host stops first, led by this version',
+  'instances beside 0.6, new host starts first, led by the release',
+  'servers beside 0.7, in place, led by the outgoing member',
+  'sharded instances beside 0.8, new host starts first, led by the release',
+];
 
 function titleOf({ kind, isSharded = false, version, order, leader }): string {
   return `${isSharded ? 'sharded ' : ''}${kind} beside ${version}, ${order}, led by ${leader}`;
@@ -73,7 +79,7 @@ async function deployAndRollBack(t: TestContext, { version, kind, order, leader,
     await load.progress(20);
   }
 
-  if (IS_WIDE && order === 'new host starts first') {
+  if (order === 'new host starts first') {
     // A rollback before the old host has stopped.
     await makeLeader(cluster[LEADERS[leader]]);
     const abandoned = await newMachine('c');
@@ -82,7 +88,7 @@ async function deployAndRollBack(t: TestContext, { version, kind, order, leader,
   }
   await deploy(2, ROOT);
   await deploy(2, released);
-  if (IS_WIDE) for (const index of [2, 0]) await deploy(index, ROOT);
+  for (const index of [2, 0]) await deploy(index, ROOT);
   await load.stop();
   for (const { client } of cluster) await load.verify([client]);
 }

@@ -21,9 +21,10 @@ import {
   RELEASE_0_5,
   RELEASE_0_6,
   RELEASE_0_7,
+  RELEASE_0_8,
 } from '../upgrades/released-data.ts';
 
-const RELEASES = [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7];
+const RELEASES = [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8];
 
 /** Returns a, which founds a cluster, and b, which joins it. Neither has started. */
 async function founderAndJoiner(t: TestContext): Promise<TestNode[]> {
@@ -55,7 +56,7 @@ async function writeThrough(node: TestNode): Promise<void> {
   assert.equal((await store.get('writer'))?.valueText, node.program);
 }
 
-for (const { version, commit, format } of sample(RELEASES, (one) => one === RELEASE_0_7)) {
+for (const { version, commit, format } of sample(RELEASES, ({ minor }) => minor >= 7)) {
   test(`a member that joins a cluster of ${version} gets its format, and can be rolled back`, async (t) => {
     const { main } = await unpackRelease(commit);
     const [a, b] = await founderAndJoiner(t);
@@ -96,7 +97,7 @@ test('a cluster is sharded beside a member of 0.6, and gets the newer format onc
 });
 
 // A new member has no data that it could refuse, so the cluster must refuse its connections.
-const OUTDATED = RELEASES.filter(({ format }) => format < FORMAT);
+const OUTDATED = RELEASES.filter(({ shardedFormat }) => shardedFormat < FORMAT);
 for (const { version, commit, format } of sample(OUTDATED, (one) => one === RELEASE_0_6)) {
   const isSharded = format >= BASE_FORMAT;
   test(`a member of ${version} cannot join a cluster that has been upgraded${isSharded ? ' and sharded' : ''}`, async (t) => {

@@ -24,8 +24,8 @@ async function assertFormat(directory: string, format: number): Promise<void> {
   assert.equal((await readJson(directory, 'identity.json')).format, format);
 }
 
-for (const { commit, format } of sample(WRITERS, (writer) => writer === RELEASE_0_5)) {
-  test(`after a slow backup and copies in both directions, format ${format} opens in its release`, async (t) => {
+for (const { version, commit, format } of sample(WRITERS, (writer) => writer === RELEASE_0_5)) {
+  test(`after a slow backup and copies in both directions, a directory of ${version} opens in its release`, async (t) => {
     const data = await unpack(t, commit, 'one-member');
     const [old, copied] = [join(data, 'a'), join(data, 'copied')];
     let slowReader: Promise<void> | undefined;
@@ -43,7 +43,7 @@ for (const { commit, format } of sample(WRITERS, (writer) => writer === RELEASE_
     assert.equal((await store.get('added'))?.valueText, 'later');
   });
 
-  test(`a new cluster that is forced from format ${format} keeps it`, async (t) => {
+  test(`a new cluster that is forced from a directory of ${version} keeps its format`, async (t) => {
     const directory = join(await unpack(t, commit, 'three-members'), 'a');
     const member = await startMember({ name: 'a', directory, cluster: null, isOffline: true, forceNewCluster: true });
     await sleep(COMMAND_MS);

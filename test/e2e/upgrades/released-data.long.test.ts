@@ -1,3 +1,4 @@
+// Guard: every round of CI includes this file.
 import assert from 'node:assert/strict';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -12,6 +13,7 @@ import { unpack } from '../../releases/archives.ts';
 import { freePorts } from '../../support/ports.ts';
 import { sample } from '../../support/seeds.ts';
 import { until } from '../../support/until.ts';
+import { testContinuation, testRestores } from './released-backups.ts';
 import {
   RELEASE_0_2,
   RELEASE_0_3,
@@ -19,6 +21,7 @@ import {
   RELEASE_0_5,
   RELEASE_0_6,
   RELEASE_0_7,
+  RELEASE_0_8,
   readJson,
   testBackup,
   testFixture,
@@ -28,13 +31,18 @@ import {
 } from './released-data.ts';
 
 // `npm run check` opens a single member of every release, and the other stores of the last release.
-for (const writer of sample(WRITERS, (each) => each === RELEASE_0_7)) testFixture(writer, 'three-members', 3);
-for (const release of [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6]) {
+for (const writer of sample(WRITERS, (each) => each === RELEASE_0_8)) testFixture(writer, 'three-members', 3);
+for (const release of [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7]) {
   testShardedStore(release);
   testBackup(release);
 }
-for (const release of sample([RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6], (each) => each === RELEASE_0_3))
+for (const release of sample(
+  [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7],
+  (each) => each === RELEASE_0_3,
+))
   testMergedAndRecoveredStores(release);
+testRestores(RELEASE_0_8, 'sharded');
+for (const kind of ['embedded', 'sharded'] as const) testContinuation(RELEASE_0_8, kind, { isRolledBack: true });
 
 test('after the upgrade, each lease of a sharded store of 0.3 needs only the shards that hold its keys', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'coterie-e2e-'));

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
-import { connect } from '../../../src/exports/coterie.ts';
+import { connect, type Store } from '../../../src/exports/coterie.ts';
 import {
   BASE_FORMAT,
   FORMAT,
@@ -30,6 +30,7 @@ import { verifyContents04 } from '../../releases/contents-0.4.ts';
 import { verifyContents05 } from '../../releases/contents-0.5.ts';
 import { verifyContents06 } from '../../releases/contents-0.6.ts';
 import { verifyContents07 } from '../../releases/contents-0.7.ts';
+import { verifyContents08, verifyProgressCursor } from '../../releases/contents-0.8.ts';
 import { verifyLaterContents } from '../../releases/later-contents.ts';
 import { operatorOf } from '../../releases/operator.ts';
 import { storedGroups } from '../../releases/stored-groups.ts';
@@ -56,28 +57,35 @@ export function formatAfterUpgrade(format: number, isSharded: boolean): number {
 /** Checks all but the keys and their history, and that the cluster moves to the format that it needs. */
 export async function verifyFeatures(
   { endpoints, nodes }: TestCluster,
-  format: number,
-  finalFormat: number = formatAfterUpgrade(format, false),
+  { minor }: Writer,
+  finalFormat: number,
 ): Promise<void> {
-  const options = { ...OPTIONS, ...(format >= FORMAT_0_2 && ROOT) };
+  const options = { ...OPTIONS, ...(minor >= 2 && ROOT) };
   await using store = connect(endpoints, options);
   const leases = connectNatively(endpoints, options);
   try {
     await verifyLease(store, leases);
-    if (format >= FORMAT_0_3) await verifyLaterContents(store, leases);
+    if (minor >= 3) await verifyLaterContents(store, leases);
   } finally {
     await leases.close();
   }
   await verifyJobs(store);
-  if (format >= FORMAT_0_4) await verifyContents04(store);
-  if (format >= FORMAT_0_5) await verifyContents05(store);
-  if (format >= FORMAT_0_6) await verifyContents06(store);
-  if (format >= FORMAT_0_2) await verifyUsers((login) => connect(endpoints, { ...OPTIONS, ...login }));
+  if (minor >= 4) await verifyContents04(store);
+  if (minor >= 5) await verifyContents05(store);
+  if (minor >= 6) await verifyContents06(store);
+  if (minor >= 8) await verifyContents08(store);
+  if (minor >= 2) await verifyUsers((login) => connect(endpoints, { ...OPTIONS, ...login }));
   await until(
     async () => (await store.get(SHORT_LIVED)) === null || undefined,
     () => `${SHORT_LIVED} does not expire`,
   );
   for (const node of nodes) await node.untilFormat(finalFormat);
+}
+
+/** Checks that the saved cursors of watches still resume. */
+export async function verifyCursors(store: Store, { minor }: Writer): Promise<void> {
+  if (minor >= 7) await verifyContents07(store);
+  if (minor >= 8) await verifyProgressCursor(store);
 }
 
 /** Checks at which step each member's groups were stopped. */
@@ -102,44 +110,58 @@ async function settledBoundaries({ endpoints }: TestCluster): Promise<string[]> 
   return groups.flatMap(({ shard }) => shard?.from ?? []).toSorted();
 }
 
-interface Writer {
+export interface Writer {
+  readonly version: string;
+  /** The second number of the version, which says what the release can store. */
+  readonly minor: number;
   readonly commit: Commit;
+  /** The format that the release gives a store that is not sharded. */
   readonly format: number;
+  readonly shardedFormat: number;
 }
 
-export const RELEASE_0_2 = { version: '0.2', commit: 'bb9b3f3', format: FORMAT_0_2 } as const;
-export const RELEASE_0_3 = { version: '0.3', commit: '39c9ff22', format: FORMAT_0_3 } as const;
-export const RELEASE_0_4 = { version: '0.4', commit: '136f8113', format: FORMAT_0_4 } as const;
-export const RELEASE_0_5 = { version: '0.5', commit: '67963e5b', format: FORMAT_0_5 } as const;
-export const RELEASE_0_6 = { version: '0.6', commit: '5aeba2db', format: FORMAT_0_6 } as const;
-export const RELEASE_0_7 = { version: '0.7', commit: 'efeaf377', format: FORMAT_0_7 } as const;
+function release(minor: number, commit: Commit, format: number, shardedFormat = format): Writer {
+  return { version: `0.${minor}`, minor, commit, format, shardedFormat };
+}
+
+const BEFORE_0_2: Writer = { ...release(1, 'd408555', 4), version: 'format 4' };
+export const RELEASE_0_2: Writer = release(2, 'bb9b3f3', FORMAT_0_2);
+export const RELEASE_0_3: Writer = release(3, '39c9ff22', FORMAT_0_3);
+export const RELEASE_0_4: Writer = release(4, '136f8113', FORMAT_0_4);
+export const RELEASE_0_5: Writer = release(5, '67963e5b', FORMAT_0_5);
+export const RELEASE_0_6: Writer = release(6, '5aeba2db', FORMAT_0_6);
+export const RELEASE_0_7: Writer = release(7, 'efeaf377', FORMAT_0_7);
+export const RELEASE_0_8: Writer = release(8, '72b55418', FORMAT_0_6, FORMAT_0_7);
 export const WRITERS: readonly Writer[] = [
-  { commit: 'd408555', format: 4 },
+  BEFORE_0_2,
   RELEASE_0_2,
   RELEASE_0_3,
   RELEASE_0_4,
   RELEASE_0_5,
   RELEASE_0_6,
   RELEASE_0_7,
+  RELEASE_0_8,
 ];
 
-export function testFixture({ commit, format }: Writer, fixture: string, count: number): void {
-  test(`the fixture ${fixture} of format ${format} opens with its keys, history, leases, jobs and crons`, async (t) => {
+export function testFixture(writer: Writer, fixture: string, count: number): void {
+  const { version, minor, commit, format } = writer;
+  test(`the fixture ${fixture} of ${version} opens with its keys, history, leases, jobs and crons`, async (t) => {
     const data = await unpack(t, commit, fixture);
     assert.equal((await readJson(data, 'a/identity.json')).format, format);
     const expected = await readJson(data, 'expected.json');
     const cluster = await serve(t, count, data);
     for (const endpoint of cluster.endpoints) {
-      await using store = connect(endpoint, { ...OPTIONS, ...(format >= FORMAT_0_2 && ROOT) });
+      await using store = connect(endpoint, { ...OPTIONS, ...(minor >= 2 && ROOT) });
       assert.deepEqual(await describeKeys(store), expected.keys);
       await verifyHistory(store, expected);
-      if (format >= FORMAT_0_7) await verifyContents07(store);
+      await verifyCursors(store, writer);
     }
-    await verifyFeatures(cluster, format);
+    await verifyFeatures(cluster, writer, formatAfterUpgrade(format, false));
   });
 }
 
-export function testShardedStore({ version, commit, format }: Writer & { readonly version: string }): void {
+export function testShardedStore(writer: Writer): void {
+  const { version, commit } = writer;
   test(`a sharded store of ${version} finishes the splits and the transaction in which it was stopped`, async (t) => {
     const data = await unpack(t, commit, 'sharded');
     await verifyStoredGroups(data, [
@@ -163,12 +185,13 @@ export function testShardedStore({ version, commit, format }: Writer & { readonl
     const isUntouched = ({ key }) => !(key in balances);
     assert.deepEqual((await describeKeys(store)).filter(isUntouched), expected.keys.filter(isUntouched));
     await verifyHistory(store, expected);
-    if (format >= FORMAT_0_7) await verifyContents07(store);
-    await verifyFeatures(cluster, format, FORMAT);
+    await verifyCursors(store, writer);
+    await verifyFeatures(cluster, writer, FORMAT);
   });
 }
 
-export function testMergedAndRecoveredStores({ version, commit, format }: Writer & { readonly version: string }): void {
+export function testMergedAndRecoveredStores(writer: Writer): void {
+  const { version, minor, commit } = writer;
   test(`a merged store of ${version} has all its history, and finishes the merge in which it was stopped`, async (t) => {
     const data = await unpack(t, commit, 'merged');
     await verifyStoredGroups(data, [
@@ -184,14 +207,14 @@ export function testMergedAndRecoveredStores({ version, commit, format }: Writer
     await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
     assert.deepEqual(await describeKeys(store), expected.keys);
     await verifyHistory(store, expected);
-    if (format >= FORMAT_0_7) await verifyContents07(store);
-    await verifyFeatures(cluster, format, FORMAT);
+    await verifyCursors(store, writer);
+    await verifyFeatures(cluster, writer, FORMAT);
   });
 
   test(`a store that ${version} recovered opens with its keys, and continues above the revision to which it jumped`, async (t) => {
     const data = await unpack(t, commit, 'recovered');
     const [expected, recovery] = [await readJson(data, 'expected.json'), await readJson(data, 'recovery.json')];
-    assert(recovery.revision > (format === FORMAT_0_3 ? 1e15 : 1e9));
+    assert(recovery.revision > (minor === 3 ? 1e15 : 1e9));
     const cluster = await serve(t, 3, data);
     assert.deepEqual(await settledBoundaries(cluster), ['', 'j', 't']);
     await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
@@ -200,11 +223,12 @@ export function testMergedAndRecoveredStores({ version, commit, format }: Writer
     await assert.rejects(store.get('shop/apples', { revision: expected.compacted }), { code: 'compacted' });
     for (const key of ['bank/ann', 'orders/7', 'zoo/yak'])
       assert((await store.put(key, '1')).revision > recovery.revision);
-    await verifyFeatures(cluster, format, FORMAT);
+    await verifyFeatures(cluster, writer, FORMAT);
   });
 }
 
-export function testBackup({ version, commit, format }: Writer & { readonly version: string }): void {
+export function testBackup(writer: Writer): void {
+  const { version, commit } = writer;
   test(`a backup of ${version} is restored with its keys, leases, users, jobs and crons`, async (t) => {
     const data = await unpack(t, commit, 'backup');
     const backup = join(data, 'store.backup');
@@ -213,6 +237,6 @@ export function testBackup({ version, commit, format }: Writer & { readonly vers
     const cluster = await serve(t, 1, data);
     await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
     assert.deepEqual(await describeKeys(store), (await readJson(data, 'expected.json')).keys);
-    await verifyFeatures(cluster, format, BASE_FORMAT);
+    await verifyFeatures(cluster, writer, BASE_FORMAT);
   });
 }

@@ -9,9 +9,9 @@ import { holdFixedPorts } from '../../support/ports.ts';
 import { sample } from '../../support/seeds.ts';
 import { until } from '../../support/until.ts';
 import { hosts } from '../instances/hosts.ts';
-import { RELEASE_0_6, RELEASE_0_7, readJson } from './released-data.ts';
+import { RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, readJson } from './released-data.ts';
 
-const RELEASES = [RELEASE_0_6, RELEASE_0_7];
+const RELEASES = [RELEASE_0_6, RELEASE_0_7, RELEASE_0_8];
 
 await holdFixedPorts();
 
@@ -23,7 +23,7 @@ async function interruptedDeploy(t: TestContext, commit: Commit) {
   return { service, ...(await readJson(service.path('expected.json'))) };
 }
 
-for (const { version, commit } of sample(RELEASES, (release) => release === RELEASE_0_6))
+for (const { version, commit } of sample(RELEASES, (release) => release !== RELEASE_0_7))
   test(`a deploy that ${version} began is finished: the successor gets the vote`, async (t) => {
     const { service, before, after, keys } = await interruptedDeploy(t, commit);
     await service.start(before, 'a', 'b', 'c');
@@ -37,7 +37,7 @@ for (const { version, commit } of sample(RELEASES, (release) => release === RELE
     await verifyContents06(service.store('c-new'));
   });
 
-for (const { version, commit } of sample(RELEASES, (release) => release === RELEASE_0_7))
+for (const { version, commit } of sample(RELEASES, (release) => release !== RELEASE_0_6))
   test(`a deploy that ${version} began is rolled back: the predecessor keeps the vote`, async (t) => {
     const { service, before, keys } = await interruptedDeploy(t, commit);
     await service.start(before, 'a', 'b', 'c');

@@ -15,10 +15,10 @@ import { ROOT } from '../../support/paths.ts';
 import { sample } from '../../support/seeds.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
-import { RELEASE_0_6, RELEASE_0_7, readJson } from './released-data.ts';
+import { RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, readJson } from './released-data.ts';
 
 const DEPLOY = join(import.meta.dirname, '../../releases/rollback-deploy.ts');
-const RELEASES = [RELEASE_0_6, RELEASE_0_7];
+const RELEASES = [RELEASE_0_6, RELEASE_0_7, RELEASE_0_8];
 
 const formatOf = async (directory: string) => (await readJson(directory, 'identity.json')).format;
 
@@ -50,9 +50,10 @@ const KINDS = {
 };
 
 const CASES = RELEASES.flatMap((release) =>
-  Object.keys(KINDS).flatMap((kind) => (KINDS[kind].format <= release.format ? { kind, release } : [])),
+  Object.keys(KINDS).flatMap((kind) => (KINDS[kind].format <= release.shardedFormat ? { kind, release } : [])),
 );
-const isUsual = ({ kind, release }) => (release === RELEASE_0_7 ? ['shared', 'sharded'] : ['embedded']).includes(kind);
+const USUAL = { '0.6': ['embedded'], '0.7': ['shared'], '0.8': ['embedded', 'sharded'] };
+const isUsual = ({ kind, release }) => USUAL[release.version].includes(kind);
 
 for (const { kind, release } of sample(CASES, isUsual)) {
   test(`${release.version} and this version open each other's ${kind} store, also after a kill`, async (t) => {

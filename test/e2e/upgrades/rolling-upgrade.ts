@@ -4,42 +4,30 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, op } from '../../../src/exports/coterie.ts';
-import {
-  FORMAT,
-  FORMAT_0_3,
-  FORMAT_0_4,
-  FORMAT_0_5,
-  FORMAT_0_6,
-  FORMAT_0_7,
-} from '../../../src/runtimes/host/directory/format.ts';
+import { FORMAT } from '../../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../../src/store/client/connect.ts';
 import { CORE } from '../../../src/store/sharding/map.ts';
-import { type Commit, unpackRelease } from '../../releases/archives.ts';
+import { unpackRelease } from '../../releases/archives.ts';
 import { ROOT, verifyJobs, verifyLease, verifyUsers, writeContents, writeUsers } from '../../releases/contents.ts';
 import { verifyContents04, writeContents04 } from '../../releases/contents-0.4.ts';
 import { verifyContents05, writeContents05 } from '../../releases/contents-0.5.ts';
 import { verifyContents06, writeContents06 } from '../../releases/contents-0.6.ts';
-import { verifyContents07, writeContents07 } from '../../releases/contents-0.7.ts';
+import { writeContents07 } from '../../releases/contents-0.7.ts';
+import { verifyContents08, writeContents08 } from '../../releases/contents-0.8.ts';
 import { verifyLaterContents, writeLaterContents } from '../../releases/later-contents.ts';
 import { operatorOf } from '../../releases/operator.ts';
 import { execute } from '../../support/command.ts';
-import { IS_WIDE } from '../../support/seeds.ts';
+import { IS_WIDE, sample } from '../../support/seeds.ts';
 import { TestCluster, type TestNode } from '../../support/servers/cluster.ts';
 import { Load } from '../../support/servers/load.ts';
 import { starting } from '../../support/servers/pace.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
-import { formatAfterUpgrade } from './released-data.ts';
+import { formatAfterUpgrade, verifyCursors, type Writer } from './released-data.ts';
 
 const AS_ROOT = { ...ROOT, timeoutMs: PATIENCE_MS };
 
 /** This version, with a line on stderr whenever a group learns the cluster's format. */
 const CURRENT = join(import.meta.dirname, 'report-formats.ts');
-
-interface OldRelease {
-  readonly version: string;
-  readonly commit: Commit;
-  readonly format: number;
-}
 
 interface Variant {
   readonly isSharded: boolean;
@@ -47,21 +35,23 @@ interface Variant {
   readonly isLong: boolean;
 }
 
-export function testRollingUpgrades(old: OldRelease, { isLong = true } = {}): void {
+export function testRollingUpgrades(old: Writer): void {
   // Outside the hunt, a single group is left to upgrade.test.ts, and to released-data.long.test.ts for every release.
-  for (const isSharded of IS_WIDE ? [false, true] : [true]) {
+  for (const isSharded of sample([false, true], (each) => each)) {
     const cluster = `a ${isSharded ? 'sharded ' : ''}cluster of ${old.version}`;
-    test(`${cluster} is upgraded under load${isLong ? ', and may go back until the last member' : ''}`, (t) =>
-      upgrade(t, old, { isSharded, isLong }));
+    test(`${cluster} is upgraded under load, and may go back until the last member`, (t) =>
+      upgrade(t, old, { isSharded, isLong: true }));
   }
 }
 
-export function testShortRollingUpgrade(old: OldRelease): void {
+export function testShortRollingUpgrade(old: Writer): void {
   test(`a cluster of ${old.version} is upgraded under load`, (t) =>
     upgrade(t, old, { isSharded: false, isLong: false }));
 }
 
-async function upgrade(t: TestContext, { commit, format }: OldRelease, { isSharded, isLong }: Variant): Promise<void> {
+async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Variant): Promise<void> {
+  const { minor, commit } = old;
+  const format = isSharded ? old.shardedFormat : old.format;
   const release = await unpackRelease(commit);
   const finalFormat = formatAfterUpgrade(format, isSharded);
   const cluster = await TestCluster.start(3, [], release.main);
@@ -79,15 +69,17 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
     assert.equal(code, 0, `${line}: ${stderr}`);
   };
   if (isSharded) await runRelease('shards grow --at j,t');
+  for (const node of nodes) await node.untilFormat(format);
   await using oldClient = release.connect(endpoints, AS_ROOT);
   await using newClient = connect(endpoints, AS_ROOT);
   await using anonymous = release.connect(endpoints, { timeoutMs: PATIENCE_MS });
   await writeContents(anonymous);
-  if (format >= FORMAT_0_3) await writeLaterContents(release, endpoints);
-  if (format >= FORMAT_0_4) await writeContents04(anonymous);
-  if (format >= FORMAT_0_5) await writeContents05(anonymous);
-  if (format >= FORMAT_0_6) await writeContents06(anonymous);
-  if (format >= FORMAT_0_7) await writeContents07(anonymous);
+  if (minor >= 3) await writeLaterContents(release, endpoints);
+  if (minor >= 4) await writeContents04(anonymous);
+  if (minor >= 5) await writeContents05(anonymous);
+  if (minor >= 6) await writeContents06(anonymous);
+  if (minor >= 7) await writeContents07(anonymous);
+  if (minor >= 8) await writeContents08(anonymous);
   await writeUsers(isLong ? runRelease : runInProcess);
 
   await using oldLoad = new Load(endpoints, 4, release.connect(endpoints, AS_ROOT));
@@ -120,7 +112,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
     // A copy takes long to overtake the loads, so outside the hunt only the first two rounds meet them at full speed.
     const reshard = (line: string) => (IS_WIDE || round <= 2 ? operator(line) : starting(operator(line)));
     if (isSharded) await reshard(`shards split large/${round}`);
-    if (isSharded && format >= FORMAT_0_3 && round % 2 === 0) await reshard(`shards merge large/${round - 1}`);
+    if (isSharded && minor >= 3 && round % 2 === 0) await reshard(`shards merge large/${round - 1}`);
     await Promise.all([oldLoad.progress(20), newLoad.progress(20)]);
   };
   await restart(a, CURRENT);
@@ -149,14 +141,15 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
     for (const endpoint of endpoints) await load.verify([endpoint], AS_ROOT);
   }
   await verifyJobs(newClient);
-  if (format >= FORMAT_0_4) await verifyContents04(newClient);
-  if (format >= FORMAT_0_5) await verifyContents05(newClient);
-  if (format >= FORMAT_0_6) await verifyContents06(newClient);
-  if (format >= FORMAT_0_7) await verifyContents07(newClient);
+  if (minor >= 4) await verifyContents04(newClient);
+  if (minor >= 5) await verifyContents05(newClient);
+  if (minor >= 6) await verifyContents06(newClient);
+  if (minor >= 8) await verifyContents08(newClient);
+  await verifyCursors(newClient, old);
   const leases = connectNatively(endpoints, AS_ROOT);
   try {
     await verifyLease(newClient, leases);
-    if (format >= FORMAT_0_3) await verifyLaterContents(newClient, leases);
+    if (minor >= 3) await verifyLaterContents(newClient, leases);
   } finally {
     await leases.close();
   }

@@ -1,6 +1,4 @@
-import { FORMAT_0_5 } from '../../../src/runtimes/host/directory/format.ts';
-import { IS_WIDE } from '../../support/seeds.ts';
+import { RELEASE_0_5 } from './released-data.ts';
 import { testRollingUpgrades } from './rolling-upgrade.ts';
 
-// CI upgrades from the last two releases, and opens this release's data.
-if (IS_WIDE) testRollingUpgrades({ version: '0.5', commit: '67963e5b', format: FORMAT_0_5 }, { isLong: true });
+testRollingUpgrades(RELEASE_0_5);

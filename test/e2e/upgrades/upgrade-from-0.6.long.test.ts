@@ -1,5 +1,4 @@
-import { FORMAT_0_6 } from '../../../src/runtimes/host/directory/format.ts';
-import { IS_WIDE } from '../../support/seeds.ts';
+import { RELEASE_0_6 } from './released-data.ts';
 import { testRollingUpgrades } from './rolling-upgrade.ts';
 
-testRollingUpgrades({ version: '0.6', commit: '5aeba2db', format: FORMAT_0_6 }, { isLong: IS_WIDE });
+testRollingUpgrades(RELEASE_0_6);

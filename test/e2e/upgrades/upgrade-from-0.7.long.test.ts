@@ -1,5 +1,4 @@
-import { FORMAT_0_7 } from '../../../src/runtimes/host/directory/format.ts';
-import { IS_WIDE } from '../../support/seeds.ts';
+import { RELEASE_0_7 } from './released-data.ts';
 import { testRollingUpgrades } from './rolling-upgrade.ts';
 
-testRollingUpgrades({ version: '0.7', commit: 'efeaf377', format: FORMAT_0_7 }, { isLong: IS_WIDE });
+testRollingUpgrades(RELEASE_0_7);

@@ -1,4 +1,4 @@
-import { FORMAT_0_7 } from '../../../src/runtimes/host/directory/format.ts';
+import { RELEASE_0_8 } from './released-data.ts';
 import { testShortRollingUpgrade } from './rolling-upgrade.ts';
 
-testShortRollingUpgrade({ version: '0.7', commit: 'efeaf377', format: FORMAT_0_7 });
+testShortRollingUpgrade(RELEASE_0_8);
