@@ -19,6 +19,12 @@ export interface Deploy {
   readonly version: number;
   readonly store: Store;
   readonly directory: string;
+  /** Whether an earlier deploy has left the stamp of its last flush. */
+  readonly foundFlushStamp: boolean;
+}
+
+export function hasFlushStamp(directory: string): boolean {
+  return existsSync(join(directory, 'storage', 'last-flush'));
 }
 
 interface Contents {
@@ -79,10 +85,11 @@ export const CONTENTS: Readonly<Record<string, Contents>> = {
   },
   stamps: {
     writtenSince: 8,
-    async write(view, { store, directory }) {
+    async write(view, { version, store, directory, foundFlushStamp }) {
       await view.put('flushed', 'yes');
       await store.backup(`${directory}.flushed`); // a backup flushes first
-      assert.ok(existsSync(join(directory, 'storage', 'last-flush')));
+      // From 0.9 on, a start that skips its check because of that stamp writes no new one.
+      if (version === 8 || !foundFlushStamp) assert.ok(hasFlushStamp(directory));
     },
     async verify(view) {
       assert.equal((await view.get('flushed')).valueText, 'yes');

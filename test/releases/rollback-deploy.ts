@@ -9,15 +9,16 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describeKeys } from './contents.ts';
-import { CONTENTS } from './rollback-contents.ts';
+import { CONTENTS, hasFlushStamp } from './rollback-contents.ts';
 
 const { checkout, directory, ledger, options, ending } = JSON.parse(process.argv[2]);
 const version = Number(JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version.split('.')[1]);
 const before = existsSync(ledger) ? JSON.parse(readFileSync(ledger, 'utf8')) : { deploys: 0, unverified: [] };
 
 const { open } = await import(pathToFileURL(join(checkout, 'src/exports/coterie.ts')).href);
+const foundFlushStamp = hasFlushStamp(directory);
 const store = await open(directory, options);
-const deploy = { version, store, directory };
+const deploy = { version, store, directory, foundFlushStamp };
 if (before.deploys > 0) assert.deepEqual(await describeKeys(store), before.keys);
 
 const unverified = [];
