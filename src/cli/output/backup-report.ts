@@ -1,5 +1,7 @@
 /** Describes what a continuous backup can restore. */
+import { formatDuration, SECOND_MS } from '../../kernel/duration.ts';
 import { printable } from '../../kernel/text/printable.ts';
+import type { ChainEntry } from '../../store/admin/restore/continuous/catalog.ts';
 import { describeMoment, formatTime, type Moment } from '../../store/admin/restore/continuous/moment.ts';
 import type { ChainSurvey, Gap, Minute } from '../../store/admin/restore/continuous/survey.ts';
 import type { DestinationSurvey } from '../../store/admin/restore/continuous/survey-destination.ts';
@@ -32,6 +34,17 @@ export function momentToJson({ chain, revision, timeMs }: Moment): Record<string
   return { chain, revision, time: timeMs === null ? null : formatTime(timeMs) };
 }
 
+/** Completes "the moment is …". Two clocks may differ by a second without being wrong. */
+export function describeAge(ageMs: number): string {
+  return ageMs < -SECOND_MS
+    ? `${formatDuration(-ageMs, 0)} in the future`
+    : `${formatDuration(Math.max(0, ageMs), 0)} old`;
+}
+
+export function ageOf({ timeMs }: Pick<Moment, 'timeMs'>): number | null {
+  return timeMs === null ? null : Date.now() - timeMs;
+}
+
 export function problemsOf({ catalog, chains }: DestinationSurvey): string[] {
   return [...catalog.unreadable.map(({ error }) => error.message), ...chains.flatMap(({ problems }) => problems)];
 }
@@ -49,6 +62,7 @@ function chainToJson({ entry, backups, range, gaps, minutes, isWhole }: ChainSur
     startedAt: formatTime(startedAtMs),
     from: range && momentToJson(range.from),
     to: range && momentToJson(range.to),
+    ageMs: range && ageOf(range.to),
     fullBackups: backups.map(({ revision, takenAtMs, keys, bytes }) => ({
       revision,
       time: formatTime(takenAtMs),
@@ -86,7 +100,7 @@ function describeChain(
       ? ['Nothing to restore: it has no complete full backup']
       : [
           `From: ${describeMoment(range.from)}`,
-          `To:   ${describeMoment(range.to)}`,
+          `To:   ${describeMoment(range.to)}, ${describeEndAge(entry, range.to)}`,
           `${counted(backups.length, 'full backup')}, the latest with ${counted(backups.at(-1)?.keys ?? 0, 'key')}`,
         ]),
     ...gaps.map(describeGap),
@@ -96,6 +110,13 @@ function describeChain(
   const heading = `Chain ${entry.number} of store ${printable(storeId)}, ${CAUSES[cause]}\n`;
   const shown = minutes.slice(Math.max(0, minutes.length - options.minutesMax));
   return heading + lines.map((line) => `  ${printable(line)}\n`).join('') + describeMinutes(shown);
+}
+
+/** The end of a chain has no time if the uploader was far behind. */
+function describeEndAge({ tail }: ChainEntry, end: Moment): string {
+  const ageMs = ageOf(end);
+  if (ageMs !== null) return describeAge(ageMs);
+  return tail === null ? 'of unknown age' : `at least ${describeAge(Date.now() - tail.writtenAtMs)}`;
 }
 
 function describeGap({ cause, from, to }: Gap): string {

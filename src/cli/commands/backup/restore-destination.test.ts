@@ -97,9 +97,10 @@ test('restore --into fills a sharded cluster from a destination, and gives the d
 
 test('--list shows the changes of each minute, and --check fails once a segment is missing', async (t) => {
   const { directory, path, writer, restore } = await damagedShop(t);
+  t.mock.method(Date, 'now', () => START_MS + 3 * 86_400_000);
   const listing = `Chain 1 of store a1, the first in this destination
   From: 2026-03-01T14:00:00.000Z (revision 1)
-  To:   2026-03-01T14:05:01.000Z (revision 4)
+  To:   2026-03-01T14:05:01.000Z (revision 4), 3 days old
   1 full backup, the latest with 0 keys
 
   MINUTE (UTC)      CHANGES  DELETIONS  REVISION BEFORE
@@ -120,6 +121,30 @@ test('--list shows the changes of each minute, and --check fails once a segment 
   const data = join(directory, 'data');
   assert.match((await restore('--data', data)).stderr, /is missing\. The nearest .* --at 2026-03-01T14:00:01.000Z/);
   assert(!existsSync(data));
+});
+
+test('every restore and check says how old its moment is', async (t) => {
+  const { directory, writer, restore } = await damagedShop(t);
+  const nowMs = writer.nowMs + 3 * 3_600_000;
+  const now = t.mock.method(Date, 'now', () => nowMs);
+  let count = 0;
+  const data = () => ['--data', join(directory, `data-${++count}`)];
+  assert.match((await restore(...data())).stdout, /^restored .*\. That moment is 3 h old\n/);
+  assert.equal(JSON.parse((await restore(...data(), '--at', '3', '--json')).stdout).ageMs, nowMs - START_MS - 1_000);
+  assert.match((await restore('--check')).stdout, /To: .*, 3 h old\n/);
+  assert.equal(JSON.parse((await restore('--list', '--json')).stdout).chains[0].ageMs, 3 * 3_600_000);
+
+  writer.nowMs += 3_600_000;
+  writer.commit({ late: '' });
+  await writer.upload({ completeAtMs: writer.completeAtMs });
+  assert.match((await restore(...data())).stdout, /^restored revision 5 as .* That moment is at most 3 h old\n/);
+  assert.match((await restore('--list')).stdout, /To: +revision 5, at least 2 h old\n/);
+
+  const file = join(directory, 'file');
+  const saved = await runRecorded(['backup', file, '--data', join(directory, 'data-1'), '--json']);
+  now.mock.mockImplementation(() => Date.parse(JSON.parse(saved.stdout).takenAt) + 2 * 86_400_000);
+  assert.match((await runRecorded(['restore', file, '--check'])).stdout, /, which is 2 days old\n$/);
+  assert.match((await runRecorded(['restore', file, ...data()])).stdout, /^restored .* That moment is 2 days old\n/);
 });
 
 test('--check fails if only an earlier chain can be restored', async (t) => {

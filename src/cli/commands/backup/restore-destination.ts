@@ -16,7 +16,7 @@ import { CommandFailure } from '../../command.ts';
 import { DESTINATION_FLAGS, openGivenDestination } from '../../flags/destination.ts';
 import type { Plan } from '../../flags/restore-plan.ts';
 import { parseStartRevision } from '../../flags/start-revision.ts';
-import { momentToJson } from '../../output/backup-report.ts';
+import { ageOf, describeAge, momentToJson } from '../../output/backup-report.ts';
 import { programName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 import { parseTarget } from '../../values/moment.ts';
@@ -50,17 +50,20 @@ export async function restoreFromDestination(given: Arguments, terminal: Termina
     const revision = chooseStartRevision(run, catalog, selection);
     await run.checkTarget();
     for (const warning of selection.warnings) run.warn(warning);
-    const { json, text, clusterId, moment } = await withState(selection, run.onProgress, async (state) => {
+    const { json, text, clusterId } = await withState(selection, run.onProgress, async (state) => {
       const { source, moment } = state;
       for (const warning of state.warnings) run.warn(warning);
       warnIfOthersMayDiffer(run, selection, moment);
       const what = describeReached(moment, selection);
+      const ageMs = ageOf(moment);
+      const age = ageMs === null ? `at most ${describeAge(Date.now() - state.completeAtMs)}` : describeAge(ageMs);
       const isLongExpected = highestSeen(catalog).revision >= LONG_REVISION;
-      return { ...(await run.write({ source, state: stateOf(source) }, { what, revision, isLongExpected })), moment };
+      const written = await run.write({ source, state: stateOf(source) }, { what, age, revision, isLongExpected });
+      return { ...written, json: { ...written.json, reached: momentToJson(moment), ageMs } };
     });
     const ownership = await settleOwnership(run, destination, catalog, storeIdOf(clusterId), signal);
     return await run.print({
-      json: { ...json, reached: momentToJson(moment), tookOver: given.has('take-over') },
+      json: { ...json, tookOver: given.has('take-over') },
       text: text + ownership,
     });
   });

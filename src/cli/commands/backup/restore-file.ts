@@ -12,6 +12,7 @@ import { CommandFailure, type Flag, UsageError } from '../../command.ts';
 import type { Plan } from '../../flags/restore-plan.ts';
 import { parseStartRevision, REVISION_BUMP } from '../../flags/start-revision.ts';
 import { describeInput, withBackupInput } from '../../input/backup-input.ts';
+import { describeAge } from '../../output/backup-report.ts';
 import { printWarning } from '../../output/json.ts';
 import type { Terminal } from '../../terminal.ts';
 import { parseTarget } from '../../values/moment.ts';
@@ -51,12 +52,14 @@ async function restoreFile(file: string, at: number | null, run: RestoreRun, syn
   const { format, takenAt, bytes } = backup;
   const found = { file: given.at(0), format, revision: backup.revision, bytes, takenAt };
   const whole = `revision ${backup.revision} of ${takenAt === null ? 'etcd' : printable(takenAt)}`;
+  const ageMs = takenAt === null ? null : Date.now() - Date.parse(takenAt);
+  const age = ageMs === null ? null : describeAge(ageMs);
   warnAboutFile(given, terminal, backup, { isForEtcd: given.has('check') });
   if (given.has('check')) {
     const verdict = backup.hasChecksum ? 'intact' : 'readable';
     return run.print({
-      json: found,
-      text: `${printable(describeInput(given.at(0)))} is ${verdict} and contains ${whole}\n`,
+      json: { ...found, ageMs },
+      text: `${printable(describeInput(given.at(0)))} is ${verdict} and contains ${whole}${age === null ? '' : `, which is ${age}`}\n`,
     });
   }
   const revision = revisionOf(run, backup, syntax);
@@ -69,11 +72,13 @@ async function restoreFile(file: string, at: number | null, run: RestoreRun, syn
     { source, state: token === undefined ? state : { ...state, id: `${state.id} ${token}` } },
     {
       what: at === null ? whole : `revision ${at} from the history of ${whole},`,
+      age: at === null || age === null ? age : `at least ${age}`,
       revision,
       isLongExpected: backup.revision >= LONG_REVISION || backup.isBefore04,
     },
   );
-  return run.print({ json: { ...json, backup: found, reached: { revision: at ?? backup.revision } }, text });
+  const reached = { revision: at ?? backup.revision };
+  return run.print({ json: { ...json, backup: found, reached, ageMs: at === null ? ageMs : null }, text });
 }
 
 /** @param isForEtcd  whether the file may yet be restored into etcd */

@@ -24,6 +24,8 @@ import type { Terminal } from '../../terminal.ts';
 export interface WriteOptions {
   /** Describes the data, after the word "restored". */
   readonly what: string;
+  /** Completes "That moment is …". Null if the source records no time. */
+  readonly age: string | null;
   /** Where the restored store starts. */
   readonly revision: number;
   /** Whether the operator already knows that the store's revisions have more than 14 digits. */
@@ -118,7 +120,7 @@ export class RestoreRun implements Disposable {
 
   async #writeDirectories(
     { state }: RestoreContents,
-    { what, revision, isLongExpected }: WriteOptions,
+    { what, age, revision, isLongExpected }: WriteOptions,
     leases: string,
   ): Promise<Report & { readonly clusterId: bigint }> {
     const { members, directories, starts } = this.plan;
@@ -131,13 +133,13 @@ export class RestoreRun implements Disposable {
     return {
       clusterId,
       json: { clusterId, revision, data: Object.fromEntries(directories) },
-      text: `restored ${what} as cluster ${id}, at revision ${revision}\n${leases}${start}:\n${lines}`,
+      text: `restored ${what} as cluster ${id}, at revision ${revision}${ageSentence(age)}\n${leases}${start}:\n${lines}`,
     };
   }
 
   async #writeCluster(
     { source }: RestoreContents,
-    { what, revision, isLongExpected }: WriteOptions,
+    { what, age, revision, isLongExpected }: WriteOptions,
     leases: string,
   ): Promise<Report> {
     const { given, onProgress } = this;
@@ -156,7 +158,7 @@ export class RestoreRun implements Disposable {
         : `Users and roles are now those of the backup, and authentication is ${isAuthEnabled ? 'enabled' : 'disabled'}\n`;
     return {
       json: { revision: restored.revision },
-      text: `restored ${what} into ${printable(into)}, at revision ${restored.revision}\n${leases}${users}`,
+      text: `restored ${what} into ${printable(into)}, at revision ${restored.revision}${ageSentence(age)}\n${leases}${users}`,
     };
   }
 
@@ -169,6 +171,10 @@ export class RestoreRun implements Disposable {
 /** Imported lazily, so that other commands do not load the storage engine. */
 function importServer(): Promise<typeof import('../../../store/server/maintenance/restore.ts')> {
   return import('../../../store/server/maintenance/restore.ts');
+}
+
+function ageSentence(age: string | null): string {
+  return age === null ? '' : `. That moment is ${age}`;
 }
 
 function describeUnknownLeases(count: number): string {

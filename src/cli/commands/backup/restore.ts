@@ -10,10 +10,15 @@ import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
 import { restoreFromDestination } from './restore-destination.ts';
 import { restoreFromFile, SKIP_HASH_CHECK_FLAG } from './restore-file.ts';
 import { inspectDestination } from './restore-inspect.ts';
+import { checkMaxAge } from './restore-max-age.ts';
 
 const ACCESS_FLAGS = Object.fromEntries(Object.entries(ENDPOINT_FLAGS).filter(([flag]) => flag !== 'endpoints'));
 
 const CONTINUOUS_FLAGS: Readonly<Record<string, Flag>> = {
+  'max-age': {
+    value: 'TIME',
+    help: 'Restore nothing, but fail if the latest moment of a continuous backup is older than this, such as 5m',
+  },
   list: { help: 'Show what a continuous backup can restore, its gaps, and the changes in each minute' },
   since: { value: 'TIME', help: 'With --list: show every minute since this time, or of a duration such as 24h' },
   chain: { value: 'N', help: 'Use this chain of a continuous backup, if several could be meant' },
@@ -56,6 +61,10 @@ users keep their roles and passwords. A lease that the backup does not know gets
 For a file, --at takes a revision that was not compacted, unless the store was sharded. For a continuous backup it
 also takes a time, and the result is never later than that time. Find the moment with --list.
 
+--max-age is a quick check for a cron job. It also fails if the latest moment is ambiguous or lacks an object, but
+only --check finds damage within objects. Allow over a minute plus the backup's interval, and any time for which
+the store is closed.
+
 With - as SOURCE, standard input is saved to a private file in $TMPDIR, and verified before anything changes. With
 --at or a continuous backup, the data is sorted there.
 
@@ -73,18 +82,22 @@ Example:
 `,
   async run(given, terminal) {
     const plan = parseRestorePlan(given);
-    const isContinuous = await isDestination(given.at(0));
+    const isContinuous = await isDestination(given);
     checkFlags(given, isContinuous);
     if (!isContinuous) return await restoreFromFile(given, terminal, plan, 'coterie');
+    if (given.has('max-age')) return await checkMaxAge(given, terminal);
     if (given.has('list') || given.has('check')) return await inspectDestination(given, terminal);
     return await restoreFromDestination(given, terminal, plan);
   },
 };
 
 /** Up to 0.5, a backup to a URL was saved in a local folder such as `s3:`. Such a file can still be restored. */
-async function isDestination(source: string): Promise<boolean> {
-  const stats = source === '-' ? null : await stat(source).catch(() => null);
-  if (stats === null) return describeUrl(source)?.toLowerCase() === 's3://…';
+async function isDestination(given: Arguments): Promise<boolean> {
+  const source = given.at(0);
+  if (source === '-') return false;
+  const stats = await stat(source).catch(() => null);
+  // For a scheduled check, a directory that has vanished is a failed backup, and no wrong use of the command.
+  if (stats === null) return given.has('max-age') || describeUrl(source)?.toLowerCase() === 's3://…';
   return stats.isDirectory() && !(await holdsEtcdData(source));
 }
 
@@ -96,10 +109,11 @@ function checkFlags(given: Arguments, isContinuous: boolean): void {
     throw new UsageError(`--${forContinuous} is for a continuous backup, and ${needs}: got ${source}`);
   }
   if (given.has('since') && !given.has('list')) throw new UsageError('--since needs --list');
-  if (given.has('list') && given.has('check')) throw new UsageError('--list cannot be combined with --check');
-  const inspection = ['list', 'check'].find((flag) => given.has(flag));
+  const [inspection, another] = ['max-age', 'list', 'check'].filter((flag) => given.has(flag));
+  if (another !== undefined) throw new UsageError(`--${inspection} cannot be combined with --${another}`);
   // With a file, --check has always ignored the flags that say where to restore.
   const forRestore = isContinuous ? ['at', 'take-over', 'data', 'into', 'cluster', 'nodes'] : ['at'];
+  if (inspection === 'max-age') forRestore.push('name', ...Object.keys({ ...REVISION_FLAGS, ...ETCDUTL_FLAGS }));
   const ignored = forRestore.find((flag) => given.has(flag));
   if (inspection !== undefined && ignored !== undefined)
     throw new UsageError(`--${inspection} restores nothing, so it cannot be combined with --${ignored}`);

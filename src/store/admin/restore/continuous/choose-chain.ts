@@ -70,7 +70,7 @@ function chooseLatest(catalog: Catalog): Choice {
     .map(
       (entry) =>
         `store ${entry.chain.start.storeId} went on in chain ${entry.number} until ${formatTime(endMs(entry))}, after ` +
-        `a takeover: restoring the end of chain ${newest.number}. For the former owner, add --chain ${entry.number}`,
+        `a takeover: the latest moment is the end of chain ${newest.number}. For the former owner, add --chain ${entry.number}`,
     );
   const nextOwners = chains
     .slice(earlier.length)
@@ -78,7 +78,7 @@ function chooseLatest(catalog: Catalog): Choice {
     .map(
       ({ number, chain: { start } }) =>
         `store ${start.storeId} has taken the destination over in chain ${number}, but has uploaded nothing yet: ` +
-        `restoring the end of chain ${newest.number}`,
+        `the latest moment is the end of chain ${newest.number}`,
     );
   return { type: 'chosen', entry: newest, warnings: [...formerOwners, ...nextOwners] };
 }

@@ -31,6 +31,8 @@ export interface Selection {
 export interface ReadState {
   readonly source: RestoreSource;
   readonly moment: Moment;
+  /** The state has every change that was committed before this time. It dates a moment that has no time. */
+  readonly completeAtMs: number;
   readonly warnings: readonly string[];
 }
 
@@ -82,7 +84,7 @@ export async function withState<T>(
     }
     const source = await versions.finish(entry.chain.start.chainId, (bytes) => onProgress('sorting', bytes, null));
     const warnings = await describeDetours(entry, base, lastSegment, damaged);
-    return await use({ source, moment: replayed.moment, warnings });
+    return await use({ source, moment: replayed.moment, completeAtMs: replayed.completeAtMs, warnings });
   }
   throw await explain(selection, damaged, [], {});
 }

@@ -8,7 +8,7 @@ import { numbersBetween, readAhead } from './read-ahead.ts';
 import { sizeOfSegment, Timeline } from './timeline.ts';
 
 export type Replayed =
-  | { readonly type: 'reached'; readonly moment: Moment; readonly lastSegment: number }
+  | { readonly type: 'reached'; readonly moment: Moment; readonly completeAtMs: number; readonly lastSegment: number }
   /** Neither this full backup nor an earlier one leads to the target. */
   | {
       readonly type: 'unreachable';
@@ -35,7 +35,7 @@ export async function replay(
   let lastSegment = base.firstSegment;
   const reached = (): Replayed => {
     const moment = target.type === 'latest' ? timeline.moment : timeline.lastChange;
-    return { type: 'reached', moment, lastSegment };
+    return { type: 'reached', moment, completeAtMs: timeline.completeAtMs, lastSegment };
   };
   const unreachable = (cause: Cause, why: string): Replayed => {
     const before = target.type === 'time' ? timeline.lastTimed : timeline.moment;
