@@ -60,4 +60,11 @@ export const DIFFERENCES: readonly Difference[] = [
     now: { short: { unknownOutcome: 1 }, long: { ok: 1 } },
     reason: 'open() had no timeoutMs, and warned of it as an unknown option.',
   },
+  {
+    program: 'a delete and an update with a filter that excludes the entry',
+    versions: ['0.7', '0.8'],
+    modes: MODES,
+    now: { calls: { invalidArgument: 2 }, values: ['"old"', '"old"'] },
+    reason: 'The writes ignored the filter, and so deleted and overwrote entries that it excluded.',
+  },
 ];

@@ -150,6 +150,21 @@ export const PROGRAMS: Record<string, (context: Context) => Promise<Outcomes>> =
     return { changed, text: await textOf(store, 'formatted/a') };
   },
 
+  async 'a delete and an update with a filter that excludes the entry'({ open }) {
+    const store = await open();
+    const anything = {
+      '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) },
+    } as const;
+    const entries = store.collection('filtered/', anything);
+    for (const key of ['a', 'b', 'c']) await entries.put(key, 'old');
+    const options = { filter: () => false };
+    return {
+      calls: await tally([entries.delete('a', options), entries.update('b', () => 'new', options)]),
+      values: [await textOf(store, 'filtered/a'), await textOf(store, 'filtered/b')],
+      withoutFunction: await entries.delete('c', { filter: undefined }),
+    };
+  },
+
   async 'calls that fail'({ open }) {
     const store = await open();
     await store.put('errors/text', 'text');

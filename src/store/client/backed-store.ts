@@ -8,6 +8,7 @@ import type { KeyValue } from './kv/key-value.ts';
 import { positive } from './kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions } from './kv/options/call-options.ts';
 import { warnOfUnknownOptions } from './kv/options/unknown-options.ts';
+import { refuseFilter } from './kv/options/unsafe-options.ts';
 import { describePrefix, prefixOf, setScope } from './kv/scope.ts';
 import { backgroundIterator, traced } from './kv/traces.ts';
 import { asWrite } from './kv/transact/outside-writes.ts';
@@ -151,6 +152,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
       if (work !== undefined) warnOnce('unknownOption', 'lock options last', advice);
       return this.lock(name, {}, optionsOrWork);
     }
+    refuseFilter('lock', optionsOrWork);
     warnOfUnknownOptions('lock', optionsOrWork, LOCK_OPTIONS);
     const held = await traced('lock', 'internal', () => acquire(this, { ...optionsOrWork, name, permits: 1 }));
     if (work === undefined) return held;
@@ -161,17 +163,19 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   semaphore(name: string, permits: number): Semaphore {
     positive(permits, 'permits');
     return {
-      acquire: (options: HoldOptions = {}) => {
+      acquire: async (options: HoldOptions = {}) => {
+        refuseFilter('acquire', options);
         warnOfUnknownOptions('acquire', options, LOCK_OPTIONS);
-        return traced('acquire', 'internal', () => acquire(this, { ...options, name, permits }));
+        return await traced('acquire', 'internal', () => acquire(this, { ...options, name, permits }));
       },
     };
   }
 
-  elect(name: string, options: ElectOptions = {}): Promise<Term> {
+  async elect(name: string, options: ElectOptions = {}): Promise<Term> {
+    refuseFilter('elect', options);
     warnOfUnknownOptions('elect', options, ELECT_OPTIONS);
     const { value = '' } = options;
-    return traced('elect', 'internal', () => acquire(this, { ...options, name, value, permits: 1 }));
+    return await traced('elect', 'internal', () => acquire(this, { ...options, name, value, permits: 1 }));
   }
 
   leaders(name: string, options: CallOptions = {}): AsyncIterable<KeyValue | null> {

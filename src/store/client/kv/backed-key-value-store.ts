@@ -69,7 +69,7 @@ import {
   type ReadOptions,
 } from './options/call-options.ts';
 import { warnOfUnknownOptions } from './options/unknown-options.ts';
-import { checkWriteOptions } from './options/unsafe-options.ts';
+import { checkWriteOptions, refuseFilter } from './options/unsafe-options.ts';
 import { asOutageOf, isUnanswered } from './outage-errors.ts';
 import { type DeleteResult, type PutResult, type TxnResult, toKeyValue, toKeyValues, toTxnResult } from './results.ts';
 import { type Selection, toKeyRange } from './selection.ts';
@@ -230,6 +230,7 @@ export class BackedKeyValueStore implements KeyValueStore, ReadSender {
   }
 
   async lease(ttlSeconds: number, options: LeaseOptions = {}): Promise<Lease> {
+    refuseFilter('lease', options);
     warnOfUnknownOptions('lease', options, LEASE_OPTIONS);
     positive(ttlSeconds, 'ttlSeconds');
     const requestedAtMs = this.clock.now();

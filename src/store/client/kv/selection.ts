@@ -4,7 +4,13 @@ import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { type Bytes, describe, NO_BOUND, prefixEnd, toBytes, toKey, toText } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
-import { BOUNDS_ADVICE, givenUnknownNames, refuseRestrictions, unsupported } from './options/unsafe-options.ts';
+import {
+  BOUNDS_ADVICE,
+  givenUnknownNames,
+  refuseFilter,
+  refuseRestrictions,
+  unsupported,
+} from './options/unsafe-options.ts';
 import { warnOnce } from './warnings.ts';
 
 /**
@@ -54,6 +60,7 @@ export function toKeyRange(selection: Selection | Bytes): KeyRange {
 /** Like `toKeyRange`, but refuses a selection that may hold more keys than the caller meant to delete. */
 export function toDeletedRange(selection: Selection | Bytes): KeyRange {
   if (typeof selection !== 'object' || selection === null || isBytes(selection)) return toKeyRange(selection);
+  refuseFilter('delete', selection);
   const condition = givenUnknownNames(selection, DELETE_FIELDS).find((name) => /^if([A-Z_]|$)/.test(name));
   if (condition !== undefined)
     throw unsupported('delete', `"${condition}" among its keys`, 'pass { if: kv } as the next argument');

@@ -34,6 +34,8 @@ const UNIT_SECONDS = { ms: 0.001, minutes: 60, hours: 3_600, days: 86_400 };
 
 const CONDITION_ADVICE =
   'for a conditional write, use store.put(key, value, { ifAbsent: true }) or { if: kv }, or store.txn().if(…)';
+const FILTER_ADVICE =
+  "remove it, and test the value before you write, in store.transact() if it may change meanwhile. Only a collection's deleteMany() and updateMany() apply a filter";
 export const BOUNDS_ADVICE = 'name the bounds "from" and "to" in the first argument, or read the keys and delete each';
 
 /**
@@ -42,12 +44,22 @@ export const BOUNDS_ADVICE = 'name the bounds "from" and "to" in the first argum
  * @throws InvalidArgumentError  if an unknown option would restrict the write
  */
 export function checkWriteOptions(call: string, options: unknown, known: KnownNames, isRange = false): void {
+  refuseFilter(call, options);
   if (isRange && (isBytes(options) || ['string', 'number', 'function'].includes(typeof options)))
     throw unsupported(call, describe(options), BOUNDS_ADVICE);
   if (typeof options === 'object' && options !== null) refuseRestrictions(call, options, known, isRange);
   else if (typeof options === 'string' && isRestriction(plainName(options), true))
     throw unsupported(call, describe(options), CONDITION_ADVICE);
   warnOfUnknownOptions(call, options, known);
+}
+
+/**
+ * For every call that writes, unless it applies a filter. An inherited `filter` is no option: `map` passes its array.
+ * @throws InvalidArgumentError  if the options have their own `filter` function
+ */
+export function refuseFilter(call: string, options: unknown): void {
+  if (typeof options !== 'object' || options === null || !Object.hasOwn(options, 'filter')) return;
+  if (typeof Reflect.get(options, 'filter') === 'function') throw unsupported(call, '"filter"', FILTER_ADVICE);
 }
 
 export function refuseRestrictions(call: string, options: object, known: KnownNames, isRange: boolean): void {

@@ -8,7 +8,7 @@ import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, type ReadOptions } from '../../kv/options/call-options.ts';
 import { warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
-import { checkWriteOptions } from '../../kv/options/unsafe-options.ts';
+import { checkWriteOptions, refuseFilter } from '../../kv/options/unsafe-options.ts';
 import { keysRead } from '../../kv/results.ts';
 import { sortableTimestamp, wallMicros } from '../names.ts';
 import { type JobKeys, JobState, type StateKey } from '../queue/records/job-keys.ts';
@@ -107,6 +107,7 @@ function overrunsAt(schedule: string, startMs: number): number {
  * running it, and does not wait for other runs, so the trigger is refused while one is alive.
  */
 export async function triggerCron(store: KeyValueStore, name: string, options: CallOptions): Promise<void> {
+  refuseFilter('triggerCron', options);
   warnOfUnknownOptions('triggerCron', options, CALL_OPTIONS);
   const { jobs } = new CronKeys(name);
   const { clock } = store;

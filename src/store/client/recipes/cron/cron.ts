@@ -1,6 +1,7 @@
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive } from '../../kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
+import { refuseFilter } from '../../kv/options/unsafe-options.ts';
 import { describeRecipe } from '../../kv/scope.ts';
 import { inBackground } from '../../kv/traces.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
@@ -60,6 +61,7 @@ export async function cron(
   work: (run: Run) => unknown,
   options: CronOptions,
 ): Promise<Worker> {
+  refuseFilter('cron', options);
   warnOfUnknownOptions('cron', options, CRON_OPTIONS);
   const { timeZone = 'UTC', startingDeadlineSeconds, timeoutMs, ttlSeconds = 10, onError } = options;
   positive(ttlSeconds, 'ttlSeconds');

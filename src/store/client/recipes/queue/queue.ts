@@ -6,7 +6,7 @@ import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive } from '../../kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions, READ_OPTIONS } from '../../kv/options/call-options.ts';
 import { type OptionNames, unknownNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
-import { checkWriteOptions, unsupported } from '../../kv/options/unsafe-options.ts';
+import { checkWriteOptions, refuseFilter, unsupported } from '../../kv/options/unsafe-options.ts';
 import { scan } from '../../kv/scan.ts';
 import { describeRecipe } from '../../kv/scope.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
@@ -178,6 +178,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
 
   addMany(jobs: readonly NewJob<T>[], options: DuplicateOption & CallOptions = {}): Promise<string[]> {
     return this.#spans.send(async (span) => {
+      refuseFilter('addMany', options);
       warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
       const additions = this.#newJobs.many(jobs, span);
       return await asWrite(this.#store, 'queue.addMany()', () =>
@@ -204,6 +205,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
         addInTransaction(open, this.#destination, this.#newJobs.one(value, options, span), listener(options)),
       );
     const addMany = (jobs: readonly NewJob<T>[], options: DuplicateOption = {}) => {
+      refuseFilter('addMany', options);
       warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
       return this.#spans.create((span) =>
         addManyInTransaction(open, this.#destination, this.#newJobs.many(jobs, span), listener(options)),
@@ -214,6 +216,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   work(handler: (job: Job<T, Result>) => unknown, options: WorkOptions<T> = {}): Worker<T, Result> {
+    refuseFilter('work', options);
     warnOfUnknownOptions('work', options, WORK_OPTIONS);
     const { concurrency = 1, ttlSeconds = 10, batchCompletions = false, onError } = options;
     if (typeof batchCompletions !== 'boolean')
@@ -280,11 +283,13 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   async pause(options: CallOptions = {}): Promise<void> {
+    refuseFilter('pause', options);
     warnOfUnknownOptions('pause', options, CALL_OPTIONS);
     await this.#store.put(this.#keys.paused, '', { signal: options.signal });
   }
 
   async resume(options: CallOptions = {}): Promise<void> {
+    refuseFilter('resume', options);
     warnOfUnknownOptions('resume', options, CALL_OPTIONS);
     await this.#store.delete(this.#keys.paused, { signal: options.signal });
   }
@@ -315,11 +320,13 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     return { [Symbol.asyncIterator]: () => listJobs<T>(this.#store, this.#keys, state, options) };
   }
 
-  retry(id?: string): Promise<number> {
+  async retry(id?: string, options?: unknown): Promise<number> {
+    refuseFilter('retry', options);
     return this.#resolveFailed(id, (job) => retryJob(this.#store, this.#keys, this.#outcomes, job));
   }
 
-  async discard(...given: [id?: string]): Promise<number> {
+  async discard(...given: [id?: string, options?: unknown]): Promise<number> {
+    refuseFilter('discard', given[1]);
     if (given.length > 0 && given[0] === undefined) {
       const remedy = 'to delete every failed job, call discard() without an argument';
       throw new InvalidArgumentError(`discard() got undefined as the job's id, and deleted nothing: ${remedy}`);

@@ -6,6 +6,7 @@ import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { CALL_OPTIONS, type CallOptions } from '../../kv/options/call-options.ts';
 import { warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
+import { refuseFilter } from '../../kv/options/unsafe-options.ts';
 import { keysRead } from '../../kv/results.ts';
 import { untilAborted } from '../../kv/until-aborted.ts';
 import { keyPrefix } from '../names.ts';
@@ -64,6 +65,7 @@ export class RateLimiters {
         if (typeof key !== 'string')
           throw new InvalidArgumentError(`a rate limiter's key must be a string: got ${describe(key)}`);
         toBytes(key, "a rate limiter's key");
+        refuseFilter('take', callOptions);
         warnOfUnknownOptions('take', callOptions, CALL_OPTIONS);
         callOptions.signal?.throwIfAborted();
         return this.#limitedKey(`${prefix}${encodeURIComponent(key)}/`, rate).take(callOptions.signal);

@@ -5,7 +5,7 @@ import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive, wholeNumber } from '../../kv/operations.ts';
 import { CALL_OPTIONS, type CallOptions } from '../../kv/options/call-options.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
-import { refuseLongerRetention } from '../../kv/options/unsafe-options.ts';
+import { refuseFilter, refuseLongerRetention } from '../../kv/options/unsafe-options.ts';
 import { describeRecipe } from '../../kv/scope.ts';
 import { backgroundIterator } from '../../kv/traces.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
@@ -91,6 +91,7 @@ export class StoredTopic<T> implements Topic<T> {
   }
 
   async publish(value: T, options: CallOptions = {}): Promise<number> {
+    refuseFilter('publish', options);
     warnOfUnknownOptions('publish', options, CALL_OPTIONS);
     const { signal } = options;
     const text = toJson(value, 'a message');
@@ -100,7 +101,12 @@ export class StoredTopic<T> implements Topic<T> {
 
   in(transaction: Transaction): TopicInTransaction<T> {
     const open = joinTransaction(this.#store, transaction, `topic "${this.#name}"`);
-    return { publish: (value) => this.#publishIn(open, value) };
+    return {
+      publish: (value, options?: unknown) => {
+        refuseFilter('publish', options);
+        this.#publishIn(open, value);
+      },
+    };
   }
 
   subscribe(options: SubscribeOptions = {}): AsyncIterable<Message<T>> {

@@ -12,6 +12,7 @@ import {
   unknownNames,
   warnOfUnknownOptions,
 } from '../../../kv/options/unknown-options.ts';
+import { refuseFilter } from '../../../kv/options/unsafe-options.ts';
 import { warnOnce } from '../../../kv/warnings.ts';
 import { distinctMicros, sortableTimestamp, wallMicros } from '../../names.ts';
 import { appendToGroup } from '../groups.ts';
@@ -108,6 +109,7 @@ export class NewJobs {
   }
 
   one(value: unknown, options: JobOptions, span: ProducerSpan): Addition {
+    refuseFilter('add', options);
     warnOfAddMistakes(value, options);
     const addition = this.#build(toJson(value, "a job's value"), options, span);
     span.describe([knownId(addition)]);
@@ -133,6 +135,7 @@ export class NewJobs {
   #buildAt(job: NewJob<unknown>, index: number, origin: Origin): Addition {
     if (typeof job !== 'object' || job === null || !('value' in job))
       throw new InvalidArgumentError(`jobs[${index}] must be an object such as { value, id }: got ${describe(job)}`);
+    refuseFilter('addMany', job);
     warnOfUnknownOptions('addMany', job, NEW_JOB_FIELDS);
     try {
       return this.#build(toJson(job.value, "a job's value"), job, origin);
