@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { END_MARKER, type Launch, STATUS } from './messages.ts';
+import { type ChildPipes, END_MARKER, type Launch, STATUS } from './messages.ts';
 import { request } from './thread.ts';
 
 const READ_BYTES_MAX = 256 * 1024;
@@ -24,16 +24,11 @@ export interface Channel {
 
 /** Starts a child process. */
 export function openChannel(id: number, launch: Launch, status: Int32Array): Channel {
-  const pipes = process.platform === 'win32' ? null : openNamedPipes();
-  if (pipes === null) {
-    request({ type: 'start', id, launch, status, pipes });
-    return relayedChannel(id);
-  }
-  const { stdin, stdout, marker } = pipes;
-  request({ type: 'start', id, launch, status, pipes: { stdin, stdout, marker } });
-  closeSync(stdin);
-  closeSync(stdout);
-  return new PipeChannel(pipes, status);
+  const start = (pipes: ChildPipes | null): void => void request({ type: 'start', id, launch, status, pipes });
+  const ends = process.platform === 'win32' ? null : startWithNamedPipes(start);
+  if (ends !== null) return new PipeChannel(ends, status);
+  start(null);
+  return relayedChannel(id);
 }
 
 function relayedChannel(id: number): Channel {
@@ -47,10 +42,11 @@ function relayedChannel(id: number): Channel {
   };
 }
 
-type NamedPipes = Readonly<Record<'stdin' | 'stdout' | 'marker' | 'writer' | 'reader', number>>;
+/** This thread's ends of the pipes. The other thread opens its own, because on Deno threads share no descriptors. */
+type NamedPipes = Readonly<Record<'writer' | 'reader', number>>;
 
-/** Returns null if the system has no `mkfifo`, or no temporary directory that supports it. */
-function openNamedPipes(): NamedPipes | null {
+/** Returns null, and starts nothing, if the system has no `mkfifo`, or no temporary directory that supports it. */
+function startWithNamedPipes(start: (pipes: ChildPipes) => void): NamedPipes | null {
   const { O_RDONLY, O_WRONLY, O_NONBLOCK } = constants;
   let directory: string;
   try {
@@ -63,15 +59,11 @@ function openNamedPipes(): NamedPipes | null {
     if (spawnSync('mkfifo', [input, output], { stdio: 'ignore' }).status !== 0) return null;
     // Opening one end blocks until the other end is open, except for a non-blocking reader.
     const placeholders = [input, output].map((path) => openSync(path, O_RDONLY | O_NONBLOCK));
-    const pipes = {
-      writer: openSync(input, O_WRONLY | O_NONBLOCK),
-      stdin: openSync(input, O_RDONLY),
-      marker: openSync(output, O_WRONLY | O_NONBLOCK),
-      stdout: openSync(output, O_WRONLY),
-      reader: openSync(output, O_RDONLY),
-    };
+    const writer = openSync(input, O_WRONLY | O_NONBLOCK);
+    start({ stdin: input, stdout: output });
+    const reader = openSync(output, O_RDONLY);
     for (const placeholder of placeholders) closeSync(placeholder);
-    return pipes;
+    return { writer, reader };
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
@@ -129,7 +121,6 @@ class PipeChannel implements Channel {
   close(): void {
     this.write(null);
     closeSync(this.#pipes.reader);
-    closeSync(this.#pipes.marker);
   }
 }
 

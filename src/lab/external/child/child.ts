@@ -1,4 +1,4 @@
-import { existsSync, writeSync } from 'node:fs';
+import { closeSync, constants, existsSync, openSync, writeSync } from 'node:fs';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { END_MARKER, type Ending, type Response, STATUS, STDERR_PER_STEP_MAX, type StartRequest } from './messages.ts';
 import { type ProcessGroup, spawnGroup } from './process-group.ts';
@@ -13,6 +13,7 @@ const WATCH_INTERVAL_MS = 50;
 /** A child process, with a watchdog that kills it if a step takes too long or floods stderr. */
 export class Child {
   readonly #status: Int32Array;
+  /** A non-blocking write end of stdout, for `END_MARKER`. Null without named pipes. */
   readonly #marker: number | null;
   readonly #group: ProcessGroup | null = null;
   readonly #stdout: AsyncIterator<Uint8Array> | undefined;
@@ -27,16 +28,22 @@ export class Child {
 
   constructor({ launch, status, pipes }: StartRequest) {
     this.#status = status;
-    this.#marker = pipes?.marker ?? null;
+    this.#marker = pipes && openSync(pipes.stdout, constants.O_WRONLY | constants.O_NONBLOCK);
     const onError = (error: unknown): void => {
       const reason = errorMessage(error).replace(/^spawn .* ENOENT$/s, 'no such program');
       this.#end({ type: 'spawn', reason: existsSync(launch.cwd) ? reason : `there is no directory ${launch.cwd}` });
     };
+    const ends = pipes && {
+      stdin: openSync(pipes.stdin, constants.O_RDONLY),
+      stdout: openSync(pipes.stdout, constants.O_WRONLY),
+    };
     try {
-      this.#group = spawnGroup(launch, pipes);
+      this.#group = spawnGroup(launch, ends);
     } catch (error) {
       onError(error);
       return;
+    } finally {
+      for (const end of Object.values(ends ?? {})) closeSync(end);
     }
     const { leader, kill } = this.#group;
     this.#stdout = leader.stdout?.on('readable', () => {})[Symbol.asyncIterator]();
@@ -78,6 +85,7 @@ export class Child {
     this.#group?.leader.stdout?.destroy();
     const ending = await this.#ended.promise;
     clearInterval(this.#watchdog);
+    if (this.#marker !== null) closeSync(this.#marker);
     return { stderr: this.takeStderr(), end: { ending, stderrTail: this.#stderrTail } };
   }
 

@@ -21,12 +21,10 @@ export const STDERR_PER_STEP_MAX: number = 16 * 1024 * 1024;
 /** Written into a child's stdout pipe after its end, to wake the reader. It is not valid UTF-8, so no reply has it. */
 export const END_MARKER: Buffer = Buffer.from([0xff, 0x00, 0xfe, 0x00]);
 
-/** File descriptors of named pipes. The caller's thread opens and closes them. */
+/** Paths of named pipes. The caller's thread has both open, so that opening the child's ends does not block. */
 export interface ChildPipes {
-  readonly stdin: number;
-  readonly stdout: number;
-  /** A non-blocking write end of stdout, for `END_MARKER`. */
-  readonly marker: number;
+  readonly stdin: string;
+  readonly stdout: string;
 }
 
 export interface StartRequest {

@@ -17,7 +17,10 @@ export interface ProcessGroup {
  * No signal handler can run while a search blocks the event loop, and SIGKILL runs none at all. So a shell waits for
  * the end of a pipe from this process, and then kills the group. On Windows, Node's job object has that effect.
  */
-export function spawnGroup({ command, cwd, env }: Launch, pipes: ChildPipes | null): ProcessGroup {
+export function spawnGroup(
+  { command, cwd, env }: Launch,
+  pipes: Record<keyof ChildPipes, number> | null,
+): ProcessGroup {
   const shell = typeof command === 'string';
   const { file, words, isBatchFile } = shell
     ? { file: command, words: [], isBatchFile: false }
