@@ -4,8 +4,8 @@
  * only the client can be bundled without extra configuration.
  */
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { brandErrors } from '../../kernel/error-brand.ts';
 
@@ -77,6 +77,33 @@ export function requireInstallation(): NodeJS.Require {
 /** @throws BundledError */
 export function loadLmdb(): typeof import('lmdb') {
   return requireInstallation()('lmdb');
+}
+
+/**
+ * Returns whether both the JavaScript of lmdb and its loaded native module `addon` are known to have this version. They
+ * come from two packages, either of which a project can override. lmdb's export `version` is that of the C library.
+ */
+export function isLmdbVersion(version: string, addon: unknown): boolean {
+  const load = requireInstallation();
+  const binary = Object.keys(load.cache).find((file) => file.endsWith('.node') && load.cache[file]?.exports === addon);
+  if (binary === undefined) return false;
+  return [load.resolve('lmdb'), binary].every((file) => {
+    const found = packageOf(file);
+    return /^(lmdb$|@lmdb\/lmdb-)/.test(String(found?.name)) && found?.version === version;
+  });
+}
+
+/** Returns the nearest package.json above a path, or null if there is none that can be read. */
+function packageOf(path: string): { readonly name?: unknown; readonly version?: unknown } | null {
+  const parent = dirname(path);
+  if (parent === path) return null;
+  const file = join(/* turbopackIgnore: true */ parent, 'package.json');
+  if (!existsSync(/* turbopackIgnore: true */ file)) return packageOf(parent);
+  try {
+    return JSON.parse(readFileSync(/* turbopackIgnore: true */ file, 'utf8'));
+  } catch {
+    return null;
+  }
 }
 
 /**

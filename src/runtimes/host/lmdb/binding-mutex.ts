@@ -14,13 +14,17 @@
  * replaces it. The commit then unlocks a free mutex, which glibc and musl allow. Other systems may not, and rely on the
  * gates alone.
  *
+ * That is a write into the binding's memory. So it is made only on the version of lmdb-js whose source was read for it,
+ * and only where the runtime lets JavaScript see that memory. Anywhere else, only the gates remain.
+ *
  * Three rare cases remain, which only a change to the binding could prevent. None loses a committed write.
  * - A termination during one of the binding's short calls aborts the process, because the binding fails to throw an error.
  * - On musl, a thread that is the environment's last user may crash the process: it unmaps LMDB's lock while it holds it.
  * - If the engine's thread is terminated while it opens a database, it keeps LMDB's lock until the writer thread has
  *   ended. So both hang if a flush waits for that lock. A store opens its databases before its first flush.
  */
-import { loadLmdb } from '../installation.ts';
+import { isUint8Array } from 'node:util/types';
+import { isLmdbVersion, loadLmdb } from '../installation.ts';
 import { IS_IN_APPLICATION_WORKER } from '../thread.ts';
 
 /** lmdb-js's binding of an environment in one thread: the class `EnvWrap`. */
@@ -35,6 +39,12 @@ interface NativeAddon {
   getBufferAddress(buffer: Buffer): number;
 }
 
+/**
+ * Before you raise this, read the new source: `EnvWrap` and `TxnTracked` in src/lmdb-js.h, `beginTxn`, `commitTxn`,
+ * `abortTxn` and `cleanupStrayTxns` in src/env.cpp, and where open.js assigns `path`.
+ */
+export const REVIEWED_LMDB_VERSION = '3.5.9';
+
 const CAN_AVOID_MUTEX = process.platform === 'linux' && process.arch.includes('64');
 
 /** Whether each pointer is set in a new binding, from `env` to `jsThreadWrite`. The third one is `writeTxn`. */
@@ -46,8 +56,9 @@ const EMPTY_RECORD = Buffer.alloc(24);
 
 /** Runs `open`, which opens an environment. Its transactions then do not lock the binding's mutex. */
 export function avoidingBindingMutex<Root>(open: () => Root): Root {
-  if (!IS_IN_APPLICATION_WORKER || !CAN_AVOID_MUTEX) return open();
+  if (!IS_IN_APPLICATION_WORKER || !CAN_AVOID_MUTEX || forbidsExternalBuffers()) return open();
   const addon: NativeAddon = Reflect.get(loadLmdb(), 'nativeAddon');
+  if (!isLmdbVersion(REVIEWED_LMDB_VERSION, addon)) return open();
   // lmdb-js runs a first transaction before it returns the binding. But it assigns the binding's `path` before that.
   Object.defineProperty(addon.Env.prototype, 'path', {
     configurable: true,
@@ -63,9 +74,19 @@ export function avoidingBindingMutex<Root>(open: () => Root): Root {
   }
 }
 
+/**
+ * V8's sandbox, which Electron and NW.js enable, forbids buffers over outside memory. That cannot be tried out:
+ * `createBufferForAddress` ignores the refusal and returns an uninitialized handle, which can crash the process.
+ */
+function forbidsExternalBuffers(): boolean {
+  const hasSandbox = Boolean(Reflect.get(process.config?.variables ?? {}, 'v8_enable_sandbox'));
+  return hasSandbox || 'electron' in process.versions || 'nw' in process.versions;
+}
+
 function replaceBegin(binding: NativeEnvironment, addon: NativeAddon): void {
   const bytes = NEW_POINTERS.length * BigUint64Array.BYTES_PER_ELEMENT;
   const memory = addon.createBufferForAddress(binding.address + POINTERS_OFFSET_BYTES, bytes);
+  if (!isUint8Array(memory)) return;
   const pointers = new BigUint64Array(memory.buffer);
   // Another pattern means that the binding is not as described above. It is then left alone.
   if (!NEW_POINTERS.every((isSet, index) => isSet === (pointers[index] !== 0n))) return;
