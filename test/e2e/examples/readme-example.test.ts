@@ -1,22 +1,22 @@
 // Guard: the quick run includes this file.
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { execute } from '../../support/command.ts';
 import { ROOT } from '../../support/paths.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { readmeExample } from './readme-example.ts';
 
-test('the program of the README runs as it stands', async () => {
-  const { program, shown } = await readmeExample();
-  await mkdir(join(ROOT, '.tmp'), { recursive: true });
-  const inCheckout = await mkdtemp(join(ROOT, '.tmp', 'tour-'));
-  try {
-    const data = join(inCheckout, 'data').replaceAll('\\', '/');
-    await writeFile(join(inCheckout, 'tour.ts'), program.replace('./.data', data));
-    const typed = ['run', '-s', 'example', join(inCheckout, 'tour.ts')];
-    assert.deepEqual(await execute('npm', typed, { cwd: ROOT }), { code: 0, stdout: shown, stderr: '' });
-  } finally {
-    await rm(inCheckout, { recursive: true });
-  }
+test("the program of the README runs in a checkout as it stands, with the README's command", async (t) => {
+  const { program, shown, file, inCheckout } = await readmeExample();
+  // A stand-in for this checkout, in which a reader may have saved the same file, and have a store.
+  const cwd = temporaryDirectory(t);
+  cpSync(join(ROOT, 'package.json'), join(cwd, 'package.json'));
+  cpSync(join(ROOT, 'scripts/ensure-installed.js'), join(cwd, 'scripts/ensure-installed.js'));
+  writeFileSync(join(cwd, 'package-lock.json'), '{ "packages": {} }'); // so that nothing is installed through the link
+  for (const folder of ['src', 'node_modules']) symlinkSync(join(ROOT, folder), join(cwd, folder), 'junction');
+  writeFileSync(join(cwd, file), program);
+  const [command, ...words] = inCheckout.split(' ');
+  assert.deepEqual(await execute(command, words, { cwd }), { code: 0, stdout: shown, stderr: '' });
 });

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { readmeExample } from '../examples/readme-example.ts';
 import type { Toolchain } from './toolchains.ts';
 import { assertExampleRuns, shell, VERSION, type Workspace } from './workspace.ts';
 
-/** What must work with every toolchain: the README's installation from a tarball, and `npm start` in a clone. */
+/** What must work with every toolchain: the README's installation from a tarball, and its commands in a clone. */
 export function toolchainSuite(workspace: Workspace, toolchain: Toolchain): void {
   const { name, npmMajor, path, skip } = toolchain;
 
@@ -26,8 +27,12 @@ export function toolchainSuite(workspace: Workspace, toolchain: Toolchain): void
       await assertExampleRuns(copy, process.execPath);
     });
 
-    test("a fresh clone runs 'npm start', and builds nothing", async () => {
+    test("a fresh clone runs the README's example and 'npm start', stays clean, and builds nothing", async () => {
       const clone = await workspace.freshClone();
+      const { program, shown, file, inCheckout } = await readmeExample();
+      await writeFile(join(clone, file), program);
+      assert.equal(await shell(inCheckout, clone, path), shown);
+      assert.equal(await shell('git status --porcelain', clone), '');
       assert.match(await shell('npm start -- --help', clone, path), /--client/);
       assert.equal(existsSync(join(clone, 'dist')), false);
       assert.equal(existsSync(join(clone, 'node_modules/typescript')), false);

@@ -100,9 +100,9 @@ export async function blockWith(text: string, page: string): Promise<string> {
 }
 
 export async function assertExampleRuns(cwd: string, node: string): Promise<void> {
-  const { program, shown } = await readmeExample();
-  await writeFile(join(cwd, 'example.mjs'), program);
-  assert.equal(await shell('node example.mjs 2>&1', cwd, [dirname(node)]), shown);
+  const { program, shown, file, inProject } = await readmeExample();
+  await writeFile(join(cwd, file), program);
+  assert.equal(await shell(`${inProject} 2>&1`, cwd, [dirname(node)]), shown);
 }
 
 export async function pathsInTarball(tarball: string): Promise<string[]> {
