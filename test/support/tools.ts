@@ -8,12 +8,14 @@ const DIRECTORIES = [
   fileURLToPath(new URL('../../.tmp/kubernetes/bin', import.meta.url)),
   fileURLToPath(new URL('../../.tmp/helm/bin', import.meta.url)),
   fileURLToPath(new URL('../../.tmp/seaweedfs/bin', import.meta.url)),
+  fileURLToPath(new URL('../../.tmp/deno/node_modules/deno', import.meta.url)),
+  fileURLToPath(new URL('../../.tmp/bun/node_modules/bun/bin', import.meta.url)),
   ...(process.env['PATH'] ?? '').split(delimiter),
   '/usr/sbin',
   ...globSync('/usr/lib/postgresql/*/bin'),
 ];
 
-const NOT_IN_DEBIAN = /^(?:kube|helm|weed)/;
+const NOT_IN_DEBIAN = /^(?:kube|helm|weed|deno$|bun$)/;
 /** The packages that are not named after their program. */
 const DEBIAN_PACKAGES: Readonly<Record<string, string>> = {
   bwrap: 'bubblewrap',
