@@ -23,8 +23,8 @@ const STEPS = {
       if (value.length === MEGABYTE && keyText === `large/${value.at(-1)}`) count += 1;
     return count;
   },
-  async incrementRemotely(endpoint, options, key) {
-    const client = connect(endpoint, options);
+  async incrementRemotely(endpoint, key) {
+    const client = connect(endpoint);
     return await client.increment(key).finally(() => client.close());
   },
   async inWorker(...step) {
