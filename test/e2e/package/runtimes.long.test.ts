@@ -1,3 +1,4 @@
+// Guard: every round of CI includes this file.
 /** Runs an embedded store of the built package on each runtime that the manual lists. */
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
