@@ -1,6 +1,5 @@
 /** `backup --follow` and `backup --take-over`. */
 
-import { ANY_DURATION } from '../../../kernel/duration.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { givenPath } from '../../../runtimes/host/given-path.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
@@ -10,11 +9,13 @@ import { RemoteMember } from '../../../store/admin/follow/remote-member.ts';
 import { RemoteStore } from '../../../store/admin/follow/remote-store.ts';
 import { INTERVAL_MS_MAX } from '../../../store/api/backup-target.ts';
 import type { Destination } from '../../../store/backup/destinations/destination.ts';
+import { refuseToCreate } from '../../../store/backup/destinations/mistyped.ts';
 import { openDestination } from '../../../store/backup/destinations/open.ts';
 import { checkPlacement } from '../../../store/backup/destinations/placement.ts';
 import type { FollowedStore } from '../../../store/backup/follower/followed-store.ts';
 import { Follower, type FollowerOptions } from '../../../store/backup/follower/follower.ts';
 import { takeOverUnlessOwner } from '../../../store/backup/follower/take-over.ts';
+import { readRetention } from '../../../store/backup/retention.ts';
 import type { Arguments } from '../../arguments.ts';
 import { CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { parseDestination } from '../../flags/destination.ts';
@@ -43,7 +44,11 @@ interface FollowSettings extends Pick<FollowerOptions, 'intervalMs' | 'keepMs'> 
 export async function backUpContinuously(given: Arguments, terminal: Terminal): Promise<number> {
   const destinationSettings = parseDestination(given, terminal);
   const data = given.has('data') ? givenPath(given.text('data') ?? '') : null;
-  const settings = given.has('follow') ? await parseFollowFlags(given) : null;
+  const settings = given.has('follow') ? await parseFollowFlags(given, terminal) : null;
+  if (destinationSettings.kind === 'directory' && destinationSettings.mistake !== undefined) {
+    await refuseToCreate(destinationSettings.path, 'the destination', destinationSettings.mistake, UsageError);
+    printWarning(given, terminal, `the destination ${destinationSettings.mistake}`);
+  }
   if (settings !== null) ignoreHangupWithoutTerminal();
   const interrupted = new AbortController();
   const { signal } = interrupted;
@@ -63,12 +68,13 @@ export async function backUpContinuously(given: Arguments, terminal: Terminal): 
   }
 }
 
-async function parseFollowFlags(given: Arguments): Promise<FollowSettings> {
-  const metrics = given.text('metrics');
+async function parseFollowFlags(given: Arguments, terminal: Terminal): Promise<FollowSettings> {
+  const [metrics, keep] = [given.text('metrics'), given.text('keep-for')];
+  const warn = (message: string): void => printWarning(given, terminal, message);
   refuseHttps(metrics, '--metrics', 'that port never uses TLS; use http://');
   return {
     intervalMs: given.duration('interval', { minMs: 1, maxMs: INTERVAL_MS_MAX }),
-    keepMs: given.duration('keep-for', ANY_DURATION),
+    keepMs: keep === undefined ? undefined : readRetention(keep, '--keep-for', UsageError, warn),
     metrics: metrics === undefined ? null : await parseListenAddress(metrics, '--metrics'),
   };
 }

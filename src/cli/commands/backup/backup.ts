@@ -1,9 +1,11 @@
+import { dirname } from 'node:path';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { asGiven, type GivenPath, givenPath } from '../../../runtimes/host/given-path.ts';
 import { downloadBackup } from '../../../store/admin/maintenance.ts';
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';
 import { describeUrl, UPLOAD_EXAMPLE } from '../../../store/api/backup-target.ts';
+import { describeMistake, refuseToCreate } from '../../../store/backup/destinations/mistyped.ts';
 import { writeBackup } from '../../../store/client/kv/backups/write-backup.ts';
 import { localClock } from '../../../store/client/kv/clock.ts';
 import { DirectoryError, InUseError } from '../../../store/client/kv/errors.ts';
@@ -99,7 +101,7 @@ Example:
       await writeToStdout(given, terminal, signal);
       return EXIT.ok;
     }
-    const target = givenPath(given.at(0));
+    const target = await checkName(given, terminal);
     const once = (): Promise<void> => saveToPath(target, given, terminal, keep, signal);
     await once();
     if (everyMs === null) return EXIT.ok;
@@ -137,6 +139,17 @@ function checkTarget(given: Arguments, { isTty }: Terminal): void {
   if (flag !== undefined)
     throw new UsageError(`--${flag} needs a directory, but - writes one backup to standard output`);
   if (isTty) throw new UsageError(`standard output is a terminal: give a file, or use a pipe: ${UPLOAD_EXAMPLE}`);
+}
+
+/** Refuses a mistyped folder, or warns if it exists. A file in the working directory may have any name. */
+async function checkName(given: Arguments, terminal: Terminal): Promise<GivenPath> {
+  const target = givenPath(given.at(0));
+  const mistake = describeMistake(target.name);
+  const isFolder = given.has('every') || given.has('keep') || /[/\\]$/.test(target.name);
+  if (mistake === null || !(isFolder || /[/\\]/.test(target.name))) return target;
+  await refuseToCreate(isFolder ? target.path : dirname(target.path), 'PATH', mistake, UsageError);
+  printWarning(given, terminal, `PATH ${mistake}`);
+  return target;
 }
 
 async function saveToPath(

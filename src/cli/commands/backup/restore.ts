@@ -1,6 +1,8 @@
 import { stat } from 'node:fs/promises';
 import { describeUrl } from '../../../store/api/backup-target.ts';
+import { describeMistake } from '../../../store/backup/destinations/mistyped.ts';
 import { holdsEtcdData } from '../../../store/etcd/etcd-data.ts';
+import { BackupError } from '../../../store/server/maintenance/backup-error.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, type Flag, UsageError } from '../../command.ts';
 import { DESTINATION_FLAGS } from '../../flags/destination.ts';
@@ -96,6 +98,8 @@ async function isDestination(given: Arguments): Promise<boolean> {
   const source = given.at(0);
   if (source === '-') return false;
   const stats = await stat(source).catch(() => null);
+  const mistake = stats === null && describeUrl(source) === null ? describeMistake(source) : null;
+  if (mistake !== null) throw new BackupError('backupUnusable', `SOURCE does not exist. It ${mistake}`);
   // For a scheduled check, a directory that has vanished is a failed backup, and no wrong use of the command.
   if (stats === null) return given.has('max-age') || describeUrl(source)?.toLowerCase() === 's3://…';
   return stats.isDirectory() && !(await holdsEtcdData(source));

@@ -1,12 +1,15 @@
 /** Checks the options that name a destination, and completes them from AWS's environment variables. */
 import { absolutePath, type GivenPath } from '../../../runtimes/host/given-path.ts';
 import { type DestinationOptions, describeUrl } from '../../api/backup-target.ts';
+import { describeMistake, withoutCredentials } from './mistyped.ts';
 
 /** Plain data, so that it can be passed to a thread. */
 export type DestinationSettings = DirectorySettings | BucketSettings;
 
 export interface DirectorySettings extends GivenPath {
   readonly kind: 'directory';
+  /** Set if the name was probably meant as something else: see `describeMistake`. */
+  readonly mistake?: string;
 }
 
 export interface BucketSettings {
@@ -61,7 +64,9 @@ export function resolveDestination(options: DestinationOptions, source: OptionSo
   const option = BUCKET_OPTIONS.find((name) => options[name] !== undefined);
   if (option !== undefined)
     throw new ErrorClass(`${names[option]} is for a bucket, but ${names.to} is a directory: write s3://BUCKET/PREFIX`);
-  return { kind: 'directory', path: absolutePath(to, source.workingDirectory), name: to };
+  const directory = { kind: 'directory', path: absolutePath(to, source.workingDirectory), name: to } as const;
+  const mistake = describeMistake(to);
+  return mistake === null ? directory : { ...directory, name: withoutCredentials(to), mistake };
 }
 
 function resolveBucket(options: DestinationOptions, source: OptionSource): BucketSettings {

@@ -1,20 +1,21 @@
 /** The `backup` option of `open()`, and the checks that run before a store starts with it. Imported only if it is set. */
-import { ANY_DURATION, readDuration } from '../../../kernel/duration.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { readIdentityFile } from '../../../runtimes/host/directory/directory.ts';
 import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { type ContinuousBackupOptions, INTERVAL_MS_MAX } from '../../api/backup-target.ts';
+import { refuseToCreate } from '../../backup/destinations/mistyped.ts';
 import { openDestination } from '../../backup/destinations/open.ts';
 import { checkPlacement } from '../../backup/destinations/placement.ts';
 import { type DestinationSettings, type OptionSource, resolveDestination } from '../../backup/destinations/settings.ts';
 import type { BackupSettings } from '../../backup/hosted-follower.ts';
 import { isInUse } from '../../backup/ownership.ts';
+import { readRetention } from '../../backup/retention.ts';
 import { needsMigration } from '../../migrations/index.ts';
 import { describe } from '../kv/bytes.ts';
 import { DirectoryError, InvalidArgumentError } from '../kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../kv/options/unknown-options.ts';
-import { warnOnce } from '../kv/warnings.ts';
+import { warn, warnOnce } from '../kv/warnings.ts';
 
 /** The option, with the environment as it was when `open()` was called. */
 export interface GivenBackup extends Pick<OptionSource, 'env' | 'workingDirectory'> {
@@ -55,7 +56,10 @@ export async function toBackupSettings(given: GivenBackup, directory: DataPath):
     keepMs: toKeepMs(options.keep),
     destination: resolveDestination(options, { ...environment, names: TEXT_OPTIONS, ErrorClass: InvalidArgumentError }),
   };
-  const warning = await checkPlacement(settings.destination, directory, InvalidArgumentError);
+  const { destination } = settings;
+  if (destination.kind === 'directory' && destination.mistake !== undefined)
+    warn('backupMistyped', `backup.to ${destination.mistake}`);
+  const warning = await checkPlacement(destination, directory, InvalidArgumentError);
   if (warning !== null) warnOnce('backupOnSameDisk', warning, warning);
   return settings;
 }
@@ -68,7 +72,8 @@ function toIntervalMs(given: number | undefined): number | undefined {
 
 function toKeepMs(given: string | undefined): number | undefined {
   if (given === undefined) return undefined;
-  if (typeof given === 'string') return readDuration(given, 'backup.keep', ANY_DURATION, InvalidArgumentError);
+  if (typeof given === 'string')
+    return readRetention(given, 'backup.keep', InvalidArgumentError, (message) => warn('backupNotPruned', message));
   throw new InvalidArgumentError(`backup.keep must be a duration with a unit, such as '7d': got ${describe(given)}`);
 }
 
@@ -83,6 +88,7 @@ interface NewStore {
  * next attempt is refused too. It never restores the backup instead, because in a rolling deploy, where the old store
  * still runs, that would fork the store.
  * @throws DirectoryError  `directoryEmpty`
+ * @throws InvalidArgumentError  if the store would create a folder with a mistyped name
  */
 export async function checkNewStore(
   { destination: settings }: BackupSettings,
@@ -91,6 +97,8 @@ export async function checkNewStore(
 ): Promise<void> {
   const { directory } = store;
   if (await holdsStore(directory)) return;
+  if (settings.kind === 'directory' && settings.mistake !== undefined)
+    await refuseToCreate(settings.path, 'backup.to', settings.mistake, InvalidArgumentError);
   const empty = `the data directory "${directory.name}" holds no store`;
   let refusal: string;
   try {

@@ -20,6 +20,8 @@ export type WarningCode =
   | 'backupFailing'
   | 'backupLagging'
   | 'backupOnSameDisk'
+  | 'backupMistyped'
+  | 'backupNotPruned'
   | 'lookAlikeDirectory'
   | 'directoryInBuild'
   | 'directoryWatched'
