@@ -95,6 +95,16 @@ export const CONTENTS: Readonly<Record<string, Contents>> = {
       assert.equal((await view.get('flushed')).valueText, 'yes');
     },
   },
+  latestTime: {
+    writtenSince: 9,
+    async write(view, { directory }) {
+      await view.put('expiring', '', { ttlMs: MONTH_MS });
+      assert.ok(existsSync(join(directory, 'clock-latest.json')));
+    },
+    async verify(view) {
+      assert.notEqual(await view.get('expiring'), null);
+    },
+  },
   history: {
     async write(view) {
       const { revision } = await view.put('large', LARGE);

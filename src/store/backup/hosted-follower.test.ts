@@ -6,11 +6,17 @@ import { startMember } from '../server/index.ts';
 import { MemoryDestination } from './destinations/memory.fixture.ts';
 import { HostedFollower } from './hosted-follower.ts';
 import { listChains } from './layout.ts';
+import { createProgressMemory } from './shared-progress.ts';
 
 async function startFollowed(t: TestContext) {
   const member = await startMember({ name: 'a', directory: null, cluster: null });
   const destination = new MemoryDestination();
-  const follower = new HostedFollower(member, { destination, intervalMs: 3_600_000, onWarning: assert.fail });
+  const follower = new HostedFollower(member, {
+    destination,
+    progress: createProgressMemory(),
+    intervalMs: 3_600_000,
+    onWarning: assert.fail,
+  });
   t.after(() => follower.close().finally(() => member.close()));
   follower.followWhileLeading();
   await eventually(() => member.status().backup?.revision);

@@ -1,14 +1,19 @@
 /** Runs the follower of a member that `open()` has started with the option `backup`. */
+import type { HintFile } from '../../runtimes/host/directory/hint-file.ts';
 import type { RunningMember } from '../server/index.ts';
 import { BackgroundDestination } from './destinations/background.ts';
 import type { DestinationSettings } from './destinations/settings.ts';
-import { Follower, type FollowerOptions } from './follower/follower.ts';
+import { Follower, type FollowerOptions, type FollowerReport } from './follower/follower.ts';
 import { followMember } from './follower/member-store.ts';
 import { systemClock } from './follower/timing.ts';
+import { type LocalRecord, localRecordIn } from './local-record.ts';
+import { SharedProgress } from './shared-progress.ts';
 
 /** Plain data, so that it can be passed to the member's thread. */
 export interface BackupSettings extends Pick<FollowerOptions, 'intervalMs' | 'keepMs'> {
   readonly destination: DestinationSettings;
+  /** The memory of a `SharedProgress`. */
+  readonly progress: SharedArrayBuffer;
 }
 
 /** A former leader follows this long while there is no other, to upload what it has, and in case it is elected again. */
@@ -28,24 +33,39 @@ export function followInBackground(
   return () => follower.close().finally(() => destination.close());
 }
 
+type HostedOptions = Omit<FollowerOptions, 'store'> & Pick<BackupSettings, 'progress'>;
+
 export class HostedFollower {
   readonly #member: RunningMember;
   readonly #options: FollowerOptions;
+  readonly #progress: SharedProgress;
+  /** Null without a data directory. */
+  readonly #recordFile: HintFile<LocalRecord> | null;
+  #record: LocalRecord | null;
   #follower: Follower | null = null;
   #cancelStop: (() => void) | null = null;
   #closing: Promise<void> | null = null;
   /** The revision up to which `close` has uploaded, or null unless it has succeeded. */
   #closedAtRevision: number | null = null;
 
-  constructor(member: RunningMember, options: Omit<FollowerOptions, 'store'>) {
+  constructor(member: RunningMember, { progress, ...options }: HostedOptions) {
+    const { guard } = member.node;
     this.#member = member;
     this.#options = { ...options, store: followMember(member) };
+    this.#progress = new SharedProgress(progress);
+    this.#recordFile = guard ? localRecordIn(guard) : null;
+    this.#record = this.#recordFile?.read() ?? null;
     member.backupStatus = () => this.#follower?.status();
   }
 
   /** For the only member of a store. */
   follow(): void {
-    this.#follower ??= new Follower(this.#options);
+    this.#follower ??= new Follower({
+      ...this.#options,
+      behindSinceMs: this.#record?.behindSinceMs,
+      onReport: (report) => this.#onReport(report),
+      isAwaited: () => this.#progress.isAwaited,
+    });
   }
 
   /** For an instance of a cluster. */
@@ -79,6 +99,15 @@ export class HostedFollower {
     // Without a leader, the follower would wait in vain to learn that nothing is left.
     const hasNothingLeft = isLeaderless && (follower.status().revision ?? 0) >= this.#member.status().revision;
     if (await follower.close(hasNothingLeft ? 0 : undefined)) this.#closedAtRevision = follower.status().revision;
+    this.#progress.write(null);
+  }
+
+  #onReport(report: FollowerReport): void {
+    const { behindSinceMs } = report;
+    this.#progress.write(report);
+    if (behindSinceMs === this.#record?.behindSinceMs) return;
+    this.#record = { behindSinceMs };
+    this.#recordFile?.write(this.#record);
   }
 
   #followIfLeader(): void {
@@ -98,5 +127,6 @@ export class HostedFollower {
   #stop(): void {
     void this.#follower?.close(0);
     this.#follower = null;
+    this.#progress.write(null);
   }
 }

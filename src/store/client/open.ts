@@ -37,6 +37,7 @@ const CLIENT_IGNORES_CONSOLE = `open() ignores "console" in a client: mount crea
  * directory gets its data from the others.
  *
  * The store keeps the process alive only while a call is in flight, and it is safe to exit without closing it.
+ * With the option `backup`, writes that await their upload also keep it alive, for at most ten seconds.
  *
  * @throws InUseError if a process already has the directory open, unless both pass `shared`; the message names the process
  * @throws DirectoryError if the directory is not writable, belongs to another member, has an unsupported format, or is
@@ -84,7 +85,13 @@ async function openAlone(request: OpenRequest): Promise<Store> {
     const { checkNewStore } = await import('./embedded/backup-option.ts');
     await checkNewStore(backup, { directory, name: request.name, isInstance: false }, request.signal);
   }
-  return new BackedStore(await (request.isShared ? startShared : startEmbedded)(request, directory, backup));
+  return await createStore(await (request.isShared ? startShared : startEmbedded)(request, directory, backup), backup);
+}
+
+async function createStore(backend: Backend, backup: BackupSettings | null): Promise<Store> {
+  if (backup === null) return new BackedStore(backend);
+  const { uploadingBeforeExit } = await import('./embedded/upload-before-exit.ts');
+  return new BackedStore(uploadingBeforeExit(backend, backup));
 }
 
 async function parseBackup({ backup }: OpenRequest, directory: DataPath): Promise<BackupSettings | null> {
@@ -185,7 +192,7 @@ async function openInstance(request: OpenRequest, { members, tls }: Cluster, add
   const { ThreadedBackend } = await import('./backends/threaded.ts');
   const backend = await ThreadedBackend.start(options, signal, onConsole);
   if (access.cert === undefined) process.emitWarning(printable(`instance "${name}" ${WITHOUT_TLS}`), 'Coterie');
-  return new BackedStore(backend);
+  return await createStore(backend, backup);
 }
 
 function parseCluster(addresses: Readonly<Record<string, string>>): Cluster {

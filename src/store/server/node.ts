@@ -2,6 +2,7 @@ import type { Address, NodeId } from '../../kernel/address.ts';
 import type { AnyProcess, Message } from '../../kernel/process.ts';
 import type { View } from '../../kernel/storage/storage.ts';
 import type { Activity } from '../../runtimes/host/activity.ts';
+import type { DirectoryGuard } from '../../runtimes/host/directory/guard.ts';
 import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 
 /** What a member needs from the runtime that runs its processes. `Host` implements it with real sockets and disks. */
@@ -38,6 +39,8 @@ export interface MemberNode {
 
   /** Gives access to snapshots of a process's flushed storage. */
   pinsOf(process: string): StoragePins;
+  /** Null without a data directory. Absent in a simulation. */
+  readonly guard?: DirectoryGuard | null;
   /** Free space inside the storage files. Absent in a simulation. */
   readonly reusableBytes?: number;
   /** Returns the free space inside the storage files to the file system. */

@@ -4,6 +4,8 @@ import { describe, type TestContext, test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../../src/exports/coterie.ts';
 import { RemoteStore } from '../../../src/store/admin/follow/remote-store.ts';
+import { DirectoryDestination } from '../../../src/store/backup/destinations/directory.ts';
+import { BackupError } from '../../../src/store/server/maintenance/backup-error.ts';
 import { scrape } from '../../../src/store/server/monitoring/scrape.fixture.ts';
 import { freePorts } from '../../support/ports.ts';
 import { sample } from '../../support/seeds.ts';
@@ -191,4 +193,30 @@ test('flags that do not fit together are refused before anything is contacted', 
     assert.equal(code, 2, stderr);
     assert.match(stderr, expected);
   }
+});
+
+test('a start that fails because the destination is full prunes it, so that the next start succeeds', async (t) => {
+  const [directory, to] = [newPath(), newPath()];
+  const clock = t.mock.method(Date, 'now');
+  const nowMs = Date.now();
+  for (const daysAgo of [6, 4]) {
+    clock.mock.mockImplementation(() => nowMs - daysAgo * 86_400_000);
+    await using earlier = await open(directory, { backup: { to } });
+    await earlier.put('key', `${daysAgo}`);
+    await eventually(async () => (await earlier.status()).backup.revision);
+  }
+  clock.mock.restore();
+  await using store = await open(directory, { shared: true });
+  await store.put('key', 'missed');
+  await store.compact((await store.put('key', 'latest')).revision);
+  const full = t.mock.method(DirectoryDestination.prototype, 'create', () =>
+    Promise.reject(new BackupError('backupUnusable', 'no space left')),
+  );
+  const removal = t.mock.method(DirectoryDestination.prototype, 'remove');
+  const flags = ['--data', directory, '--keep-for', '1d'];
+  const failed = await runRecorded(['backup', to, '--follow', ...flags], { interrupted: () => new Promise(() => {}) });
+  assert.deepEqual([failed.code, /no space left/.test(failed.stderr)], [1, true]);
+  assert.notEqual(removal.mock.callCount(), 0);
+  full.mock.restore();
+  assert.equal((await (await follow(t, to, ...flags)).stop()).code, 0);
 });

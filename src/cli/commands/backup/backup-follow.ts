@@ -131,6 +131,9 @@ async function follow(run: Run, { metrics, ...options }: FollowSettings): Promis
     if (!(await follower.close())) return EXIT.failed; // the follower has said why
     const last = follower.status().revision;
     return await print('stopped', `stopped: ${to} has revision ${last}`, { to, revision: last });
+  } catch (error) {
+    await follower.finishPruning(); // otherwise a destination that is full would fail every start
+    throw error;
   } finally {
     await follower.close(0);
   }

@@ -43,6 +43,8 @@ export interface Search extends HistorySource {
   readonly own: Tail | null;
   /** The ids of the chains that were found to differ. The search adds to them, so that a compaction ends no refusal. */
   readonly differing: Set<string>;
+  /** Receives the store's newest chain, if that cannot be continued, before the next chain is created. */
+  readonly onGap?: (chain: Chain) => void;
 }
 
 /** @throws BackupError  `destinationTaken` if the destination belongs to another store */
@@ -95,7 +97,10 @@ async function choosePlan(search: Search, folders: readonly ChainFolder[]): Prom
     throw refusal(search, `it belongs to the store with the id ${owner}, and this store has the id ${search.storeId}`);
 
   const verdict = await compare(search, newest.chain);
-  if (verdict === 'unknown') return { type: 'start', cause: 'gap', number };
+  if (verdict === 'unknown') {
+    search.onGap?.(newest.chain);
+    return { type: 'start', cause: 'gap', number };
+  }
   if (verdict !== 'different') return verdict;
 
   let later = newest.chain;

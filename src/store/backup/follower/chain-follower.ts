@@ -3,17 +3,15 @@ import type { Chain } from '../layout.ts';
 import { storeIdOf } from '../ownership.ts';
 import { attach, isRefusal, type Tail } from './attach.ts';
 import type { Probe } from './change-buffer.ts';
-import { type Failures, type FollowerContext, RETRY_MS_MAX } from './context.ts';
+import { type FollowerContext, RETRY_MS_MAX } from './context.ts';
 import type { StoreHead } from './followed-store.ts';
-import { SegmentWriter } from './segment-writer.ts';
+import { SegmentWriter, type WriterOptions } from './segment-writer.ts';
 import { backoffMs } from './timing.ts';
 
 /** Only a takeover ends a refusal, so it is retried less often. */
 const REFUSAL_RETRY_MS = 10_000;
 
-export interface ChainFollowerOptions {
-  readonly intervalMs: number;
-  readonly failures: Failures;
+export interface ChainFollowerOptions extends Pick<WriterOptions, 'intervalMs' | 'isAwaited' | 'failures'> {
   readonly onNewChain: (chain: Chain, previous: Tail | null) => void;
 }
 
@@ -24,6 +22,8 @@ export class ChainFollower {
   tail: Tail | null = null;
   /** Null between two writers. */
   writer: SegmentWriter | null = null;
+  /** The chain that the last search found to be this store's newest, even if it could not start the next. Or null. */
+  ownChain: Chain | null = null;
   /** The latest `authVersion` of the store. */
   authVersion: string | null = null;
   isRefused = false;
@@ -77,17 +77,24 @@ export class ChainFollower {
 
   async #follow(signal: AbortSignal): Promise<void> {
     const { changed } = this.#context;
-    const { intervalMs, failures, onNewChain } = this.#options;
+    const { intervalMs, isAwaited, failures, onNewChain } = this.#options;
     // First of all, because it may show that nothing has changed since the last follower stopped.
     const probe = await this.probe(signal);
     const storeId = storeIdOf(probe.clusterId);
-    const attachment = await attach({ ...this.#context, storeId, own: this.tail, differing: this.#differing, signal });
+    const onGap = (chain: Chain): void => {
+      this.ownChain = chain;
+    };
+    const search = { ...this.#context, storeId, own: this.tail, differing: this.#differing, onGap, signal };
+    this.ownChain = null;
+    const attachment = await attach(search);
     if (attachment.isNew) onNewChain(attachment.chain, this.tail);
     this.#started.resolve();
     this.isRefused = false;
     this.tail = attachment;
+    this.ownChain = attachment.chain;
     this.writer = new SegmentWriter(this.#context, attachment, probe, {
       intervalMs,
+      isAwaited,
       failures,
       onHead: ({ authVersion }) => {
         this.authVersion = authVersion;
@@ -105,6 +112,7 @@ export class ChainFollower {
       await this.writer.run(signal);
     } finally {
       this.writer = null;
+      this.ownChain = null;
       changed.notify();
     }
   }

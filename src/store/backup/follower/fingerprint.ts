@@ -95,7 +95,12 @@ export async function compareHistory(
   { revision, fingerprints }: Position,
 ): Promise<'identical' | 'different' | 'unknown'> {
   // Read only now, because another follower of this store may have uploaded until a moment ago.
-  if ((await source.store.readHead(source.signal)).revision < revision) return 'different';
+  const head = await source.store.readHead(source.signal);
+  if (head.revision < revision) return 'different';
+  // Every store was once empty, so that fingerprint does not show that the changes after it can still be read.
+  if (revision <= EMPTY_REVISION && head.revision > revision) {
+    if (!Array.isArray(await readFingerprints(source, revision + 1, revision + 1))) return 'unknown';
+  }
   let expected = fingerprints;
   while (expected[0] !== undefined) {
     const first = expected[0].revision;

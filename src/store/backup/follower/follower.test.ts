@@ -266,6 +266,77 @@ test('a compacted history starts a new chain, but a compaction of uploaded chang
   await assertChainEquals(await chain(1), member);
 });
 
+for (const shards of [null, ['m']]) {
+  test(`a chain that ends with the empty store is left once its first writes are compacted (shards: ${shards})`, async (t) => {
+    const { served, member, follow, chain } = await setUp(t);
+    await follow().close();
+    if (shards !== null) await enableSharding([served], shards);
+    for (const key of ['a', 'b']) await write(member, key);
+    await call(member, compact(await write(member, 'c')));
+    const late = follow();
+    await late.reaches(4);
+    assert.equal(await late.close(), true);
+    assert.equal((await chain(1)).start.cause, 'gap');
+    await assertChainEquals(await chain(1), member);
+  });
+}
+
+test('a chain that ends with the empty store goes on while the first writes are in the history', async (t) => {
+  const { member, destination, follow, chain } = await setUp(t);
+  await follow().close();
+  await write(member, 'a');
+  await follow().close();
+  assert.equal((await openChains(destination)).length, 1);
+  await assertChainEquals(await chain(), member);
+});
+
+test('after a restart, the lag counts from the last report while the destination is down', async (t) => {
+  const { member, destination, clock, follow } = await setUp(t);
+  let report = null;
+  const restart = () => follow({ behindSinceMs: report?.behindSinceMs, onReport: (next) => (report = next) });
+  await using first = restart();
+  await first.reaches(1);
+  destination.before = fail;
+  const revision = await write(member, 'a');
+  await first.warns(/is down/);
+  clock.advance(600_000);
+  await eventually(() => report.behindSinceMs !== null);
+  await first.close(0);
+  clock.advance(600_000);
+  const second = restart();
+  await second.warns(/is down/);
+  assert.equal(second.status().lagMs, 1_200_000);
+  destination.before = () => {};
+  await second.reaches(revision);
+  await second.close();
+  assert.deepEqual(report, { revision, isFailing: false, behindSinceMs: null });
+});
+
+for (const [when, hasEarlierChain] of [
+  ['the end of the last chain that can be restored', true],
+  ['the start of the first chain', false],
+] as const) {
+  test(`after a restart without a full backup, the lag counts from ${when}`, async (t) => {
+    const { member, destination, clock, follow } = await setUp(t);
+    await write(member, 'a');
+    const failParts = (method, path) => method === 'create' && path.includes('/parts/') && fail();
+    if (!hasEarlierChain) destination.before = failParts;
+    {
+      await using first = follow();
+      await (hasEarlierChain ? first.reaches(2) : first.warns(/is down/));
+    }
+    await write(member, 'b');
+    await call(member, compact(await write(member, 'c')));
+    destination.before = failParts;
+    for (const lagMs of [600_000, 1_200_000]) {
+      clock.advance(600_000);
+      await using follower = follow();
+      await follower.warns(/is down/);
+      assert.equal(follower.status().lagMs, lagMs);
+    }
+  });
+}
+
 test('a follower starts again if its destination is emptied or its last segment is damaged', async (t) => {
   const { member, destination, clock, follow, chain } = await setUp(t);
   const follower = follow();

@@ -1,20 +1,22 @@
 /**
  * Backs a store up continuously. `docs/internals/server.md#continuous-backup` has the design.
  *
- * `ChainFollower` appends the store's changes to a chain, and `FullBackups` adds a full backup now and then. Both retry
- * for good. This class starts and stops them, and reports their state.
+ * `ChainFollower` appends the store's changes to a chain, `FullBackups` adds a full backup now and then, and `Pruner`
+ * deletes what is no longer needed. All retry for good. This class starts and stops them, and reports their state.
  */
 import { errorMessage } from '../../../kernel/realms.ts';
 import { keepProcess } from '../../../runtimes/host/time.ts';
 import type { ContinuousBackupStatus } from '../../api/member-status.ts';
 import type { Destination } from '../destinations/destination.ts';
 import type { Chain } from '../layout.ts';
+import type { Progress } from '../shared-progress.ts';
 import type { Tail } from './attach.ts';
 import { ChainFollower } from './chain-follower.ts';
 import type { Probe } from './change-buffer.ts';
 import { Failures, type FollowerContext } from './context.ts';
 import type { FollowedStore } from './followed-store.ts';
 import { FullBackups } from './full-backups.ts';
+import { Pruner } from './pruner.ts';
 import { PROBE_INTERVAL_MS } from './segment-writer.ts';
 import { Condition, type FollowerClock, systemClock } from './timing.ts';
 
@@ -31,6 +33,17 @@ export interface FollowerOptions {
   /** Receives a line for each chain and each full backup. */
   readonly onLog?: ((line: string) => void) | undefined;
   readonly clock?: FollowerClock | undefined;
+  /** The last `behindSinceMs` of an earlier follower. It counts until the destination can be read. */
+  readonly behindSinceMs?: number | null | undefined;
+  /** Receives each change of the report, until the follower stops. */
+  readonly onReport?: ((report: FollowerReport) => void) | undefined;
+  /** While this is true, changes do not wait for the interval. */
+  readonly isAwaited?: (() => boolean) | undefined;
+}
+
+export interface FollowerReport extends Progress {
+  /** The wall time of the oldest change that a restore lacks, if its upload has failed or is overdue. Otherwise null. */
+  readonly behindSinceMs: number | null;
 }
 
 const DEFAULT_INTERVAL_MS = 1_000;
@@ -62,11 +75,14 @@ export class Follower {
   readonly #context: FollowerContext;
   readonly #chain: ChainFollower;
   readonly #fullBackups: FullBackups;
+  readonly #pruner: Pruner | null;
+  readonly #intervalMs: number;
   readonly #segmentFailures = new Failures(() => this.#onFailuresChange());
   readonly #fullFailures = {
     attempts: new Failures(() => this.#onFailuresChange()),
     uploads: new Failures(() => this.#onFailuresChange()),
   };
+  readonly #pruneFailures = new Failures(() => this.#onFailuresChange());
   readonly #stop = new AbortController();
   readonly #running: Promise<unknown>;
   readonly #warnedAtMs = new Map<Topic, number>();
@@ -78,24 +94,30 @@ export class Follower {
     const { store, destination, intervalMs = DEFAULT_INTERVAL_MS, keepMs, clock = systemClock } = options;
     this.#options = options;
     this.#context = { store, destination, clock, changed: new Condition(clock) };
-    this.#safeAtMs = clock.wallMs();
+    this.#intervalMs = intervalMs;
+    this.#safeAtMs = Math.min(clock.wallMs(), options.behindSinceMs ?? Number.POSITIVE_INFINITY);
     this.#chain = new ChainFollower(this.#context, {
       intervalMs,
+      isAwaited: options.isAwaited ?? (() => false),
       failures: this.#segmentFailures,
       onNewChain: (chain, previous) => this.#onNewChain(chain, previous),
     });
     this.#fullBackups = new FullBackups(this.#context, this.#chain, {
-      keepMs,
       ...this.#fullFailures,
+      onMissing: (restorableUntilMs) => {
+        this.#safeAtMs = Math.min(this.#safeAtMs, restorableUntilMs);
+      },
       onDamage: (problem) =>
         this.#warn('damage', `${problem}, so a new full backup is taken. 'coterie restore --check' shows what is lost`),
       onTaken: ({ revision, keys, bytes }) =>
         options.onLog?.(`saved a full backup of revision ${revision}: ${keys} keys, ${bytes} bytes`),
     });
+    const pruning = { ownChain: () => this.#chainToPrune(), failures: this.#pruneFailures };
+    this.#pruner = keepMs === undefined ? null : new Pruner(this.#context, { ...pruning, keepMs });
     this.started = this.#chain.started;
     const { signal } = this.#stop;
-    const loops = [this.#chain.run(signal), this.#fullBackups.run(signal), this.#monitor(intervalMs, signal)];
-    this.#running = Promise.allSettled(loops);
+    const loops = [this.#chain, this.#fullBackups, this.#pruner].map((part) => part?.run(signal));
+    this.#running = Promise.allSettled([...loops, this.#monitor(signal), this.#sendReports(signal)]);
   }
 
   status(): ContinuousBackupStatus {
@@ -118,9 +140,15 @@ export class Follower {
     return this.#closing;
   }
 
+  /** Resolves once the destination has been pruned, if that is due and can be done within the time limit of `close`. */
+  async finishPruning(): Promise<void> {
+    await this.#context.changed.until(() => this.#isPruned(), this.#stop.signal, DEFAULT_CLOSE_TIMEOUT_MS);
+  }
+
   async #close(timeoutMs: number): Promise<boolean> {
     const releaseProcess = keepProcess();
     const isComplete = timeoutMs > 0 && (await this.#finishWithin(timeoutMs));
+    if (isComplete) this.#options.onReport?.(this.#report());
     this.#stop.abort();
     await this.#running;
     releaseProcess();
@@ -158,17 +186,53 @@ export class Follower {
       if (tail === null || tail.position.revision < probe.revision) return false;
       return tail.position.completeAtMs >= probe.atMs - PROBE_AGE_MS_MAX || this.#segmentFailures.count > 0;
     };
-    const isSettled = (): boolean => fullBackups.isIdle || (fullBackups.isRestorable && this.#error() !== null);
+    const hasGivenUp = (): boolean => fullBackups.isRestorable && this.#firstError(this.#uploadFailures) !== null;
+    const isSettled = (): boolean => this.#isPruned() && (fullBackups.isIdle || hasGivenUp());
     await chain.flush(probe, (tail) => chain.isRefused || isFlushed(tail), signal);
     await this.#context.changed.until(() => chain.isRefused || isSettled(), signal);
   }
 
-  async #monitor(intervalMs: number, signal: AbortSignal): Promise<never> {
+  #isPruned(): boolean {
+    return this.#pruner?.isSettled ?? true;
+  }
+
+  /**
+   * A new chain's first full backup comes first, unless it fails. If this store is a copy that was taken for the original,
+   * that gives the original the time to show that its chain goes on.
+   */
+  #chainToPrune(): Chain | null {
+    const hasFailed = this.#uploadFailures.some(({ count }) => count > 0);
+    return this.#fullBackups.isRestorable || hasFailed ? this.#chain.ownChain : null;
+  }
+
+  async #sendReports(signal: AbortSignal): Promise<void> {
+    const { onReport } = this.#options;
+    while (onReport !== undefined) {
+      signal.throwIfAborted();
+      const sent = this.#report();
+      onReport(sent);
+      await this.#context.changed.until(() => !isSameReport(this.#report(), sent), signal);
+    }
+  }
+
+  #report(): FollowerReport {
+    const { writer, tail } = this.#chain;
+    const { isRestorable } = this.#fullBackups;
+    const revision = isRestorable ? (writer?.uploadedRevision ?? tail?.position.revision ?? 0) : 0;
+    // A daily full backup that fails keeps no change from being restored.
+    const isFailing = this.#firstError(isRestorable ? [this.#segmentFailures] : this.#uploadFailures) !== null;
+    const lagMs = this.#measureLag();
+    const isBehind = lagMs > (isFailing ? 0 : this.#intervalMs + PROBE_AGE_MS_MAX);
+    return { revision, isFailing, behindSinceMs: isBehind ? this.#safeAtMs : null };
+  }
+
+  async #monitor(signal: AbortSignal): Promise<never> {
     const { changed, destination } = this.#context;
     for (let checks = 0; ; ) {
       await changed.pause(PROBE_INTERVAL_MS, signal);
+      changed.notify(); // the lag grows without any event
       const lagMs = this.#measureLag();
-      checks = lagMs < intervalMs + LAG_MS_TO_WARN ? 0 : checks + 1;
+      checks = lagMs < this.#intervalMs + LAG_MS_TO_WARN ? 0 : checks + 1;
       if (checks < LAGGING_CHECKS_TO_WARN) continue;
       const slow = this.#fullBackups.isRestorable
         ? 'it cannot keep up with the writes'
@@ -189,9 +253,19 @@ export class Follower {
     return Math.max(0, nowMs - this.#safeAtMs);
   }
 
-  #error(countMin: number = this.#chain.isRefused ? 1 : FAILURES_TO_REPORT): string | null {
-    const { attempts, uploads } = this.#fullFailures;
-    return [this.#segmentFailures, uploads, attempts].find(({ count }) => count >= countMin)?.message ?? null;
+  get #uploadFailures(): Failures[] {
+    return [this.#segmentFailures, this.#fullFailures.uploads, this.#fullFailures.attempts];
+  }
+
+  #error(countMin?: number): string | null {
+    return this.#firstError([...this.#uploadFailures, this.#pruneFailures], countMin);
+  }
+
+  #firstError(
+    failures: readonly Failures[],
+    countMin: number = this.#chain.isRefused ? 1 : FAILURES_TO_REPORT,
+  ): string | null {
+    return failures.find(({ count }) => count >= countMin)?.message ?? null;
   }
 
   #onNewChain({ folder, start }: Chain, previous: Tail | null): void {
@@ -220,4 +294,8 @@ export class Follower {
     this.#warnedAtMs.set(topic, nowMs);
     this.#options.onWarning(WARNING_CODES[topic], message);
   }
+}
+
+function isSameReport(a: FollowerReport, b: FollowerReport): boolean {
+  return a.revision === b.revision && a.isFailing === b.isFailing && a.behindSinceMs === b.behindSinceMs;
 }

@@ -1,21 +1,22 @@
-/** Takes a chain's full backups when they are due, and prunes the destination. Segments are written meanwhile. */
-import { encodeObject, isDamage, type Manifest, manifestV1 } from '../format.ts';
-import type { Tail } from './attach.ts';
+/** Takes a chain's full backups when they are due. Segments are written meanwhile. */
+import { encodeObject, isDamage, type Manifest, manifestV1, orDamage } from '../format.ts';
+import { type Chain, listChains } from '../layout.ts';
+import { openNewestFirst, type Tail } from './attach.ts';
 import type { ChainFollower } from './chain-follower.ts';
 import type { Failures, FollowerContext } from './context.ts';
 import { uploadNew, uploadParts } from './full-backup.ts';
-import { prune } from './prune.ts';
 import { backoffMs } from './timing.ts';
 
 /** Bounds the number of segments that a restore reads. */
 const FULL_BACKUP_INTERVAL_MS = 24 * 3_600_000;
-/** The follower checks this often that the objects for a restore of the latest moment still exist, and prunes. */
+/** The follower checks this often that the objects for a restore of the latest moment still exist. */
 const CHECK_INTERVAL_MS = 3_600_000;
 /** Each attempt may read the whole store, so the backoff is longer than for segments. */
 const RETRY_MS_MAX = 60_000;
 
 export interface FullBackupOptions {
-  readonly keepMs: number | undefined;
+  /** Called while the chain has no full backup, with the time up to which a restore is possible without it. */
+  readonly onMissing: (restorableUntilMs: number) => void;
   readonly onTaken: (manifest: Manifest) => void;
   /** Called if a full backup is due because an object is missing or damaged. */
   readonly onDamage: (problem: string) => void;
@@ -51,7 +52,6 @@ export class FullBackups {
   async run(signal: AbortSignal): Promise<never> {
     const { changed } = this.#context;
     const follower = this.#follower;
-    const checkMs = Math.min(CHECK_INTERVAL_MS, this.#options.keepMs ?? CHECK_INTERVAL_MS);
     for (;;) {
       await changed.until(() => follower.writer !== null, signal);
       this.#isBusy = true;
@@ -66,21 +66,21 @@ export class FullBackups {
       changed.notify();
       const { count } = this.#options.attempts;
       if (count > 0) await changed.pause(backoffMs(count, RETRY_MS_MAX), signal);
-      else await changed.until(() => this.#isDue(), signal, checkMs);
+      else await changed.until(() => this.#isDue(), signal, CHECK_INTERVAL_MS);
     }
   }
 
   async #check(tail: Tail, signal: AbortSignal): Promise<void> {
     try {
       this.newest = await readNewestManifest(tail);
+      if (this.newest === null) this.#options.onMissing(await restorableUntilMs(tail.chain));
     } catch (error) {
       if (!isDamage(error)) throw error;
       this.newest = null;
       this.#options.onDamage(error.message);
     }
+    this.#context.changed.notify();
     if (this.#isDue()) await this.#take(tail, signal);
-    if (this.#options.keepMs !== undefined && this.#follower.writer !== null)
-      await prune(tail.chain, this.#context.clock.wallMs(), this.#options.keepMs);
   }
 
   /** Users and roles are not in a watch, so only a full backup can record a change to them. */
@@ -122,6 +122,20 @@ async function readNewestManifest({ chain, segment }: Tail): Promise<Manifest | 
   const missingSegment = firstMissing(await folder.listSegmentsBetween(firstSegment, segment), firstSegment, segment);
   if (missingSegment !== null) throw folder.missing(folder.segmentPath(missingSegment));
   return manifest;
+}
+
+/** Returns the end of the store's last chain with a full backup. Without one, returns when its first chain started. */
+async function restorableUntilMs(own: Chain): Promise<number> {
+  const { destination, signal, number } = own.folder;
+  const earlier = (await listChains(destination, signal)).filter((folder) => folder.number < number);
+  let later = own;
+  for await (const { chain } of openNewestFirst(earlier)) {
+    if (chain === null || later.start.cause !== 'gap') break;
+    const last = (await chain.folder.listManifests()).length === 0 ? null : await orDamage(chain.readLastSegment());
+    if (last !== null && !isDamage(last)) return last.position.completeAtMs;
+    later = chain;
+  }
+  return later.start.startedAtMs;
 }
 
 /** @param found  in order, and none below `first` */

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { eventually } from '../../../../test/support/until.ts';
 import { readCatalog } from '../../admin/restore/continuous/catalog.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
+import { AuthRequest } from '../../api/command_pb.ts';
 import { compact, remove } from '../../machine/requests.ts';
 import { serveMember } from '../../server/served.fixture.ts';
 import { MemoryDestination } from '../destinations/memory.fixture.ts';
@@ -206,6 +207,71 @@ for (const [causes, remaining] of [
       chains.filter(({ backups }) => backups.length > 0).map(({ number }) => number),
       remaining,
     );
+  });
+}
+
+/** Returns a store with a full backup from each of the last three days, whose destination takes no more objects. */
+async function withFullDestination(t) {
+  const { destination, clock, storeWith } = setUp(t);
+  const store = await storeWith(1n, 'a');
+  for (let day = 0; day < 3; day += 1) {
+    await store.follow().close();
+    clock.advance(DAY_MS);
+  }
+  const { size } = destination.objects;
+  destination.before = (method) => {
+    if (method === 'create' && destination.objects.size >= size) throw new Error('no space left');
+  };
+  return { ...store, destination, clock };
+}
+
+for (const [when, isCompacted] of [
+  ['although a full backup is due', false],
+  ['although it has no room to start the next chain', true],
+] as const) {
+  test(`a full destination is pruned, ${when}, and the backup recovers`, async (t) => {
+    const { destination, member, follow } = await withFullDestination(t);
+    await write(member, 'b');
+    const revision = await write(member, 'c');
+    if (isCompacted) await call(member, compact(revision));
+    await using follower = follow({ keepMs: HOUR_MS });
+    await follower.reaches(revision);
+    await eventually(() => follower.status().error === null);
+    assert.equal(await follower.close(), true);
+    await assertChainEquals((await openChains(destination)).at(-1), member);
+  });
+}
+
+test('a destination that fills up is pruned once a backup becomes old enough, while an upload is stuck', async (t) => {
+  const { clock, member, follow } = await withFullDestination(t);
+  await using follower = follow({ keepMs: 2.5 * DAY_MS });
+  const revision = await write(member, 'b');
+  await follower.warns(/no space left/);
+  await follower.finishPruning();
+  clock.advance(2 * DAY_MS);
+  await follower.reaches(revision);
+});
+
+for (const [what, hinder] of Object.entries({
+  fails: () => Promise.reject(new Error('deleting is denied')),
+  hangs: (released) => released,
+})) {
+  test(`pruning that ${what} delays neither segments nor full backups`, async (t) => {
+    const { destination, clock, member, follow } = await withFullDestination(t);
+    const released = Promise.withResolvers<void>();
+    let removals = 0;
+    destination.before = (method) => (method === 'remove' && ++removals ? hinder(released.promise) : undefined);
+    await using follower = follow({ keepMs: HOUR_MS });
+    try {
+      await eventually(() => removals > 0 && follower.status().lastFullBackupAtMs === clock.wallMs());
+      await follower.reaches(await write(member, 'b'));
+      await call(member, AuthRequest.of({ action: 'addRole', role: 'reader' }));
+      const [chain] = await openChains(destination);
+      await eventually(async () => (await chain.folder.listManifests()).length === 5);
+      if (what === 'fails') await follower.warns(/deleting is denied/);
+    } finally {
+      released.resolve();
+    }
   });
 }
 

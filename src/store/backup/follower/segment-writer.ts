@@ -23,6 +23,8 @@ const KNOWN_LEASES_MAX = 100_000;
 
 export interface WriterOptions {
   readonly intervalMs: number;
+  /** While this is true, changes do not wait for the interval. It is asked at least once for each probe. */
+  readonly isAwaited: () => boolean;
   readonly failures: Failures;
   readonly onHead: (head: StoreHead) => void;
   readonly onUploaded: (tail: Tail) => void;
@@ -62,6 +64,11 @@ export class SegmentWriter {
   get backlog(): { readonly afterMs: number; readonly isEmpty: boolean } {
     const afterMs = this.#uploadingAfterMs ?? this.#buffer.oldest?.afterMs;
     return { afterMs: afterMs ?? this.#buffer.completeAtMs, isEmpty: afterMs === undefined };
+  }
+
+  /** No change up to this revision awaits its upload. Shards skip revisions, so it may be beyond the chain's end. */
+  get uploadedRevision(): number {
+    return this.backlog.isEmpty ? this.#buffer.revision : this.#tail.position.revision;
   }
 
   /** Writes a segment, even an empty one, as soon as the watch has reached a revision that the store has reported. */
@@ -134,7 +141,7 @@ export class SegmentWriter {
 
   async #write(signal: AbortSignal): Promise<void> {
     const { clock, changed } = this.#context;
-    const { intervalMs } = this.#options;
+    const { intervalMs, isAwaited } = this.#options;
     const buffer = this.#buffer;
     const reading = this.#stopReading.signal;
     const isUrgent = (): boolean => buffer.isFull || this.#isFlushDue() || reading.aborted;
@@ -143,7 +150,11 @@ export class SegmentWriter {
       if (buffer.oldest === undefined) reading.throwIfAborted();
       const startedAtMs = clock.elapsedMs();
       if (!((await this.#isUnchanged(signal)) && (await this.#append(signal)))) return;
-      await changed.until(isUrgent, signal, Math.max(0, startedAtMs + intervalMs - clock.elapsedMs()));
+      await changed.until(
+        () => isUrgent() || isAwaited(),
+        signal,
+        Math.max(0, startedAtMs + intervalMs - clock.elapsedMs()),
+      );
     }
   }
 

@@ -1,6 +1,6 @@
 // Needs its own process: it listens to the warnings of the whole process.
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
@@ -10,12 +10,14 @@ import { sample } from '../../../../test/support/seeds.ts';
 import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../../test/support/until.ts';
+import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
 import { open } from '../../../exports/coterie.ts';
 import { simulate } from '../../../exports/testing.ts';
 import { givenPath } from '../../../runtimes/host/given-path.ts';
 import { DirectoryDestination } from '../../backup/destinations/directory.ts';
 import { listChains } from '../../backup/layout.ts';
 import { scrape } from '../../server/monitoring/scrape.fixture.ts';
+import { Ownership } from '../shared/ownership.ts';
 
 const newPath = pathsIn(temporaryDirectory());
 const { signal } = new AbortController();
@@ -140,6 +142,73 @@ test('an opener warns if the owner of a shared directory runs no backup', async 
   await using _owner = await open(directory, { shared: true });
   await (await open(directory, { shared: true, backup: { to: newPath() } })).close();
   assert.match(await warningOf('backupFailing'), /has no "backup" option/);
+});
+
+for (const [who, othersWithOption] of [
+  ['the new owner', 0],
+  ['the new owner and each process with the option', 2],
+] as const) {
+  test(`after a process without the option has taken over, ${who} warns`, async (t) => {
+    const directory = newPath();
+    const options = { shared: true, backup: { to: newPath() } };
+    await using owner = await open(directory, options);
+    await using next = await open(directory, { shared: true });
+    // The others must lose the race for the directory.
+    const { recover } = Ownership.prototype;
+    const barred = new Set();
+    const connected = t.mock.method(Ownership.prototype, 'onConnected');
+    const others = await Promise.all(Array.from({ length: othersWithOption }, () => open(directory, options)));
+    t.after(() => Promise.all(others.map((store) => store.close())));
+    for (const call of connected.mock.calls) barred.add(call.this);
+    t.mock.method(Ownership.prototype, 'recover', function (takesOver) {
+      return recover.call(this, takesOver && !barred.has(this));
+    });
+    const count = () => warnings.filter(({ message }) => /has no "backup" option/.test(message)).length;
+    assert.equal(count(), 0);
+    await owner.close();
+    await next.put('key', 'value');
+    await eventually(() => count() === 1 + othersWithOption);
+    const check = async (age: string) => (await runRecorded(['restore', options.backup.to, '--max-age', age])).code;
+    assert.equal(await check('1h'), 0);
+    t.mock.timers.enable({ apis: ['Date'], now: Date.now() + HOUR_MS });
+    assert.equal(await check('1h'), 1);
+  });
+}
+
+test('after the option was removed everywhere, a takeover does not warn', async () => {
+  const directory = newPath();
+  await (await open(directory, { shared: true, backup: { to: newPath() } })).close();
+  await using owner = await open(directory, { shared: true });
+  await using next = await open(directory, { shared: true });
+  await owner.close();
+  await next.put('key', 'value');
+  assert.deepEqual(
+    warnings.filter(({ code }) => code === 'backupFailing'),
+    [],
+  );
+});
+
+test('a restart does not reset the lag while the destination is down', async () => {
+  const [directory, to] = [newPath(), newPath()];
+  await (await open(directory)).close();
+  writeFileSync(to, '');
+  const record = join(directory, 'backup.json');
+  const source = `
+    const { open } = await import(${JSON.stringify(new URL('../../../exports/coterie.ts', import.meta.url))});
+    await open(${JSON.stringify(directory)}, { backup: ${JSON.stringify({ to })} });
+    setInterval(() => {}, 1_000);`;
+  {
+    await using _killed = new Subprocess('program').spawn(process.execPath, ['--input-type=module', '-e', source]);
+    await eventually(() => existsSync(record) && /\d/.test(readFileSync(record, 'utf8')));
+  }
+  const { behindSinceMs } = JSON.parse(readFileSync(record, 'utf8'));
+  writeFileSync(record, JSON.stringify({ behindSinceMs: behindSinceMs - HOUR_MS }));
+  await using store = await open(directory, { backup: { to } });
+  assert.ok((await store.status()).backup.lagMs >= HOUR_MS);
+  await rm(to);
+  await eventually(async () => (await store.status()).backup.lagMs === 0);
+  await store.close();
+  assert.deepEqual(JSON.parse(readFileSync(record, 'utf8')), { behindSinceMs: null });
 });
 
 test('only the leader of a cluster follows, and an instance without data joins beside the backup', async (t) => {

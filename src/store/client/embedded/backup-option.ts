@@ -11,6 +11,7 @@ import { type DestinationSettings, type OptionSource, resolveDestination } from 
 import type { BackupSettings } from '../../backup/hosted-follower.ts';
 import { isInUse } from '../../backup/ownership.ts';
 import { readRetention } from '../../backup/retention.ts';
+import { createProgressMemory } from '../../backup/shared-progress.ts';
 import { needsMigration } from '../../migrations/index.ts';
 import { describe } from '../kv/bytes.ts';
 import { DirectoryError, InvalidArgumentError } from '../kv/errors.ts';
@@ -52,6 +53,7 @@ export async function toBackupSettings(given: GivenBackup, directory: DataPath):
       throw new InvalidArgumentError(`${name} must be a string: got ${value === null ? 'null' : typeof value}`);
   }
   const settings = {
+    progress: createProgressMemory(),
     intervalMs: toIntervalMs(options.intervalMs),
     keepMs: toKeepMs(options.keep),
     destination: resolveDestination(options, { ...environment, names: TEXT_OPTIONS, ErrorClass: InvalidArgumentError }),

@@ -65,3 +65,8 @@ export async function refuseOldFormat(directory: DataPath): Promise<void> {
   const problem = `"${directory.name}" has format ${identity.format}, which is too old to be shared`;
   throw new DirectoryError('directoryFormat', `${problem}: open it once in your program, which upgrades it`);
 }
+
+export function describeMissingBackup(directory: DataPath): string {
+  const problem = `"${directory.name}" is not backed up, because the process that runs its store has no "backup" option`;
+  return `${problem}: pass that option to every open()`;
+}

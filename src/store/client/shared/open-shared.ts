@@ -25,7 +25,7 @@ import { rejectForCaller } from '../kv/caller-stack.ts';
 import { localClock } from '../kv/clock.ts';
 import { untilAborted } from '../kv/until-aborted.ts';
 import { warn } from '../kv/warnings.ts';
-import { findOtherUser, requireStore } from './directory-checks.ts';
+import { describeMissingBackup, findOtherUser, requireStore } from './directory-checks.ts';
 import type { Occasion } from './owner.ts';
 import { backoffMsSince, pause, REDIAL_MS, TAKEOVER_MS_MAX } from './owner-link.ts';
 import { Ownership, type OwnershipOptions } from './ownership.ts';
@@ -77,7 +77,7 @@ async function attach(
     await waitForOwner(directory, opened, occasion, signal);
     opened = new SharedBackend(directory, opened, isProgram, timeoutMs);
     await opened.connect(signal);
-    if (options.backup !== null) await warnUnlessOwnerFollows(opened, directory, signal);
+    if (options.backup !== null) await checkOwnersBackup(opened, directory, signal);
     return opened;
   } catch (error) {
     await opened?.close();
@@ -85,6 +85,16 @@ async function attach(
   } finally {
     releaseProcess();
   }
+}
+
+/** Warns of an owner without a backup, now and after each change of owner. */
+async function checkOwnersBackup(
+  backend: SharedBackend,
+  directory: DataPath,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  backend.onReconnected = () => void warnUnlessOwnerFollows(backend, directory, undefined);
+  await warnUnlessOwnerFollows(backend, directory, signal);
 }
 
 /** A command is no cause for a warning, because it soon leaves the directory to this process or to another service. */
@@ -96,9 +106,7 @@ async function warnUnlessOwnerFollows(
   if (backend.isOwner || findPrivateSocket(directory.path)?.isCommand) return;
   const status = await backend.status(signal).catch(() => null); // the owner is changing
   signal?.throwIfAborted();
-  if (status === null || status.backup !== undefined) return;
-  const problem = `"${directory.name}" is not backed up, because the process that runs its store has no "backup" option`;
-  warn('backupFailing', `${problem}: pass that option to every open()`);
+  if (status !== null && status.backup === undefined) warn('backupFailing', describeMissingBackup(directory));
 }
 
 /** Resolves once a process listens in the directory, which may be this one. */

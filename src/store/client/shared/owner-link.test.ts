@@ -19,7 +19,8 @@ function controlledLink(t) {
   const onStalled = () => {
     stalls += 1;
   };
-  const link = new OwnerLink({ directory: dataPath(temporaryDirectory(t)), ownership, takesOver: true, onStalled });
+  const directory = dataPath(temporaryDirectory(t));
+  const link = new OwnerLink({ directory, ownership, takesOver: true, onStalled, onConnected: () => {} });
   mock.restore();
   t.after(() => link.close());
   return {

@@ -24,6 +24,8 @@ interface LinkOptions {
   readonly takesOver: boolean;
   /** Called every second once there has been neither an owner nor a takeover for the usual timeout. */
   readonly onStalled: () => void;
+  /** Called when an owner first responds on a connection. */
+  readonly onConnected: () => void;
 }
 
 export class OwnerLink {
@@ -61,11 +63,12 @@ export class OwnerLink {
     const connection = new OwnerConnection({
       ...listener,
       onMessages: (messages) => {
-        if (this.connection !== connection) this.#options.ownership.onConnected();
+        const isNew = this.connection !== connection;
         this.connection = connection;
         this.#stalledMs = 0;
         this.#waitingSinceMs = null;
         this.#hasObstacle = false;
+        if (isNew) this.#options.onConnected();
         listener.onMessages(messages);
       },
       onClosed: () => {

@@ -1,12 +1,15 @@
 /** The thread in which the owner of a shared directory runs the member, so that its own work stalls no other opener. */
 import { once } from 'node:events';
 import { errorMessage } from '../../../kernel/realms.ts';
+import type { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
 import { enterNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
 import type { HostedFollower } from '../../backup/hosted-follower.ts';
+import { localRecordIn } from '../../backup/local-record.ts';
 import type { Listener, ServerParts } from '../../server/index.ts';
 import { startSharedServer } from '../../server/shared-server.ts';
 import { serializeError } from '../backends/thread-errors.ts';
 import { isWarningEvent } from '../kv/warnings.ts';
+import { describeMissingBackup } from './directory-checks.ts';
 import type { OwnerMessage, OwnerThreadData } from './owner.ts';
 
 const { port, data: options } = enterNodeThread<OwnerThreadData>();
@@ -55,7 +58,7 @@ async function run(): Promise<void> {
 
 /** As the first listener, it is closed last, when no process can write any more. */
 async function follow({ member }: ServerParts): Promise<Listener> {
-  if (options.backup === null) return NO_LISTENER;
+  if (options.backup === null) return noteMissingBackup(member.node.guard ?? null);
   const { HostedFollower } = await import('../../backup/hosted-follower.ts');
   const { openDestination } = await import('../../backup/destinations/open.ts');
   const hosted = new HostedFollower(member, {
@@ -66,6 +69,17 @@ async function follow({ member }: ServerParts): Promise<Listener> {
   hosted.follow();
   follower = hosted;
   return { close: () => hosted.close().then(() => hosted.closeAgain()) };
+}
+
+/** The previous owner may have been the last process with the option, so that no other can warn. */
+function noteMissingBackup(guard: DirectoryGuard | null): Listener {
+  if (guard === null || options.occasion === 'command') return NO_LISTENER;
+  const record = localRecordIn(guard);
+  if (record.read() === null) return NO_LISTENER;
+  record.remove();
+  if (options.occasion === 'takeover')
+    post({ type: 'warning', code: 'backupFailing', message: describeMissingBackup(options.directory) });
+  return NO_LISTENER;
 }
 
 async function serveConsole(parts: ServerParts): Promise<Listener> {

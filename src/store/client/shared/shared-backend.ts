@@ -31,6 +31,8 @@ export class SharedBackend implements Backend {
   readonly clock: Clock = localClock;
   /** The part of this backend that speaks gRPC. It does not deduplicate writes. */
   readonly grpc: RemoteBackend;
+  /** Once set, it is called whenever an owner, which may be the same, first responds on a new connection. */
+  onReconnected: (() => void) | null = null;
   readonly #ownership: Ownership;
   readonly #link: OwnerLink;
   readonly #endpoint: OwnerEndpoint;
@@ -43,7 +45,11 @@ export class SharedBackend implements Backend {
       // A process that only watches would see no error.
       if (takesOver) warnOnce('ownerUnavailable', link.problem, link.problem);
     };
-    const link = new OwnerLink({ directory, ownership, takesOver, onStalled });
+    const onConnected = (): void => {
+      ownership.onConnected();
+      this.onReconnected?.();
+    };
+    const link = new OwnerLink({ directory, ownership, takesOver, onStalled, onConnected });
     this.#ownership = ownership;
     this.#timeoutMs = timeoutMs ?? TAKEOVER_MS_MAX;
     this.#link = link;

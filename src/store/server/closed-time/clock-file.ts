@@ -19,13 +19,15 @@ import { crc32 } from 'node:zlib';
 import { count, finite, record, text } from '../../../kernel/data/schema.ts';
 import { nameBoot } from '../../../runtimes/host/boot.ts';
 import type { DataDirectory } from '../../../runtimes/host/directory/directory.ts';
+import { HintFile } from '../../../runtimes/host/directory/hint-file.ts';
 import { privateMode } from '../../../runtimes/host/file-modes.ts';
 import { now } from '../../../runtimes/host/runtime.ts';
 import { wallNow } from '../../../runtimes/host/time.ts';
 import type { ClockRecord, ClockRecords } from './closed-time.ts';
-import { readLatestTime, writeLatestTime } from './latest-time-file.ts';
 
 export const CLOCK_FILE = 'clock.json';
+/** The latest wall time must outlast the runs that leave no record, and those of 0.8, so it has a file of its own. */
+export const LATEST_TIME_FILE = 'clock-latest.json';
 const FILE_BYTES = 512;
 
 interface StoredRecord extends ClockRecord {
@@ -46,6 +48,8 @@ const storedRecordV1 = record<StoredRecord>({
   checksum: ['checksum', count],
 });
 
+const latestTimeV1 = record<{ readonly wallMs: number }>({ wallMs: ['wallMs', finite] });
+
 export class ClockFile implements ClockRecords {
   readonly previous: ClockRecord | null;
   readonly latestWallMs: number | null;
@@ -54,6 +58,7 @@ export class ClockFile implements ClockRecords {
   readonly nodeNow: () => number = now;
   readonly #directory: DataDirectory;
   readonly #path: string;
+  readonly #latestTime: HintFile<{ readonly wallMs: number }>;
   /** Null until the first write, and after `close`. */
   #descriptor: number | null = null;
   /** Null until the file has been opened. */
@@ -65,7 +70,8 @@ export class ClockFile implements ClockRecords {
     this.#directory = directory;
     this.#path = directory.file(CLOCK_FILE);
     this.hadPeers = existsSync(directory.file('peers.json'));
-    this.latestWallMs = readLatestTime(directory);
+    this.#latestTime = new HintFile(directory.guard, LATEST_TIME_FILE, latestTimeV1);
+    this.latestWallMs = this.#latestTime.read()?.wallMs ?? null;
     const stored = readRecord(this.#path);
     this.previous = stored?.starts === starts - 1 && stored.incarnation === incarnations.at(-2)?.name ? stored : null;
   }
@@ -75,7 +81,7 @@ export class ClockFile implements ClockRecords {
   }
 
   writeLatestWall(wallMs: number): void {
-    writeLatestTime(this.#directory, wallMs);
+    this.#latestTime.write({ wallMs });
   }
 
   write(clock: ClockRecord | null): void {

@@ -16,8 +16,7 @@ import { Leases } from '../../machine/lease/leases.ts';
 import { put } from '../../machine/requests.ts';
 import { startMember } from '../member/start-member.ts';
 import { enableSharding } from '../served.fixture.ts';
-import { CLOCK_FILE, ClockFile, encodeRecord } from './clock-file.ts';
-import { LATEST_TIME_FILE } from './latest-time-file.ts';
+import { CLOCK_FILE, ClockFile, encodeRecord, LATEST_TIME_FILE } from './clock-file.ts';
 
 const newPath = pathsIn(temporaryDirectory());
 const HOUR_MS = 3_600_000;

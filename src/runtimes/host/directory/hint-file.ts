@@ -1,0 +1,56 @@
+import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+import { assert } from '../../../kernel/assert.ts';
+import type { Schema } from '../../../kernel/data/schema.ts';
+import { tryRemove } from '../disk.ts';
+import { privateMode } from '../file-modes.ts';
+import type { DirectoryGuard } from './guard.ts';
+
+const FILE_BYTES = 64;
+
+/**
+ * A few bytes of JSON in a data directory, which the node can do without. The file is overwritten in place and never
+ * synced, so a write only reaches the page cache, and no crash empties the file. No method throws: the node's other
+ * files report a failed disk.
+ */
+export class HintFile<T> {
+  readonly #guard: DirectoryGuard;
+  readonly #path: string;
+  readonly #schema: Schema<T>;
+
+  constructor(guard: DirectoryGuard, name: string, schema: Schema<T>) {
+    this.#guard = guard;
+    this.#path = join(guard.shared.path, name);
+    this.#schema = schema;
+  }
+
+  /** Returns null if the file is missing or damaged. */
+  read(): T | null {
+    try {
+      const found: unknown = JSON.parse(readFileSync(this.#path, 'utf8'));
+      return this.#schema.check(found, 'refuse') === null ? this.#schema.load(found) : null;
+    } catch {
+      return null;
+    }
+  }
+
+  write(value: T): void {
+    const line = `${JSON.stringify(this.#schema.save(value)).padEnd(FILE_BYTES - 1)}\n`;
+    assert(line.length === FILE_BYTES, `"${this.#path}" must fit into ${FILE_BYTES} bytes`);
+    if (!this.#guard.isOwn()) return;
+    try {
+      const file = openSync(this.#path, constants.O_WRONLY | constants.O_CREAT, privateMode(this.#path));
+      try {
+        writeSync(file, line, 0);
+      } finally {
+        closeSync(file);
+      }
+    } catch {
+      // The earlier value stays.
+    }
+  }
+
+  remove(): void {
+    if (this.#guard.isOwn()) tryRemove(this.#path);
+  }
+}

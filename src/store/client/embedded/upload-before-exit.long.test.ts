@@ -1,0 +1,158 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { test } from 'node:test';
+import { execute } from '../../../../test/support/command.ts';
+import { freePorts, listen } from '../../../../test/support/ports.ts';
+import { Subprocess } from '../../../../test/support/subprocess.ts';
+import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
+import { open } from '../../../exports/coterie.ts';
+
+const newPath = pathsIn(temporaryDirectory());
+const HOUR_MS = 3_600_000;
+const WARNING = /\[backupFailing\] Coterie: this process is exiting, and the backup in \S+ lacks its last changes/;
+
+/** Sets the clock back at each `beforeExit`, which gives the upload ten more minutes on a busy machine. */
+const WITHOUT_LIMIT = `process.prependListener('beforeExit', () => {
+  const { uptime } = process;
+  process.uptime = () => uptime() - 600;
+});`;
+
+/** The script has `store`, and `backedUp()`, which waits until the backup has caught up. */
+function argumentsOf(directory: string, options: object, script: string): string[] {
+  const source = `
+    import { setTimeout as sleep } from 'node:timers/promises';
+    import { open } from ${JSON.stringify(new URL('../../../exports/coterie.ts', import.meta.url))};
+    const store = await open(${JSON.stringify(directory)}, ${JSON.stringify(options)});
+    async function backedUp() {
+      const { revision } = await store.status();
+      while (!((await store.status()).backup?.revision >= revision)) await sleep(20);
+    }
+    ${script}`;
+  return ['--input-type=module', '-e', source];
+}
+
+const run = (directory: string, options: object, script: string) =>
+  execute(process.execPath, argumentsOf(directory, options, script));
+
+async function restoredKeys(to: string): Promise<string> {
+  const directory = newPath();
+  const { code, stderr } = await runRecorded(['restore', to, '--data', directory]);
+  assert.equal(code, 0, stderr);
+  await using store = await open(directory);
+  return (await Array.fromAsync(store.range({ prefix: '' }), ({ keyText }) => keyText)).join();
+}
+
+async function existingStore(): Promise<string> {
+  const directory = newPath();
+  await (await open(directory)).close();
+  return directory;
+}
+
+for (const [kind, optionsOf] of Object.entries({
+  plain: async () => ({}),
+  shared: async () => ({ shared: true }),
+  cluster: async () => ({ name: 'a', cluster: { a: `127.0.0.1:${(await freePorts(1))[0]}` } }),
+})) {
+  test(`the writes of short runs of a ${kind} store are backed up, whatever the interval`, async () => {
+    const [directory, to] = [newPath(), newPath()];
+    const options = { ...(await optionsOf()), backup: { to, intervalMs: HOUR_MS } };
+    for (const script of [
+      `await store.put('a', '');`,
+      `await store.put('b', ''); await backedUp(); await store.namespace('c/').put('d', '');`,
+    ]) {
+      const { code, stderr } = await run(directory, options, `${WITHOUT_LIMIT} ${script} process.exitCode = 7;`);
+      assert.equal(code, 7, stderr);
+      assert.doesNotMatch(stderr, /backupFailing/);
+    }
+    assert.equal(await restoredKeys(to), 'a,b,c/d');
+  });
+
+  test(`process.exit() warns only if the backup of a ${kind} store lacks a write, and keeps its code`, async () => {
+    const [directory, options] = [
+      newPath(),
+      { ...(await optionsOf()), backup: { to: newPath(), intervalMs: HOUR_MS } },
+    ];
+    const behind = await run(directory, options, `await backedUp(); await store.put('a', ''); process.exit(3);`);
+    assert.equal(behind.code, 3);
+    assert.match(behind.stderr, WARNING);
+    options.backup.intervalMs = 20;
+    const script = `await store.put('b', ''); await backedUp(); await store.get('b'); process.exit(0);`;
+    assert.doesNotMatch((await run(directory, options, script)).stderr, /backupFailing/);
+  });
+}
+
+test("what the program's own beforeExit listener writes is backed up too", async () => {
+  const to = newPath();
+  const script = `${WITHOUT_LIMIT}
+    await store.put('a', '');
+    process.once('beforeExit', () => sleep(100).then(() => store.put('b', '')));`;
+  const { code, stderr } = await run(newPath(), { backup: { to } }, script);
+  assert.equal(code, 0, stderr);
+  assert.equal(await restoredKeys(to), 'a,b');
+});
+
+test('a destination that fails does not keep the process alive', async () => {
+  const to = newPath();
+  writeFileSync(to, '');
+  const script = `${WITHOUT_LIMIT} await store.put('a', '');`;
+  const { code, stderr } = await run(await existingStore(), { backup: { to } }, script);
+  assert.equal(code, 0);
+  assert.match(stderr, WARNING);
+});
+
+test('a destination that hangs keeps the process alive only until ten seconds after the last write', async (t) => {
+  const server = createServer((socket) => socket.on('error', () => {}).unref());
+  t.after(() => server.close());
+  const endpoint = `http://127.0.0.1:${await listen(server, 0)}`;
+  const backup = { to: 's3://shop', endpoint, accessKeyId: 'id', secretAccessKey: 'secret' };
+  // Node emits `beforeExit` again after each wait.
+  const counting = `let rounds = 0;
+    process.on('beforeExit', () => rounds++).on('exit', () => console.log(rounds));
+    await store.put('a', '');`;
+  const later = 'const { uptime } = process; process.uptime = () => uptime() + 10;';
+  const [waited, late] = await Promise.all(
+    [counting, counting + later].map(async (script) => run(await existingStore(), { backup }, script)),
+  );
+  assert.deepEqual([waited.code, late.code, late.stdout], [0, 0, '1\n']);
+  for (const { stderr } of [waited, late]) assert.match(stderr, WARNING);
+});
+
+test('a client of a shared directory stays until its write is uploaded, if need be as the next owner', async () => {
+  const [directory, to] = [newPath(), newPath()];
+  const start = (name: string, intervalMs: number, script: string) =>
+    new Subprocess(name).spawn(
+      process.execPath,
+      argumentsOf(directory, { shared: true, backup: { to, intervalMs } }, script),
+    );
+  await using owner = start('owner', HOUR_MS, `await backedUp(); console.log('ready'); setInterval(() => {}, 1_000);`);
+  await owner.line(/ready/);
+  const script = `${WITHOUT_LIMIT} await store.put('a', ''); process.once('beforeExit', () => console.log('ending'));`;
+  await using client = start('client', 1_000, script);
+  await client.line(/ending/);
+  await owner.kill();
+  assert.equal(await client.ended, 0);
+  assert.equal(await restoredKeys(to), 'a');
+});
+
+test("a client of a shared directory does not wait out the owner's long interval", async () => {
+  const [directory, options] = [newPath(), { shared: true, backup: { to: newPath(), intervalMs: HOUR_MS } }];
+  await using _owner = await open(directory, options);
+  const { code, stderr } = await run(
+    directory,
+    options,
+    `${WITHOUT_LIMIT} await backedUp(); await store.put('a', '');`,
+  );
+  assert.equal(code, 0);
+  assert.doesNotMatch(stderr, /backupFailing/);
+});
+
+test('stores share their listeners, and leave none behind', async () => {
+  const count = () => process.listenerCount('beforeExit');
+  const before = count();
+  const stores = await Promise.all([1, 2].map(() => open(newPath(), { backup: { to: newPath() } })));
+  assert.equal(count(), before + 1);
+  await Promise.all(stores.map((store) => store.close()));
+  assert.equal(count(), before);
+});

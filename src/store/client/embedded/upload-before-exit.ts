@@ -1,0 +1,152 @@
+/**
+ * Backs up the last writes of a program that ends without `close()`. Once nothing else keeps the process alive, it waits
+ * for their upload. If it exits without them, it says so. The store stays open, because the program's own `beforeExit`
+ * listeners may still write.
+ *
+ * Only this process's own writes count, so that other writers cannot keep it alive.
+ */
+import { writeSync } from 'node:fs';
+import { printable } from '../../../kernel/text/printable.ts';
+import { keepProcess, realNow, unfakedSleep } from '../../../runtimes/host/time.ts';
+import type { BackupSettings } from '../../backup/hosted-follower.ts';
+import { SharedProgress } from '../../backup/shared-progress.ts';
+import { isIdempotent } from '../../machine/validate.ts';
+import type { Backend } from '../backends/backend.ts';
+
+/** Counts from the last write. */
+const WAIT_MS_MAX = 10_000;
+const POLL_MS = 25;
+const STDERR = 2;
+
+/** Returns a backend that behaves like the given one, and watches over its writes until it has closed. */
+export function uploadingBeforeExit(backend: Backend, settings: BackupSettings): Backend {
+  const writes = new LastWrites(backend, settings);
+  add(writes);
+  const overrides: Pick<Backend, 'call' | 'close'> = {
+    call(request, signal) {
+      const response = backend.call(request, signal);
+      // The caller handles a failure.
+      if (!isIdempotent(request)) response.then(writes.onResponse, () => {});
+      return response;
+    },
+    close: () => backend.close().finally(() => remove(writes)),
+  };
+  return {
+    ...overrides,
+    clock: backend.clock,
+    isEmbedded: backend.isEmbedded ?? false,
+    isStandalone: backend.isStandalone ?? false,
+    get requestBytesMax() {
+      return backend.requestBytesMax;
+    },
+    watch: (request, signal, onOpen) => backend.watch(request, signal, onOpen),
+    status: (signal) => backend.status(signal),
+    ...(backend.backup && { backup: backend.backup.bind(backend) }),
+    ...(backend.backupParts && { backupParts: backend.backupParts.bind(backend) }),
+  };
+}
+
+type Upload = 'done' | 'pending' | 'failing';
+
+class LastWrites {
+  readonly #backend: Backend;
+  readonly #settings: BackupSettings;
+  readonly #progress: SharedProgress;
+  /** The store's revision after the last write, or 0 if there was none. */
+  #revision = 0;
+  #writtenAtMs = 0;
+  /** The revision of the last wait, after which Node emits `beforeExit` again. */
+  #awaitedRevision = 0;
+  /** Whether that wait ended without the upload. */
+  #hasGivenUp = false;
+
+  constructor(backend: Backend, settings: BackupSettings) {
+    this.#backend = backend;
+    this.#settings = settings;
+    this.#progress = new SharedProgress(settings.progress);
+  }
+
+  readonly onResponse = (response: object): void => {
+    if (!('revision' in response) || typeof response.revision !== 'number' || response.revision <= this.#revision)
+      return;
+    this.#revision = response.revision;
+    this.#writtenAtMs = realNow();
+  };
+
+  async awaitUpload(): Promise<void> {
+    if (this.#revision === this.#awaitedRevision) return;
+    this.#awaitedRevision = this.#revision;
+    const leftMs = this.#writtenAtMs + WAIT_MS_MAX - realNow();
+    if (leftMs <= 0) return;
+    const releaseProcess = keepProcess();
+    const ended = new AbortController();
+    this.#progress.isAwaited = true;
+    const upload = await Promise.race([this.#poll(leftMs, ended.signal), unfakedSleep(leftMs)]);
+    this.#hasGivenUp = upload !== 'done';
+    this.#progress.isAwaited = false;
+    ended.abort();
+    releaseProcess();
+  }
+
+  /** Writes to the descriptor, because `emitWarning` prints nothing once the process is exiting. */
+  warnIfLeftBehind(): void {
+    const own = this.#progress.read();
+    if (own === null ? !this.#hasGivenUp : own.revision >= this.#revision) return;
+    const problem = `this process is exiting, and the backup in ${this.#settings.destination.name} lacks its last changes`;
+    const why = own?.isFailing ? 'the backup is failing' : 'await close() before an exit';
+    const rest = 'They are uploaded when the store next runs, if its history still has them';
+    try {
+      writeSync(STDERR, `(node:${process.pid}) [backupFailing] Coterie: ${printable(`${problem}: ${why}. ${rest}`)}\n`);
+    } catch {
+      // An error in an exit listener would change the exit code.
+    }
+  }
+
+  async #poll(leftMs: number, signal: AbortSignal): Promise<Upload> {
+    for (;;) {
+      const upload = this.#ownUpload() ?? (await this.#otherUpload(leftMs, signal).catch((): Upload => 'failing'));
+      if (upload !== 'pending' || signal.aborted) return upload;
+      await unfakedSleep(POLL_MS);
+    }
+  }
+
+  /** Returns null if this process runs no follower. */
+  #ownUpload(): Upload | null {
+    const own = this.#progress.read();
+    if (own === null) return null;
+    if (own.revision >= this.#revision) return 'done';
+    return own.isFailing ? 'failing' : 'pending';
+  }
+
+  /**
+   * Waits for the owner of a shared directory, which may be a script that is about to end, and then leaves the directory
+   * to this process. But no other process can shorten the owner's interval. A cluster's leader is not waited for.
+   */
+  async #otherUpload(leftMs: number, signal: AbortSignal): Promise<Upload> {
+    if ((this.#settings.intervalMs ?? 0) >= leftMs) return 'done';
+    const { backup } = await this.#backend.status(signal);
+    if (backup === undefined || (backup.revision ?? 0) >= this.#revision) return 'done';
+    return backup.error === null ? 'pending' : 'failing';
+  }
+}
+
+/** All stores share two listeners, because Node warns of more than ten. */
+const openStores = new Set<LastWrites>();
+
+function add(writes: LastWrites): void {
+  if (openStores.size === 0) process.on('beforeExit', onBeforeExit).on('exit', onExit);
+  openStores.add(writes);
+}
+
+function remove(writes: LastWrites): void {
+  openStores.delete(writes);
+  if (openStores.size === 0) process.off('beforeExit', onBeforeExit).off('exit', onExit);
+}
+
+function onBeforeExit(): void {
+  for (const writes of openStores) void writes.awaitUpload();
+}
+
+function onExit(): void {
+  for (const writes of openStores) writes.warnIfLeftBehind();
+}
