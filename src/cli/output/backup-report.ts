@@ -57,9 +57,9 @@ function chainToJson({ entry, backups, range, gaps, minutes, isWhole }: ChainSur
   const { storeId, cause, startedAtMs } = entry.chain.start;
   return {
     chain: entry.number,
-    store: storeId,
-    cause,
-    startedAt: formatTime(startedAtMs),
+    ...(entry.lostStart === null
+      ? { store: storeId, cause, startedAt: formatTime(startedAtMs) }
+      : { store: null, cause: null, startedAt: null }),
     from: range && momentToJson(range.from),
     to: range && momentToJson(range.to),
     ageMs: range && ageOf(range.to),
@@ -107,7 +107,8 @@ function describeChain(
     ...problems.slice(0, PROBLEMS_SHOWN).map((problem) => `Problem: ${problem}`),
     ...(hidden > 0 ? [`and ${counted(hidden, 'more problem')}`] : []),
   ];
-  const heading = `Chain ${entry.number} of store ${printable(storeId)}, ${CAUSES[cause]}\n`;
+  const origin = entry.lostStart === null ? `store ${printable(storeId)}, ${CAUSES[cause]}` : 'an unknown store';
+  const heading = `Chain ${entry.number} of ${origin}\n`;
   const shown = minutes.slice(Math.max(0, minutes.length - options.minutesMax));
   return heading + lines.map((line) => `  ${printable(line)}\n`).join('') + describeMinutes(shown);
 }

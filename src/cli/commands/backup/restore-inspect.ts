@@ -21,6 +21,9 @@ const MINUTES_SHOWN = 60;
 const REPAIR =
   'If the latest moment cannot be restored, move any damaged object out of the destination and restart the follower, ' +
   'which then takes a full backup';
+/** No store continues a chain without its start, or starts another after it. */
+const TAKE_OVER =
+  "If the newest chain has lost its start, its store can back up again only after 'coterie backup' with --take-over";
 
 export async function inspectDestination(given: Arguments, terminal: Terminal): Promise<number> {
   const scope = parseScope(given);
@@ -58,7 +61,8 @@ function findFailure(survey: DestinationSurvey): BackupError | null {
   const [first, ...others] = problemsOf(survey);
   if (first !== undefined) {
     const found = others.length === 0 ? first : `${first}, and ${others.length} more`;
-    return new BackupError('backupDamaged', `${found}. ${REPAIR}`);
+    const lacksStart = survey.catalog.unreadable.length > 0 || survey.chains[0]?.entry.lostStart;
+    return new BackupError('backupDamaged', `${found}. ${lacksStart ? TAKE_OVER : REPAIR}`);
   }
   const { catalog } = survey;
   const newest = newestChain(catalog);

@@ -23,7 +23,10 @@ const CONTINUOUS_FLAGS: Readonly<Record<string, Flag>> = {
   },
   list: { help: 'Show what a continuous backup can restore, its gaps, and the changes in each minute' },
   since: { value: 'TIME', help: 'With --list: show every minute since this time, or of a duration such as 24h' },
-  chain: { value: 'N', help: 'Use this chain of a continuous backup, if several could be meant' },
+  chain: {
+    value: 'N',
+    help: 'Use this chain of a continuous backup, if several could be meant or it has lost its start',
+  },
   'take-over': { help: 'After the restore, let the restored store back up to SOURCE instead of the old store' },
   ...DESTINATION_FLAGS,
 };

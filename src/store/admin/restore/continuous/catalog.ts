@@ -4,12 +4,15 @@ import type { Destination } from '../../../backup/destinations/destination.ts';
 import { isDamage, type Manifest, orDamage, type Segment } from '../../../backup/format.ts';
 import { type Chain, ChainFolder, firstSegmentOf, listChains } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
+import { openWithoutStart } from './lost-start.ts';
 import type { Moment } from './moment.ts';
 import { readAhead } from './read-ahead.ts';
 
 export interface ChainEntry {
   readonly number: number;
   readonly chain: Chain;
+  /** Why the chain's start cannot be read, so that its store and its cause are unknown. Otherwise null. */
+  readonly lostStart: BackupError | null;
   /** The intact manifests, the oldest first. */
   readonly backups: readonly Manifest[];
   readonly damagedBackups: readonly { readonly name: string; readonly error: BackupError }[];
@@ -21,10 +24,12 @@ export interface ChainEntry {
   readonly head: { readonly revision: number; readonly timeMs: number };
 }
 
-/** A chain whose start is missing or damaged, so that nothing in it can be verified. It may be missing altogether. */
+/** A chain whose start is missing or damaged. It may be missing altogether. */
 export interface UnreadableChain {
   readonly number: number;
   readonly error: BackupError;
+  /** What `--chain` can restore without the start, if anything. */
+  readonly rest: ChainEntry | null;
 }
 
 export interface Catalog {
@@ -66,7 +71,7 @@ function findMissingChains(folders: readonly ChainFolder[], chains: readonly Cha
     if (folders.some((folder) => folder.number === number)) return [];
     const { destination, signal } = entry.chain.folder;
     const folder = new ChainFolder(destination, number, signal);
-    return [{ number, error: folder.missing(folder.startPath) }];
+    return [{ number, error: folder.missing(folder.startPath), rest: null }];
   });
 }
 
@@ -74,7 +79,15 @@ async function readChain(folder: ChainFolder): Promise<ChainEntry | UnreadableCh
   const { number } = folder;
   const chain = await orDamage(folder.open());
   if (chain === null) return null;
-  if (isDamage(chain)) return { number, error: chain };
+  if (!isDamage(chain)) return await readEntry(chain, null);
+  const opened = await openWithoutStart(folder);
+  if (opened === null) return { number, error: chain, rest: null };
+  const error = new BackupError(chain.code, `${chain.message} (with --chain ${number}, a restore does without it)`);
+  return { number, error, rest: await readEntry(opened, chain) };
+}
+
+async function readEntry(chain: Chain, lostStart: BackupError | null): Promise<ChainEntry> {
+  const { folder } = chain;
   // The manifests are read first, because the follower writes one only after the segments that it needs.
   const { backups, damagedBackups } = await readManifests(chain);
   const firstSegments = [...backups.map(({ backup }) => backup), ...damagedBackups.map(({ name }) => name)];
@@ -88,7 +101,7 @@ async function readChain(folder: ChainFolder): Promise<ChainEntry | UnreadableCh
   ];
   const head = states.reduce((highest, state) => (state.revision > highest.revision ? state : highest));
   const tail = last === null ? null : { ...last, commits: [], leases: [] };
-  return { number, chain, backups, damagedBackups, lastSegment, tail, head };
+  return { number: folder.number, chain, lostStart, backups, damagedBackups, lastSegment, tail, head };
 }
 
 async function readManifests(chain: Chain): Promise<Pick<ChainEntry, 'backups' | 'damagedBackups'>> {
@@ -133,12 +146,18 @@ export function momentOfBackup({ number }: ChainEntry, { revision, takenAtMs }: 
   return { chain: number, revision, timeMs: takenAtMs };
 }
 
-export function hasSeveralChains({ chains, unreadable }: Catalog): boolean {
-  return chains.length + unreadable.length > 1;
+/** Whether a moment needs `--chain`. */
+export function needsChainNumbers({ chains, unreadable }: Catalog): boolean {
+  return chains.length > 1 || unreadable.length > 0;
+}
+
+export function chainsWithoutStart({ unreadable }: Catalog): ChainEntry[] {
+  return unreadable.flatMap(({ rest }) => rest ?? []);
 }
 
 /** Returns the highest revision of any chain, and a time at which its store had reached it. */
-export function highestSeen({ chains }: Catalog): ChainEntry['head'] {
+export function highestSeen(catalog: Catalog): ChainEntry['head'] {
+  const chains = [...catalog.chains, ...chainsWithoutStart(catalog)];
   const nothing = { revision: 0, timeMs: 0 };
   return chains.reduce((highest, { head }) => (head.revision > highest.revision ? head : highest), nothing);
 }

@@ -1,18 +1,18 @@
 /** Decides which chain a restore means. It never guesses between chains that may hold different data. */
 import type { Manifest } from '../../../backup/format.ts';
 import { BackupError } from '../../../server/maintenance/backup-file.ts';
-import { type Catalog, type ChainEntry, endMs, outlasts } from './catalog.ts';
+import { type Catalog, type ChainEntry, chainsWithoutStart, endMs, outlasts } from './catalog.ts';
 import { compareToTarget, describeTarget, formatTime, LAG_MS_MAX, type Target } from './moment.ts';
 
 export type Choice =
   | { readonly type: 'chosen'; readonly entry: ChainEntry; readonly warnings: readonly string[] }
   | { readonly type: 'none'; readonly why: string };
 
-/** Leaves only the chain with this number in the catalog, if a number is given. */
+/** Leaves only the chain with this number in the catalog, if a number is given. That chain needs no start. */
 export function onlyChain(catalog: Catalog, wanted: number | undefined): Catalog {
   if (wanted === undefined) return catalog;
-  const chains = catalog.chains.filter(({ number }) => number === wanted);
-  const unreadable = catalog.unreadable.filter(({ number }) => number === wanted);
+  const chains = [...catalog.chains, ...chainsWithoutStart(catalog)].filter(({ number }) => number === wanted);
+  const unreadable = catalog.unreadable.filter(({ number, rest }) => number === wanted && rest === null);
   if (chains.length + unreadable.length > 0) return { ...catalog, chains, unreadable };
   const numbers = [...catalog.chains, ...catalog.unreadable].map(({ number }) => number).sort((a, b) => a - b);
   throw new BackupError(

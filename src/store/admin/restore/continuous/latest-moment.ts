@@ -44,6 +44,7 @@ export async function findLatestMoment(destination: Destination, options: Option
 async function readEnd(entry: ChainEntry): Promise<LatestMoment['moment']> {
   const { chain, backups, damagedBackups, lastSegment, tail } = entry;
   const { folder } = chain;
+  if (entry.lostStart !== null) throw entry.lostStart; // no uploader continues such a chain
   const base = backups.at(-1);
   assert(base !== undefined, `chain ${entry.number} was chosen without a full backup`);
   const damaged = damagedBackups.find(({ name }) => firstSegmentOf(name) >= base.firstSegment);

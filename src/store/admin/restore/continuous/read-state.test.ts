@@ -324,6 +324,42 @@ describe('several chains', () => {
     await assert.rejects(restore(destination, LATEST, 3), /no chain 3: its chains are 1, 2/);
   });
 
+  for (const [what, lose] of [
+    ['missing', (destination, path) => destination.objects.delete(path)],
+    ['damaged', corrupt],
+  ]) {
+    test(`a chain whose start is ${what} is restored only if it is named`, async () => {
+      const { destination, folder } = await twoBackups();
+      const targets = [LATEST, atRevision(3), atSecond(5)];
+      const before = await Promise.all(targets.map((target) => restore(destination, target)));
+      lose(destination, folder.startPath);
+      for (const [index, target] of targets.entries()) {
+        const nearest = await refusal(
+          destination,
+          target,
+          /start in memory is .*with --chain 1, a restore does without/,
+        );
+        assert(nearest.earlier > 0);
+        const restored = await restore(destination, target, 1);
+        assert.deepEqual({ ...restored, warnings: '' }, before[index]);
+        assert.match(restored.warnings, /nothing shows whose backup/);
+      }
+      assert.equal(highestSeen(await readCatalog(destination, signal)).revision, 8);
+    });
+  }
+
+  test("without its start, a chain still accepts no other chain's objects", async () => {
+    const [{ destination, folder, first }, other] = [await twoBackups(), await twoBackups()];
+    const copy = (path) => destination.objects.set(path, other.destination.objects.get(path));
+    destination.objects.delete(folder.startPath);
+    corrupt(destination, folder.manifestPath(first.backup));
+    assert.equal((await restore(destination, LATEST, 1)).moment.revision, 8);
+    copy(folder.segmentPath(8));
+    await assert.rejects(restore(destination, LATEST, 1), /it holds another object/);
+    copy(folder.manifestPath(other.second.backup));
+    await assert.rejects(restore(destination, atRevision(5), 1), /start in memory is missing\./);
+  });
+
   test('a chain that is missing altogether is not skipped, unless it was pruned', async () => {
     const { destination } = await twoBackups();
     await (await nextChain(destination, 60, { cause: 'gap', revision: 19 })).backUp();

@@ -11,7 +11,7 @@ import { firstSegmentOf } from '../../../backup/layout.ts';
 import { BackupError } from '../../../server/maintenance/backup-error.ts';
 import type { RestoreSource } from '../../../server/maintenance/restore-source.ts';
 import { LatestVersions } from '../latest-versions.ts';
-import { type Catalog, type ChainEntry, hasSeveralChains, wasPruned } from './catalog.ts';
+import { type Catalog, type ChainEntry, chainsWithoutStart, needsChainNumbers, wasPruned } from './catalog.ts';
 import { backupsBefore, chooseChain, onlyChain } from './choose-chain.ts';
 import { readParts } from './full-backup.ts';
 import { formatTime, type Moment, type Nearest, type Target, unreachable } from './moment.ts';
@@ -48,10 +48,16 @@ interface DamagedBackup {
 export async function selectChain(whole: Catalog, target: Target, chain: number | undefined): Promise<Selection> {
   const catalog = onlyChain(whole, chain);
   const { chains } = catalog;
-  const namesChains = hasSeveralChains(whole);
+  const namesChains = needsChainNumbers(whole);
   const choice = chooseChain(catalog, target);
-  if (choice.type === 'none') throw unreachable(target, choice.why, await findNearest(chains, target), namesChains);
-  return { target, entry: choice.entry, chains, namesChains, warnings: choice.warnings };
+  if (choice.type === 'none') {
+    const restorable = chains.some(({ backups }) => backups.length > 0) ? chains : chainsWithoutStart(catalog);
+    throw unreachable(target, choice.why, await findNearest(restorable, target), namesChains);
+  }
+  const { entry } = choice;
+  const unknown = 'so nothing shows whose backup this chain is. Its other objects are verified as usual';
+  const warnings = entry.lostStart === null ? choice.warnings : [`${entry.lostStart.message}, ${unknown}`];
+  return { target, entry, chains, namesChains, warnings };
 }
 
 /**

@@ -58,6 +58,7 @@ const MINUTE_MS = 60_000;
 
 export async function surveyChain(entry: ChainEntry, options: SurveyOptions): Promise<ChainSurvey> {
   const problems = entry.damagedBackups.map(({ error }) => error.message);
+  if (entry.lostStart !== null) problems.unshift(entry.lostStart.message);
   const backups: Manifest[] = [];
   for (const backup of entry.backups) {
     const error = await orDamage(verifyBackup(entry, backup, options));
