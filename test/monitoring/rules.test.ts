@@ -8,7 +8,7 @@ import { execute } from '../support/command.ts';
 import { ROOT } from '../support/paths.ts';
 import { pathsIn, temporaryDirectory } from '../support/temporary-directory.ts';
 import { skipWithout, tool } from '../support/tools.ts';
-import { RULES_FILE, RUNBOOKS, readRules } from './files.ts';
+import { dashboardQueries, RULES_FILE, RUNBOOKS, readRules } from './files.ts';
 import { CASES, type Case } from './rule-cases.ts';
 
 const newPath = pathsIn(temporaryDirectory());
@@ -38,6 +38,37 @@ describe('by promtool', { skip: skipWithout('promtool') }, () => {
       assert.equal(code, 0, stdout + stderr);
     });
   }
+});
+
+test("the dashboard's last backup counts a continuous one", { skip: skipWithout('promtool') }, async () => {
+  const expr = dashboardQueries('1m')
+    .find((query) => query.includes('last_served'))
+    ?.replaceAll('$job', 'shop');
+  const [served, lag, full] = [
+    'backup_last_served_timestamp',
+    'continuous_backup_lag',
+    'continuous_backup_last_full_timestamp',
+  ];
+  const cases = [
+    [{ [served]: '0x60' }, 0],
+    [{ [served]: '120x60' }, 120],
+    [{ [served]: '0x60', [lag]: '0x60', [full]: '60x60' }, 3_600],
+    [{ [served]: '120x60', [lag]: '900x60', [full]: '60x60' }, 2_700],
+    [{ [served]: '0x60', [lag]: '5x60', [full]: '0x60' }, 0],
+    [{ [served]: '0x60', [lag]: '0x10', [full]: '60x10' }, 60],
+  ];
+  const tests = cases.map(([series, seconds]) => ({
+    interval: '1m',
+    input_series: Object.entries(series).map(([name, values]) => ({
+      series: `coterie_${name}_seconds{job="shop"}`,
+      values,
+    })),
+    promql_expr_test: [{ expr, eval_time: '1h', exp_samples: [{ labels: '{}', value: 1_000 * seconds }] }],
+  }));
+  const file = newPath();
+  writeFileSync(file, stringify({ tests }));
+  const { code, stdout, stderr } = await execute(tool('promtool'), ['test', 'rules', file]);
+  assert.equal(code, 0, stdout + stderr);
 });
 
 test('every alert fires in some case', () => {
