@@ -19,6 +19,8 @@ export const ETCDUTL_FLAGS: Readonly<Record<string, Flag>> = {
 export interface Plan extends Omit<RestoreOptions, 'revision'> {
   /** Command lines that start the restored members. */
   readonly starts: readonly (readonly string[])[];
+  /** Whether `open()` can use the directories too, in place of those command lines. */
+  readonly suitsOpen: boolean;
 }
 
 export function parseRestorePlan(given: Arguments): Plan {
@@ -48,7 +50,7 @@ export function parseRestorePlan(given: Arguments): Plan {
     ...flagWords('data', directory),
     ...others,
   ]);
-  return { members, directories, starts };
+  return { members, directories, starts, suitsOpen: true };
 }
 
 function planForUp(count: number, data: string): Plan {
@@ -57,6 +59,7 @@ function planForUp(count: number, data: string): Plan {
     members: new Map(names.map((name) => [name, null])),
     directories: new Map(names.map((name) => [name, join(data, name)])),
     starts: [['up', '--nodes', `${count}`, ...flagWords('data', data)]],
+    suitsOpen: false,
   };
 }
 
@@ -91,7 +94,7 @@ export function planForEtcd(given: Arguments): Plan {
     ...flagWords('data-dir', directory),
     ...given.words(['initial-cluster', 'initial-advertise-peer-urls']),
   ];
-  return { members, directories: new Map([[name, directory]]), starts: [start] };
+  return { members, directories: new Map([[name, directory]]), starts: [start], suitsOpen: false };
 }
 
 /** etcd lists a member once for each of its peer URLs. As in `coterie etcd`, the first in sort order is its address. */

@@ -147,6 +147,35 @@ test('every restore and check says how old its moment is', async (t) => {
   assert.match((await runRecorded(['restore', file, ...data()])).stdout, /^restored .* That moment is 2 days old\n/);
 });
 
+test('without the start of its chain, every command leads to --chain, which restores and takes over', async (t) => {
+  const { directory, path, writer, restore } = await damagedShop(t);
+  await rm(join(path, writer.chain.folder.startPath));
+  const data = join(directory, 'data');
+  for (const flags of [['--list'], ['--check'], ['--max-age', '5m'], ['--data', data]]) {
+    const { stdout, stderr } = await restore(...flags);
+    assert.match(stdout + stderr, /start in .* is missing \(with --chain 1, a restore does without it\)/);
+  }
+  const checked = await restore('--check', '--chain', '1');
+  assert.match(checked.stdout, /^Chain 1 of an unknown store\n.*To: .*\(revision 4\).*Problem: .*start in/s);
+  assert.match(checked.stderr, /--take-over/);
+  assert.equal((await restore('--max-age', '9999d', '--chain', '1')).code, 1);
+  assert.match(
+    (await restore('--chain', '1', '--data', data, '--take-over')).stdout,
+    /^restored revision 4 .*now belongs/s,
+  );
+  await (await open(data, { backup: { to: path } })).close();
+  assert.equal((await restore('--max-age', '1h')).code, 0);
+});
+
+test('a restore offers no takeover while the old store may be running, and no server to an embedded store', async (t) => {
+  const { directory, writer, restore } = await damagedShop(t);
+  t.mock.method(Date, 'now', () => writer.nowMs + 61_000);
+  const { stdout } = await restore('--at', '3', '--data', join(directory, 'old'));
+  assert.match(stdout, /An embedded store is ready for open\(\) in \S+old\.\nTo run a server instead/);
+  assert.match(stdout, /may still be running: its last upload is 61 s old/);
+  assert.doesNotMatch(stdout, /--take-over/);
+});
+
 test('--check fails if only an earlier chain can be restored', async (t) => {
   const { path, writer, restore } = await damagedShop(t);
   const { destination } = writer.chain.folder;

@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
-import { type Catalog, highestSeen, readCatalog } from '../../../store/admin/restore/continuous/catalog.ts';
+import { type Catalog, endMs, highestSeen, readCatalog } from '../../../store/admin/restore/continuous/catalog.ts';
 import { formatTime, type Moment } from '../../../store/admin/restore/continuous/moment.ts';
 import { type Selection, selectChain, withState } from '../../../store/admin/restore/continuous/read-state.ts';
 import { retryReads } from '../../../store/admin/restore/continuous/retry-reads.ts';
@@ -21,6 +21,9 @@ import { programName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 import { parseTarget } from '../../values/moment.ts';
 import { RestoreRun } from './restore-run.ts';
+
+/** Twice the time after which even an idle store uploads. */
+const RUNNING_AGE_MS_MAX = 120_000;
 
 /** Calls `use` with the destination that is the command's argument. Requests that are still running then are aborted. */
 export async function withDestination<T>(
@@ -117,8 +120,17 @@ async function settleOwnership(
   if (isOwner) return owns;
   const command = `${programName()} ${takeOverCommand(run)}`;
   if (!run.given.has('take-over')) {
+    const ageMs = Date.now() - (newest === undefined ? 0 : endMs(newest));
+    // A takeover would end the backup of a running store, so its command is not offered for pasting.
+    if (ageMs <= RUNNING_AGE_MS_MAX) {
+      return (
+        `${name} stays with the old store, which may still be running: its last upload is ${describeAge(ageMs)}.\n` +
+        'The restored store is a copy that cannot back up there. If it is to replace the old store, ' +
+        `see '${programName()} backup --help' on how to take the backup over\n`
+      );
+    }
     const warning = "Take it over only to replace that store, because this ends that store's backup";
-    return `The restored store cannot back up to ${name}, which belongs to another store.\n${warning}:\n  ${command}\n`;
+    return `The restored store cannot back up to ${name}, which belongs to another store. A copy that you only read needs no backup.\n${warning}:\n  ${command}\n`;
   }
   try {
     await takeOver(destination, storeId, signal);

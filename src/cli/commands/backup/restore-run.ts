@@ -123,13 +123,15 @@ export class RestoreRun implements Disposable {
     { what, age, revision, isLongExpected }: WriteOptions,
     leases: string,
   ): Promise<Report & { readonly clusterId: bigint }> {
-    const { members, directories, starts } = this.plan;
+    const { members, directories, starts, suitsOpen } = this.plan;
     const server = await importServer();
     const id = await server.restore(state, { members, directories, revision, onProgress: this.onProgress });
     warnOfStartRevision(this.given, this.terminal, revision, { isLongExpected });
     const clusterId = BigInt(`0x${id}`);
     const lines = starts.map((words) => `  ${programName()} ${shellLine(words)}\n`).join('');
-    const start = 'Start it with this command, plus any other flags that you used before';
+    const how = 'with this command, plus any other flags that you used before';
+    const embedded = `An embedded store is ready for open() in ${printable([...directories.values()].join(', '))}`;
+    const start = suitsOpen ? `${embedded}.\nTo run a server instead, start it ${how}` : `Start it ${how}`;
     return {
       clusterId,
       json: { clusterId, revision, data: Object.fromEntries(directories) },
