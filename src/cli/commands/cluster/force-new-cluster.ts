@@ -4,6 +4,7 @@ import { type Command, CommandFailure } from '../../command.ts';
 import { parseConnectOptions } from '../../flags/store-access.ts';
 import { TLS_FLAGS } from '../../flags/tls.ts';
 import { printResult } from '../../output/json.ts';
+import { programName } from '../../program-name.ts';
 
 export const forceNewCluster: Command = {
   name: 'member force-new-cluster',
@@ -15,6 +16,10 @@ DIR is the data directory of a stopped member. That member becomes the only memb
 its data. Acknowledged writes that it had not received are lost, so choose the surviving member with the
 highest revision. Members of the old cluster cannot rejoin. The command refuses to run while another member
 responds. For a sharded store, see 'recover'.
+
+A backup may hold writes that the member lacks. So before you start the member, compare the revision that this
+command prints with the latest one in 'restore DESTINATION --list'. If the backup's is higher, restore it instead.
+Otherwise hand a continuous backup over with 'backup DESTINATION --take-over', or it refuses the new cluster.
 
 Example:
 
@@ -29,8 +34,12 @@ Example:
     });
     const { name, revision, lost } = cluster;
     const text =
-      `${printable(name)} is the only member of a new cluster, at revision ${revision}; ${printable(lost.join(' and '))} cannot rejoin. ` +
-      "Start it as before, and add members with 'serve --join' on empty directories\n";
+      `${printable(name)} is the only member of a new cluster, at revision ${revision}; ${printable(lost.join(' and '))} cannot rejoin.\n` +
+      `If the store has a continuous backup with a revision above ${revision}, restore that instead, or those writes are lost. To see:\n` +
+      `  ${programName()} restore DESTINATION --list\n` +
+      "Otherwise start the member as before, and add members with 'serve --join' on empty directories.\n" +
+      'A continuous backup refuses the new cluster until you then hand it over:\n' +
+      `  ${programName()} backup DESTINATION --take-over --endpoints HOST:PORT\n`;
     return printResult(given, terminal, cluster, text);
   },
 };

@@ -33,6 +33,9 @@ import { SECOND_MS, wholeUnits } from '../../values/duration.ts';
 const LEASE_TTL = wholeUnits(SECOND_MS, LEASE_TTL_SECONDS_DEFAULT, 3_650 * 86_400);
 const RESTORE_AGAIN = 'a restore has not finished, so reads and writes fail: run it again with the same backup';
 
+const BACKUP_FIRST =
+  'A continuous backup may hold what is lost here. If the store has one, first restore it into a directory.';
+
 export const recover: Command = {
   name: 'recover',
   summary: 'Recover a sharded store in which groups have lost their majority for good',
@@ -54,6 +57,9 @@ exits with 1. It refuses to run unless --lost and --recreate name exactly the no
 missing, and while every group has a quorum. An interrupted recovery can be run again. For a store that is not
 sharded, see 'member force-new-cluster'.
 
+A continuous backup may hold the writes that a recovery loses. Restore it into a directory before you confirm,
+because its latest moment is afterwards that of the recovered store.
+
 Example:
 
   $0 recover --endpoints 10.0.0.1:2379
@@ -72,7 +78,7 @@ Example:
     requireDisaster(plan);
     const command = confirmingCommand(plan, given);
     if (!given.has('confirm')) {
-      const next = `Nothing was changed. If these nodes are lost for good, run:\n  ${command}\n`;
+      const next = `${BACKUP_FIRST}\nNothing was changed. If these nodes are lost for good, run:\n  ${command}\n`;
       const json = { recovered: false, ...toJson(plan), command };
       await printResult(given, terminal, json, `${describePlan(plan)}\n${next}`);
       return EXIT.failed;
