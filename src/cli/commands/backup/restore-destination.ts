@@ -3,7 +3,13 @@ import { setMaxListeners } from 'node:events';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
-import { type Catalog, endMs, highestSeen, readCatalog } from '../../../store/admin/restore/continuous/catalog.ts';
+import {
+  type Catalog,
+  chainsWithoutStart,
+  endMs,
+  highestSeen,
+  readCatalog,
+} from '../../../store/admin/restore/continuous/catalog.ts';
 import { formatTime, type Moment } from '../../../store/admin/restore/continuous/moment.ts';
 import { type Selection, selectChain, withState } from '../../../store/admin/restore/continuous/read-state.ts';
 import { retryReads } from '../../../store/admin/restore/continuous/retry-reads.ts';
@@ -108,11 +114,12 @@ function flagsFor({ entry, namesChains }: Selection, revision: number): string {
 async function settleOwnership(
   run: RestoreRun,
   destination: Destination,
-  { chains, unreadable }: Catalog,
+  catalog: Catalog,
   storeId: string,
   signal: AbortSignal,
 ): Promise<string> {
   const name = printable(destination.name);
+  const { chains, unreadable } = catalog;
   const newest = chains.at(-1);
   // The restore of another member, on another machine, may have taken it over already.
   const isOwner = newest?.chain.start.storeId === storeId && unreadable.every(({ number }) => number < newest.number);
@@ -120,7 +127,7 @@ async function settleOwnership(
   if (isOwner) return owns;
   const command = `${programName()} ${takeOverCommand(run)}`;
   if (!run.given.has('take-over')) {
-    const ageMs = Date.now() - (newest === undefined ? 0 : endMs(newest));
+    const ageMs = Date.now() - Math.max(...[...chains, ...chainsWithoutStart(catalog)].map(endMs));
     // A takeover would end the backup of a running store, so its command is not offered for pasting.
     if (ageMs <= RUNNING_AGE_MS_MAX) {
       return (
