@@ -4,6 +4,8 @@ WORKDIR /build
 COPY . .
 RUN npm ci --ignore-scripts && npm pack --silent && tar xzf coterie-*.tgz && chmod +x package/bin/coterie.cjs
 RUN cp package-lock.json package/ && cd package && npm ci --omit=dev --ignore-scripts
+# The optional peer that --aws-credentials needs, in the locked version.
+RUN cd package && peer=@aws-sdk/credential-provider-node && npm install --no-save --save-prod --omit=dev --ignore-scripts "$peer@$(node -p "require('./package.json').devDependencies['$peer']")"
 
 FROM node:24-slim AS base
 COPY --from=build /build/package /opt/coterie

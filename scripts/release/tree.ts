@@ -10,6 +10,8 @@ import { install, ROOT, run } from './shared.ts';
 
 /** The Node that package.json pins, on which the tests run. */
 const NODE = join(ROOT, `node_modules/node/node_modules/node-linux-${process.arch}`);
+/** The optional peer that `--aws-credentials` needs. The user of a release has no npm with which to add it. */
+const AWS_PEER = '@aws-sdk/credential-provider-node';
 
 export function assembleTree(tree: string): void {
   if (!existsSync(NODE)) throw new Error(`${NODE} is missing: run 'npm rebuild node --ignore-scripts=false'`);
@@ -22,7 +24,11 @@ export function assembleTree(tree: string): void {
   cpSync(join(ROOT, 'package-lock.json'), join(tree, 'package-lock.json'));
   // The native modules are optional dependencies, and some libraries need their peers.
   const selection = ['--omit=dev', '--include=optional', '--include=peer'];
-  run('npm', ['ci', '--prefix', tree, ...selection, '--ignore-scripts', '--prefer-offline', '--no-audit'], tree);
+  const flags = ['--prefix', tree, ...selection, '--ignore-scripts', '--prefer-offline', '--no-audit'];
+  run('npm', ['ci', ...flags], tree);
+  // It is also a development dependency, so the lock file has its version and those of its own dependencies.
+  const { devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  run('npm', ['install', '--no-save', '--save-prod', ...flags, `${AWS_PEER}@${devDependencies[AWS_PEER]}`], tree);
   // These commands would look for a Node on the PATH.
   rmSync(join(tree, 'node_modules/.bin'), { recursive: true, force: true });
 
@@ -31,5 +37,5 @@ export function assembleTree(tree: string): void {
   install(join(tree, 'THIRD-PARTY-LICENSES'), thirdPartyLicenses(tree, NODE));
   run('chmod', ['-R', 'u=rwX,go=rX', tree]);
   // npm skips an optional dependency that it cannot download, without an error.
-  run(join(tree, 'libexec/node'), ['--eval', "require('lmdb'); require('koffi')"], tree);
+  run(join(tree, 'libexec/node'), ['--eval', `require('lmdb'); require('koffi'); require('${AWS_PEER}')`], tree);
 }

@@ -1,4 +1,5 @@
 import { writeFile } from 'node:fs';
+import { isAwsCallPending } from './flags/aws-credentials.ts';
 import { connectToSystemd } from './processes/systemd.ts';
 import { run } from './run.ts';
 import {
@@ -42,7 +43,7 @@ export async function start(): Promise<void> {
 
   // Output that waits for a full pipe would keep this process alive.
   const exitSoon = (): void => void setTimeout(() => process.exit(), OUTPUT_GRACE_MS).unref();
-  if (isServer || isOutputChecked()) exitSoon();
+  if (isServer || isOutputChecked() || isAwsCallPending()) exitSoon();
   else void processInterrupted.then(exitSoon);
 
   // An open IPC channel to the parent would keep this process alive.

@@ -69,7 +69,6 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   'store/backup': {
     ...ON_NODE,
-    packages: ['aws4fetch'],
     folders: ['kernel', 'runtimes/host', 'store/api', 'store/api/calls', 'store/machine', 'store/server'],
   },
   'store/client': {
@@ -198,7 +197,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   cli: {
     ...ON_NODE,
-    packages: ['marked'],
+    packages: ['marked', '@aws-sdk/credential-provider-node'],
     folders: [
       'studio',
       ...LAB,

@@ -27,6 +27,20 @@ export interface ContinuousBackupOptions {
   readonly secretAccessKey?: string | undefined;
   /** For temporary credentials. Default: `AWS_SESSION_TOKEN`. */
   readonly sessionToken?: string | undefined;
+  /**
+   * Gives credentials that are renewed, in place of fixed keys. The providers of AWS's SDK fit, such as
+   * `defaultProvider()`. It is called again shortly before `expiration`, and when the server refuses the credentials.
+   * If it fails or takes over ten seconds, the destination counts as down.
+   */
+  readonly credentials?:
+    | (() => Promise<{
+        readonly accessKeyId: string;
+        readonly secretAccessKey: string;
+        readonly sessionToken?: string | undefined;
+        /** A `Date`. */
+        readonly expiration?: { getTime(): number } | undefined;
+      }>)
+    | undefined;
 }
 
 export const INTERVAL_MS_MAX = 3_600_000;

@@ -1,13 +1,9 @@
 /**
  * The objects of a continuous backup. `layout.ts` says where they are kept, and `docs/internals/server.md` why.
- *
- *     object = "coterie chain\n" · version, one byte · gzip(body in the kernel's codec) · SHA-256 of all preceding bytes
+ * Each is a body in the kernel's codec, in the envelope of `envelope.ts`.
  *
  * Times are those of the follower's wall clock, in milliseconds since the Unix epoch.
  */
-import { hash } from 'node:crypto';
-import { promisify } from 'node:util';
-import { constants, gunzip, gzip } from 'node:zlib';
 import { decode } from '../../kernel/data/decode.ts';
 import {
   bigint,
@@ -23,9 +19,12 @@ import {
   tuple,
 } from '../../kernel/data/schema.ts';
 import { describeMismatch, encodeStored } from '../../kernel/data/stored.ts';
-import { errorMessage } from '../../kernel/realms.ts';
 import { type Users, usersRowV6 } from '../machine/auth/users.ts';
 import { BackupError } from '../server/maintenance/backup-file.ts';
+import type { Destination } from './destinations/destination.ts';
+import { damagedObject, seal, unseal } from './envelope.ts';
+
+export { damagedObject };
 
 /** The first object of a chain. A chain holds an unbroken sequence of one store's changes. */
 export interface ChainStart {
@@ -187,16 +186,20 @@ export const manifestV1: Schema<Manifest> = record<Manifest>({
   authVersion: ['authVersion', text],
 });
 
-const MAGIC = Buffer.from('coterie chain\n');
-const VERSION = 1;
-const CHECKSUM_BYTES = 32;
-const compress = promisify(gzip);
-const decompress = promisify(gunzip);
-
+/** Compresses in the caller's thread, so it is for small objects. */
 export async function encodeObject<T>(schema: Schema<T>, value: T): Promise<Uint8Array> {
-  const body = await compress(encodeStored(schema, value), { level: constants.Z_BEST_SPEED });
-  const content = Buffer.concat([MAGIC, Uint8Array.of(VERSION), body]);
-  return Buffer.concat([content, hash('sha256', content, 'buffer')]);
+  return seal(encodeStored(schema, value));
+}
+
+/** Compresses in the destination's thread, if it has one. */
+export async function encodeLargeObject<T>(
+  schema: Schema<T>,
+  value: T,
+  destination: Destination,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  const body = encodeStored(schema, value);
+  return destination.seal?.(body, signal) ?? seal(body);
 }
 
 /**
@@ -204,25 +207,10 @@ export async function encodeObject<T>(schema: Schema<T>, value: T): Promise<Uint
  * @throws BackupError  `backupDamaged`, or `backupFormat` for an object of a later version
  */
 export async function decodeObject<T>(schema: Schema<T>, object: Uint8Array, what: string): Promise<T> {
-  const content = object.subarray(0, -CHECKSUM_BYTES);
-  if (!hash('sha256', content, 'buffer').equals(object.subarray(content.length)))
-    throw damagedObject(what, 'its checksum is wrong');
-  if (!MAGIC.equals(content.subarray(0, MAGIC.length))) throw damagedObject(what, 'its header is wrong');
-  const version = content[MAGIC.length];
-  if (version !== VERSION) {
-    const found = `a later version of coterie wrote ${what} (format ${version}, this version reads ${VERSION})`;
-    throw new BackupError('backupFormat', `${found}: use that version or a newer one`);
-  }
-  const stored = await decompress(content.subarray(MAGIC.length + 1))
-    .then(decode)
-    .catch((error) => Promise.reject(damagedObject(what, errorMessage(error))));
+  const stored = unseal(object, what, decode);
   const mismatch = schema.check(stored, 'refuse');
   if (mismatch !== null) throw damagedObject(what, describeMismatch(mismatch));
   return schema.load(stored);
-}
-
-export function damagedObject(what: string, why: string): BackupError {
-  return new BackupError('backupDamaged', `${what} is damaged: ${why}`);
 }
 
 export function isDamage(error: unknown): error is BackupError {

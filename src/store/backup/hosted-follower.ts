@@ -9,7 +9,7 @@ import { systemClock } from './follower/timing.ts';
 import { type LocalRecord, localRecordIn } from './local-record.ts';
 import { SharedProgress } from './shared-progress.ts';
 
-/** Plain data, so that it can be passed to the member's thread. */
+/** `destinations/transfer.ts` passes them to the member's thread. */
 export interface BackupSettings extends Pick<FollowerOptions, 'intervalMs' | 'keepMs'> {
   readonly destination: DestinationSettings;
   /** The memory of a `SharedProgress`. */

@@ -8,9 +8,9 @@ import { serveBackupMetrics } from '../../../store/admin/follow/metrics-server.t
 import { RemoteMember } from '../../../store/admin/follow/remote-member.ts';
 import { RemoteStore } from '../../../store/admin/follow/remote-store.ts';
 import { INTERVAL_MS_MAX } from '../../../store/api/backup-target.ts';
+import { BackgroundDestination } from '../../../store/backup/destinations/background.ts';
 import type { Destination } from '../../../store/backup/destinations/destination.ts';
 import { refuseToCreate } from '../../../store/backup/destinations/mistyped.ts';
-import { openDestination } from '../../../store/backup/destinations/open.ts';
 import { checkPlacement } from '../../../store/backup/destinations/placement.ts';
 import type { FollowedStore } from '../../../store/backup/follower/followed-store.ts';
 import { Follower, type FollowerOptions } from '../../../store/backup/follower/follower.ts';
@@ -42,7 +42,7 @@ interface FollowSettings extends Pick<FollowerOptions, 'intervalMs' | 'keepMs'> 
 }
 
 export async function backUpContinuously(given: Arguments, terminal: Terminal): Promise<number> {
-  const destinationSettings = parseDestination(given, terminal);
+  const destinationSettings = await parseDestination(given, terminal);
   const data = given.has('data') ? givenPath(given.text('data') ?? '') : null;
   const settings = given.has('follow') ? await parseFollowFlags(given, terminal) : null;
   if (destinationSettings.kind === 'directory' && destinationSettings.mistake !== undefined) {
@@ -53,17 +53,18 @@ export async function backUpContinuously(given: Arguments, terminal: Terminal): 
   const interrupted = new AbortController();
   const { signal } = interrupted;
   void terminal.interrupted().then(() => interrupted.abort(new CommandFailure('interrupted')));
+  const destination = new BackgroundDestination(destinationSettings);
   const releaseProcess = keepProcess(); // a follower does not
   try {
     const warning = data && (await checkPlacement(destinationSettings, data, UsageError));
     if (warning) printWarning(given, terminal, printable(warning));
-    const destination = await openDestination(destinationSettings);
     return await withFollowedStore(given, terminal, signal, async (store) => {
       const run = { given, terminal, store, destination, signal };
       if (given.has('take-over')) await takeOver(run);
       return settings === null ? EXIT.ok : await follow(run, settings);
     });
   } finally {
+    destination.close();
     releaseProcess();
   }
 }

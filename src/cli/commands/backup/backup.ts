@@ -69,10 +69,10 @@ With --every, the command exits if the first backup fails. Later failures are re
 minute. With --data, --every needs a service that runs with { shared: true }.
 
 With --follow, PATH is a directory or s3://BUCKET/PREFIX, and the store may also be etcd. A bucket needs
-$AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY. List several members in --endpoints, for failover. With --data, it
-needs a service that runs with { shared: true }. Each full backup passes through $TMPDIR. The command exits if it
-cannot start the backup, and reports and retries later failures. When interrupted, it uploads the remaining
-changes, and fails if that takes over ten seconds.
+$AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, or --aws-credentials. List several members in --endpoints, for
+failover. With --data, it needs a service that runs with { shared: true }. Each full backup passes through
+$TMPDIR. The command exits if it cannot start the backup, and reports and retries later failures. When
+interrupted, it uploads the remaining changes, and fails if that takes over ten seconds.
 
 A continuous backup belongs to one store. --take-over gives it to this one, deletes nothing, and does nothing if
 this store can already continue it. Do not leave the flag in a service's command line: a store that has lost its

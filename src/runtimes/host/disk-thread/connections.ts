@@ -63,7 +63,7 @@ export function startNodeThread<Message>(script: ThreadScript, options: ThreadOp
   const hasThreadEnded = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   const data: NodeThreadData<unknown> = { data: options.data, diskPort, hasThreadEnded };
   try {
-    const thread = startThread(script, { ...options, data, transferList: [diskPort] });
+    const thread = startThread(script, { ...options, data, transferList: [diskPort, ...(options.transferList ?? [])] });
     void thread.ended.then(() => {
       Atomics.store(hasThreadEnded, 0, 1);
       close();

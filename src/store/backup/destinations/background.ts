@@ -3,9 +3,11 @@ import { onAbort } from '../../api/calls/abort.ts';
 import { BackupError } from '../../server/maintenance/backup-error.ts';
 import type { Destination } from './destination.ts';
 import type { DestinationSettings } from './settings.ts';
+import { forThread } from './transfer.ts';
 
 export type DestinationCall =
   | { readonly method: 'create'; readonly path: string; readonly body: Uint8Array }
+  | { readonly method: 'seal'; readonly body: Uint8Array }
   | { readonly method: 'read' | 'list' | 'remove'; readonly path: string };
 
 export interface DestinationCommand {
@@ -18,6 +20,9 @@ export type DestinationReply = { readonly id: number } & ({ readonly result: unk
 /**
  * A destination whose requests keep no process alive. They run in a thread, because Node waits for each call to a file
  * system, and for a socket that is connecting or has unsent data, even after `unref()`.
+ *
+ * The thread compresses, signs and writes files synchronously. So an upload waits neither for Node's thread pool nor for
+ * many turns of a busy event loop, and blocks no member.
  */
 export class BackgroundDestination implements Destination {
   readonly name: string;
@@ -45,6 +50,10 @@ export class BackgroundDestination implements Destination {
 
   remove(path: string, signal: AbortSignal): Promise<void> {
     return this.#call({ method: 'remove', path }, signal);
+  }
+
+  seal(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+    return this.#call({ method: 'seal', body }, signal);
   }
 
   /** Ends the thread, without waiting for it, because a hung call cannot be interrupted. A later request starts another. */
@@ -81,7 +90,8 @@ export class BackgroundDestination implements Destination {
       if ('failure' in reply) waiting?.reject(new BackupError('backupUnusable', reply.failure));
       else waiting?.resolve(reply.result);
     };
-    const thread = startThread('destination', { name: 'backup destination', data: this.#settings, onMessage });
+    const { destination: data, transferList } = forThread(this.#settings);
+    const thread = startThread('destination', { name: 'backup destination', data, transferList, onMessage });
     thread.worker.unref();
     void thread.ended.then(({ message }) => {
       if (this.#thread !== thread) return; // it was closed, and its callers have aborted their requests

@@ -5,13 +5,17 @@ import type { HttpResponse } from './http.ts';
 const CHECK_ENDPOINT = 'Check the endpoint, and that its server runs';
 const CHECK_REGION = 'Check the region';
 const CHECK_KEYS = 'Check the access key, its secret and the session token';
+const RENEW =
+  'The temporary credentials have expired. Only those from the option backup.credentials or from --aws-credentials are renewed';
 const ADVICE: ReadonlyMap<string, string> = new Map([
   ['NoSuchBucket', 'Create the bucket, or check its name and the endpoint'],
   ['AccessDenied', 'Check that the access key may list the bucket, and get, put and delete its objects'],
   ['InvalidAccessKeyId', CHECK_KEYS],
   ['SignatureDoesNotMatch', CHECK_KEYS],
   ['InvalidToken', CHECK_KEYS],
-  ['ExpiredToken', 'The temporary credentials have expired: start this process again with new ones'],
+  ['InvalidSecurity', CHECK_KEYS],
+  ['ExpiredToken', RENEW],
+  ['TokenRefreshRequired', RENEW],
   ['RequestTimeTooSkewed', "Set this machine's clock"],
   ['PermanentRedirect', CHECK_REGION],
   ['TemporaryRedirect', CHECK_REGION],
@@ -45,6 +49,22 @@ export function parseListing({ status, body }: HttpResponse, prefix: string): Li
 export function errorCodeOf({ status, body }: HttpResponse): string | null {
   const [code = ''] = status < 300 ? [] : textsOf(body.toString(), 'Code');
   return /^[A-Za-z][A-Za-z\d]{2,60}$/.test(code) ? code : null;
+}
+
+/** S3 responds with 409 while another request changes the same key, and with 400 if a body has arrived too slowly. */
+export function isTransient(response: HttpResponse): boolean {
+  const { status } = response;
+  if (status >= 500) return !isNotImplemented(response);
+  return status === 408 || status === 409 || status === 429 || errorCodeOf(response) === 'RequestTimeout';
+}
+
+export function isNotImplemented(response: HttpResponse): boolean {
+  return response.status === 501 || errorCodeOf(response) === 'NotImplemented';
+}
+
+/** Servers differ in how they refuse expired credentials, and some only deny access. */
+export function mayRefuseCredentials(response: HttpResponse): boolean {
+  return response.status === 401 || response.status === 403 || /Token/.test(errorCodeOf(response) ?? '');
 }
 
 export function describeRefusal(response: HttpResponse): string {

@@ -5,7 +5,12 @@ import { type BucketSettings, resolveDestination } from './settings.ts';
 /** Ignores this machine's variables, and requires an endpoint, so that no test reaches a real bucket. */
 export function bucketSettings(options: DestinationOptions & { readonly endpoint: string }): BucketSettings {
   assert.match(options.endpoint, /^https?:\/\/127\.0\.0\.1:/);
-  const source = { env: {}, workingDirectory: '', names: { to: 'to' }, ErrorClass: TypeError };
+  const source = {
+    env: {},
+    workingDirectory: '',
+    names: { to: 'to', credentials: 'credentials' },
+    ErrorClass: TypeError,
+  };
   const settings = resolveDestination(options, source);
   assert(settings.kind === 'bucket');
   return settings;

@@ -1,7 +1,9 @@
 /** Servers that misbehave. bucket.long.test.ts has a real one. */
 import assert from 'node:assert/strict';
-import { createServer, type RequestListener } from 'node:http';
+import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http';
+import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { listen } from '../../../../test/support/ports.ts';
 import { bucketSettings } from './bucket.fixture.ts';
@@ -10,15 +12,20 @@ import { BucketDestination } from './bucket.ts';
 const { signal } = new AbortController();
 const BODY = Buffer.of(1);
 const CREDENTIALS = { accessKeyId: 'hunter2-id', secretAccessKey: 'hunter2-secret', sessionToken: 'hunter2-token' };
+const PATIENT = { responseMs: [600_000, 600_000], silenceMs: 600_000 };
+const IMPATIENT = { responseMs: [10, 20], silenceMs: 30 };
 
-async function bucketOf(t: TestContext, respond: RequestListener, silenceMsMax?: number) {
+async function bucketOf(t: TestContext, respond: RequestListener, timeouts = PATIENT, changes = {}) {
   const server = createServer(respond);
   const endpoint = `http://127.0.0.1:${await listen(server, 0)}`;
   t.after(() => {
     server.closeAllConnections();
     server.close();
   });
-  return new BucketDestination(bucketSettings({ to: 's3://shop/a', endpoint, ...CREDENTIALS }), silenceMsMax);
+  return new BucketDestination(
+    { ...bucketSettings({ to: 's3://shop/a', endpoint, ...CREDENTIALS }), ...changes },
+    timeouts,
+  );
 }
 
 test('a server that ignores or rejects If-None-Match gets no object of a backup', async (t) => {
@@ -28,23 +35,130 @@ test('a server that ignores or rejects If-None-Match gets no object of a backup'
       paths.add(request.url);
       response.writeHead(status).end();
     });
-    await assert.rejects(bucket.create('start', BODY, signal), /does not support conditional writes/);
+    await assert.rejects(bucket.create('start', BODY, signal), /does not support conditional writes.*B2.*backup - \| /);
     assert.deepEqual([...paths], ['/shop/a/.conditional-write-check']);
   }
 });
 
 test('conditional writes are checked once, and a conflict is retried until it is decided', async (t) => {
-  const statuses = [200, 412, 409, 200, 409, 412];
+  const statuses = [200, 412, 409, 200, 409, 412, 200];
   const bucket = await bucketOf(t, (_, response) => response.writeHead(statuses.shift() ?? 500).end());
   assert.equal(await bucket.create('one', BODY, signal), true);
   assert.equal(await bucket.create('two', BODY, signal), false);
   assert.deepEqual(statuses, []);
 });
 
+test('a PUT whose response was lost succeeds, although its retry is refused', async (t) => {
+  const objects = new Map();
+  const bucket = await bucketOf(t, async (request, response) => {
+    const body = await buffer(request);
+    if (request.method === 'GET') return void response.end(objects.get(request.url));
+    assert.equal(request.headers['if-none-match'], '*');
+    if (objects.has(request.url)) return void response.writeHead(412).end();
+    objects.set(request.url, body);
+    response.destroy();
+  });
+  assert.equal(await bucket.create('one', BODY, signal), true);
+  assert.equal(await bucket.create('one', Buffer.of(2), signal), false);
+});
+
+test('each kind of request is retried after a response that asks for it', async (t) => {
+  for (const status of [408, 409, 429, 500, 503]) {
+    const statuses = [412, 200, 200, 204, 200].flatMap((final) => [status, final]);
+    const bucket = await bucketOf(t, (_, response) => {
+      response.writeHead(statuses.shift() ?? 400).end('<ListBucketResult></ListBucketResult>');
+    });
+    assert.equal(await bucket.create('one', BODY, signal), true);
+    await bucket.read('one', signal);
+    await bucket.remove('one', signal);
+    assert.deepEqual([await bucket.list('', signal), statuses], [[], []]);
+  }
+});
+
+test('an outage is reported after a few attempts, and a refusal at once', async (t) => {
+  for (const [status, attempts] of [
+    [503, 5],
+    [403, 1],
+    [501, 1],
+  ]) {
+    let count = 0;
+    const bucket = await bucketOf(t, (_, response) => response.writeHead(status).end(String(++count)));
+    await assert.rejects(bucket.read('one', signal), new RegExp(`responded with ${status}`));
+    assert.equal(count, attempts);
+  }
+});
+
+test('a PUT that is never answered is sent again, without waiting for the limit on silence', async (t) => {
+  let puts = 0;
+  const respond = ({ url = '' }, response) => {
+    if (!url.endsWith('/one')) response.writeHead(412).end();
+    else if (++puts > 1) response.end();
+  };
+  const bucket = await bucketOf(t, respond, { ...PATIENT, responseMs: [50, 600_000] });
+  assert.equal(await bucket.create('one', BODY, signal), true);
+});
+
+test('the first timeout allows for the size of an upload, and does not cut a slow download', async (t) => {
+  const requests: string[] = [];
+  const respond = async (request, response) => {
+    if (request.url.endsWith('check')) return void response.writeHead(412).end();
+    requests.push(request.method);
+    if (request.method === 'GET') response.write('x');
+    await buffer(request);
+    await setTimeout(1_500);
+    response.end();
+  };
+  const open = () => bucketOf(t, respond, { ...PATIENT, responseMs: [1_000] });
+  await Promise.all([(await open()).create('one', Buffer.alloc(4e6), signal), (await open()).read('one', signal)]);
+  assert.deepEqual(requests.sort(), ['GET', 'PUT']);
+});
+
+test('a server that is always slow gets more time', async (t) => {
+  const paths: unknown[] = [];
+  const respond = ({ url }, response) => {
+    paths.push(url);
+    void setTimeout(url.endsWith('one') ? 800 : 100).then(() => response.end());
+  };
+  const bucket = await bucketOf(t, respond, { ...PATIENT, responseMs: [20] });
+  await bucket.read('one', signal);
+  await bucket.read('two', signal);
+  assert.equal(paths.filter((path) => path === '/shop/a/two').length, 1);
+});
+
+test('Google gets its own signature and condition, and no header of Amazon', async (t) => {
+  const seen: IncomingHttpHeaders[] = [];
+  const objects = new Set();
+  const respond = ({ method, url, headers }, response) => {
+    seen.push(headers);
+    const isRefused = headers['x-goog-if-generation-match'] === '0' && objects.has(url);
+    if (method === 'PUT') objects.add(url);
+    response.writeHead(isRefused ? 412 : 200).end('<ListBucketResult></ListBucketResult>');
+  };
+  const google = { dialect: 'google', region: 'auto' };
+  const bucket = await bucketOf(t, respond, PATIENT, google);
+  assert.equal(await bucket.create('one', BODY, signal), true);
+  assert.equal(await bucket.create('one', BODY, signal), false);
+  await bucket.list('', signal);
+  await bucket.remove('one', signal);
+  for (const headers of seen) {
+    assert.match(
+      headers.authorization,
+      /^GOOG4-HMAC-SHA256 Credential=[^/]+\/\d{8}\/auto\/storage\/goog4_request, .*x-goog-date/,
+    );
+    assert.doesNotMatch(JSON.stringify(headers), /x-amz|if-none-match/);
+  }
+  const ignoring = await bucketOf(t, (_, response) => response.end(), PATIENT, google);
+  await assert.rejects(ignoring.create('one', BODY, signal), /does not support conditional writes/);
+});
+
 test('a request times out if the server is silent before or during its response', async (t) => {
-  const silent = await bucketOf(t, () => {}, 30);
+  const silent = await bucketOf(t, () => {}, IMPATIENT);
   await assert.rejects(silent.read('one', signal), /the server does not respond/);
-  const halting = await bucketOf(t, (_, response) => response.writeHead(200, { 'content-length': 9 }).write('x'), 30);
+  const halting = await bucketOf(
+    t,
+    (_, response) => response.writeHead(200, { 'content-length': 9 }).write('x'),
+    IMPATIENT,
+  );
   await assert.rejects(halting.read('one', signal), /the server does not respond/);
 });
 

@@ -8,22 +8,21 @@
  * each object, and a check of the whole backup one GET.
  */
 import { getFips, hash } from 'node:crypto';
-import { AwsV4Signer } from 'aws4fetch';
-import { sleep } from '../../../runtimes/host/time.ts';
+import { UPLOAD_EXAMPLE } from '../../api/backup-target.ts';
 import { BackupError } from '../../server/maintenance/backup-error.ts';
-import { describeFailure, describeRefusal, errorCodeOf, parseListing } from './bucket-responses.ts';
+import { BucketClient, type Timeouts } from './bucket-client.ts';
+import { describeRefusal, errorCodeOf, isNotImplemented, parseListing } from './bucket-responses.ts';
 import type { Destination } from './destination.ts';
-import { exchange, type HttpResponse } from './http.ts';
+import type { HttpResponse } from './http.ts';
 import type { BucketSettings } from './settings.ts';
+import { uriEncode } from './signature.ts';
 
 /** An object that stays in the destination, so that a second attempt to create it shows whether the server refuses. */
 const PROBE = '.conditional-write-check';
-const SILENCE_MS_MAX = 15_000;
-/** S3 responds with 409 while another request changes the same key, and asks for a retry. */
-const CONFLICT_DELAYS_MS = [20, 100, 500, 2_000];
 const NO_CONDITIONAL_WRITES =
-  'its server does not support conditional writes (If-None-Match), so one backup could overwrite another. ' +
-  'Upgrade the server, or use another bucket or a directory';
+  'its server does not support conditional writes, so one backup could overwrite another. ' +
+  'Upgrade the server, or use another bucket or a directory. ' +
+  `For a provider that lacks them, such as Backblaze B2, send full backups through a pipe: ${UPLOAD_EXAMPLE}`;
 
 interface BucketRequest {
   readonly method: 'GET' | 'PUT' | 'DELETE';
@@ -38,15 +37,14 @@ interface BucketRequest {
 export class BucketDestination implements Destination {
   readonly name: string;
   readonly #settings: BucketSettings;
-  readonly #silenceMsMax: number;
-  /** The keys that the signer derives from the secret, one for each day. */
-  readonly #signingKeys = new Map<string, ArrayBuffer>();
+  readonly #client: BucketClient;
   #hasConditionalWrites = false;
 
-  constructor(settings: BucketSettings, silenceMsMax: number = SILENCE_MS_MAX) {
+  /** @param timeouts  a test passes short ones */
+  constructor(settings: BucketSettings, timeouts?: Timeouts) {
     this.name = settings.name;
     this.#settings = settings;
-    this.#silenceMsMax = silenceMsMax;
+    this.#client = new BucketClient(settings, timeouts);
   }
 
   async create(path: string, body: Uint8Array, signal: AbortSignal): Promise<boolean> {
@@ -55,7 +53,9 @@ export class BucketDestination implements Destination {
       if ((await createProbe()) && (await createProbe())) throw this.#error('write to', NO_CONDITIONAL_WRITES);
       this.#hasConditionalWrites = true;
     }
-    return await this.#put(path, body, `write ${path} in`, signal);
+    if (await this.#put(path, body, `write ${path} in`, signal)) return true;
+    const existing = await this.read(path, signal);
+    return existing !== null && Buffer.compare(existing, body) === 0;
   }
 
   async read(path: string, signal: AbortSignal): Promise<Uint8Array | null> {
@@ -69,7 +69,7 @@ export class BucketDestination implements Destination {
   async list(folder: string, signal: AbortSignal): Promise<string[]> {
     const action = folder === '' ? 'list' : `list ${folder} in`;
     const prefix = this.#settings.prefix + (folder === '' ? '' : `${folder}/`);
-    const firstPage = `?list-type=2&delimiter=%2F&prefix=${encodeURIComponent(prefix)}`;
+    const firstPage = `?list-type=2&delimiter=%2F&prefix=${uriEncode(prefix)}`;
     const names = new Set<string>();
     for (let resource = firstPage; ; ) {
       const response = await this.#send({ method: 'GET', resource, action }, signal);
@@ -77,7 +77,7 @@ export class BucketDestination implements Destination {
       if (page === null) throw this.#refusal(action, response);
       for (const name of page.names) if (name !== PROBE) names.add(name);
       if (page.nextToken === null) return [...names];
-      const nextPage = `${firstPage}&continuation-token=${encodeURIComponent(page.nextToken)}`;
+      const nextPage = `${firstPage}&continuation-token=${uriEncode(page.nextToken)}`;
       if (nextPage === resource) throw this.#refusal(action, response);
       resource = nextPage;
     }
@@ -90,48 +90,30 @@ export class BucketDestination implements Destination {
     if (!isGone) throw this.#refusal(action, response);
   }
 
+  /** Returns false if the server refuses because the object exists. */
   async #put(path: string, body: Uint8Array, action: string, signal: AbortSignal): Promise<boolean> {
     const headers = {
-      'if-none-match': '*',
       'content-type': 'application/octet-stream',
       ...(getFips() === 0 && { 'content-md5': hash('md5', body, 'base64') }), // a bucket with Object Lock requires it
     };
-    const request = { method: 'PUT', resource: this.#encodeKey(path), action, headers, body } as const;
-    let response = await this.#send(request, signal);
-    for (const delayMs of CONFLICT_DELAYS_MS) {
-      if (response.status !== 409) break;
-      await sleep(delayMs, signal);
-      response = await this.#send(request, signal);
-    }
+    const response = await this.#send(
+      { method: 'PUT', resource: this.#encodeKey(path), action, headers, body },
+      signal,
+    );
     if (response.status === 200 || response.status === 412) return response.status === 200;
-    throw response.status === 501 ? this.#error(action, NO_CONDITIONAL_WRITES) : this.#refusal(action, response);
+    throw isNotImplemented(response) ? this.#error(action, NO_CONDITIONAL_WRITES) : this.#refusal(action, response);
   }
 
-  async #send({ method, resource, action, headers, body }: BucketRequest, signal: AbortSignal): Promise<HttpResponse> {
-    const { url, region, accessKeyId, secretAccessKey, sessionToken } = this.#settings;
-    try {
-      const signed = await new AwsV4Signer({
-        method,
-        url: `${url}/${resource}`,
-        headers: { ...headers, 'x-amz-content-sha256': hash('sha256', body ?? '') },
-        service: 's3',
-        region,
-        accessKeyId,
-        secretAccessKey,
-        ...(sessionToken !== undefined && { sessionToken }),
-        cache: this.#signingKeys,
-      }).sign();
-      signal.throwIfAborted();
-      const request = { method, url: signed.url, headers: Object.fromEntries(signed.headers), body };
-      return await exchange(request, this.#silenceMsMax, signal);
-    } catch (error) {
-      signal.throwIfAborted();
-      throw this.#error(action, describeFailure(error));
-    }
+  async #send(request: BucketRequest, signal: AbortSignal): Promise<HttpResponse> {
+    const { method, resource, action, headers = {}, body } = request;
+    const url = new URL(`${this.#settings.url}/${resource}`);
+    const outcome = await this.#client.send({ method, url, headers, body }, signal);
+    if ('failure' in outcome) throw this.#error(action, outcome.failure);
+    return outcome;
   }
 
   #encodeKey(path: string): string {
-    return (this.#settings.prefix + path).split('/').map(encodeURIComponent).join('/');
+    return (this.#settings.prefix + path).split('/').map(uriEncode).join('/');
   }
 
   #refusal(action: string, response: HttpResponse): BackupError {

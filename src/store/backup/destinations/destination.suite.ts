@@ -15,6 +15,12 @@ export function destinationSuite(openNew: () => () => Destination): void {
     assert(body.equals(await open().read('a/b/c', signal)));
   });
 
+  test('a repeated creation with the same bytes succeeds, because the first may have lost its response', async () => {
+    const open = openNew();
+    assert.equal(await open().create('a', Buffer.of(1), signal), true);
+    assert.equal(await open().create('a', Buffer.of(1), signal), true);
+  });
+
   test('exactly one of several concurrent writers creates an object', async () => {
     const open = openNew();
     const writers = Array.from({ length: 6 }, open);

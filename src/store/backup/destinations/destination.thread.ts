@@ -2,12 +2,14 @@
 import { workerData } from 'node:worker_threads';
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { ThreadData } from '../../../runtimes/host/thread.ts';
+import { seal } from '../envelope.ts';
 import type { DestinationCall, DestinationCommand, DestinationReply } from './background.ts';
+import { BLOCKING_FILES } from './files.ts';
 import { openDestination } from './open.ts';
 import type { DestinationSettings } from './settings.ts';
 
 const { port, data: settings }: ThreadData<DestinationSettings> = workerData;
-const destination = await openDestination(settings);
+const destination = await openDestination(settings, BLOCKING_FILES);
 const running = new Map<number, AbortController>();
 const post = (reply: DestinationReply): void => port.postMessage(reply);
 
@@ -23,7 +25,8 @@ port.on('message', ({ id, call }: DestinationCommand) => {
     .finally(() => running.delete(id));
 });
 
-function run(call: DestinationCall, signal: AbortSignal): Promise<unknown> {
+async function run(call: DestinationCall, signal: AbortSignal): Promise<unknown> {
+  if (call.method === 'seal') return seal(call.body);
   return call.method === 'create'
     ? destination.create(call.path, call.body, signal)
     : destination[call.method](call.path, signal);

@@ -2,14 +2,15 @@
  * Where a continuous backup is kept: a directory or a bucket. Objects are immutable, and small enough to be held in
  * memory. A path is relative to the destination, with `/` between its parts.
  *
- * A failed request rejects with a `BackupError` that says what to check, and holds no credentials. No method retries.
+ * A failed request rejects with a `BackupError` that says what to check, and holds no credentials. A bucket
+ * has retried it a few times by then.
  */
 export interface Destination {
   /** For messages. It holds no credentials. */
   readonly name: string;
   /**
-   * Creates an object durably and atomically, unless it exists. Of several concurrent calls at most one succeeds.
-   * @returns false if the object exists. It may be that of an earlier call whose response was lost
+   * Creates an object durably and atomically, unless it exists. Of concurrent calls, only one body is stored.
+   * @returns whether the object has these bytes. So a call can be repeated after its response was lost
    */
   create(path: string, body: Uint8Array, signal: AbortSignal): Promise<boolean>;
   /** Returns null if the object does not exist. */
@@ -18,4 +19,6 @@ export interface Destination {
   list(folder: string, signal: AbortSignal): Promise<string[]>;
   /** Deletes an object, if it exists. */
   remove(path: string, signal: AbortSignal): Promise<void>;
+  /** Runs `seal` of `envelope.ts` in the destination's own thread, if it has one. */
+  seal?(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
 }

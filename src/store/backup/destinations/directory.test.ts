@@ -9,28 +9,32 @@ import { skipWithoutPosix } from '../../../../test/support/tools.ts';
 import { givenPath } from '../../../runtimes/host/given-path.ts';
 import { destinationSuite } from './destination.suite.ts';
 import { DirectoryDestination } from './directory.ts';
+import { BLOCKING_FILES, POOLED_FILES } from './files.ts';
 
 const newPath = pathsIn(temporaryDirectory());
 const { signal } = new AbortController();
 const failWith = (code: string) => Promise.reject(Object.assign(new Error(code), { code, syscall: 'link' }));
 const refuseLinks = () => failWith('EPERM');
+const withoutLinks = { ...POOLED_FILES, link: refuseLinks };
 const filesIn = (root: string) => readdirSync(root, { recursive: true }).map(String).sort();
 
-for (const [name, linkFile] of [
-  ['with hard links', link],
-  ['without hard links', refuseLinks],
+for (const [name, files] of [
+  ['with hard links', POOLED_FILES],
+  ['without hard links', withoutLinks],
+  ['with blocking calls', BLOCKING_FILES],
+  ['with blocking calls and without hard links', { ...BLOCKING_FILES, link: refuseLinks }],
 ] as const) {
   describe(`a directory ${name}`, () => {
     destinationSuite(() => {
       const path = givenPath(join(newPath(), 'new'));
-      return () => new DirectoryDestination(path, linkFile);
+      return () => new DirectoryDestination(path, files);
     });
 
     test('only the owner can read it, and nothing is left of removed objects', {
       skip: skipWithoutPosix(),
     }, async () => {
       const root = newPath();
-      const destination = new DirectoryDestination(givenPath(root), linkFile);
+      const destination = new DirectoryDestination(givenPath(root), files);
       await Promise.all([1, 2, 3].map((id) => destination.create('a/b/1', Buffer.of(id), signal)));
       const modes = ['', 'a', 'a/b', 'a/b/1'].map((path) => statSync(join(root, path)).mode & 0o777);
       assert.deepEqual(modes, [0o700, 0o700, 0o700, 0o600]);
@@ -54,14 +58,21 @@ test('without hard links, the next writer completes the object of one that was k
   const claim = join(root, '.incomplete', `${hash('sha256', 'a').slice(0, 32)}.claim`);
   mkdirSync(claim, { recursive: true });
   writeFileSync(join(claim, 'file'), 'first');
-  const destination = new DirectoryDestination(givenPath(root), refuseLinks);
+  const destination = new DirectoryDestination(givenPath(root), withoutLinks);
   assert.equal(await destination.create('a', Buffer.from('second'), signal), false);
   assert.equal(String(await destination.read('a', signal)), 'first');
 });
 
 test('a link that NFS has made, and then refused when it was repeated, counts as created', async () => {
   const repeated = (from, to) => link(from, to).then(() => failWith('EEXIST'));
-  assert.equal(await new DirectoryDestination(givenPath(newPath()), repeated).create('a', Buffer.of(1), signal), true);
+  assert.equal(
+    await new DirectoryDestination(givenPath(newPath()), { ...POOLED_FILES, link: repeated }).create(
+      'a',
+      Buffer.of(1),
+      signal,
+    ),
+    true,
+  );
 });
 
 test('a file in place of the directory is an error, not an empty destination', {

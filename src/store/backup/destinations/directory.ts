@@ -3,13 +3,13 @@
  * then linked to its name: unlike a rename, a link fails if the name exists.
  */
 import { randomBytes } from 'node:crypto';
-import { link, lstat, mkdir, readdir, readFile, rm, rmdir, unlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { copyOwner, isError, isMissing, syncDirectory } from '../../../runtimes/host/disk.ts';
+import { copyOwner, isError, isMissing } from '../../../runtimes/host/disk.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import { explainFileError } from '../../server/maintenance/backup-error.ts';
 import type { Destination } from './destination.ts';
+import { type Files, POOLED_FILES } from './files.ts';
 import { renameUnlessExists } from './rename-unless-exists.ts';
 
 /** Holds the temporary files, so that those of a killed process can be found. */
@@ -25,15 +25,14 @@ const REMEDY = 'Check that the directory is mounted, belongs to this user, and h
 export class DirectoryDestination implements Destination {
   readonly name: string;
   readonly #root: string;
-  readonly #link: typeof link;
+  readonly #files: Files;
   /** When this process last deleted abandoned files, by the file system's clock. */
   #sweptAtMs = Number.NEGATIVE_INFINITY;
 
-  /** @param linkFile  a test passes one that fails */
-  constructor({ path, name }: GivenPath, linkFile: typeof link = link) {
+  constructor({ path, name }: GivenPath, files: Files = POOLED_FILES) {
     this.name = name;
     this.#root = path;
-    this.#link = linkFile;
+    this.#files = files;
   }
 
   create(path: string, body: Uint8Array, signal: AbortSignal): Promise<boolean> {
@@ -41,34 +40,38 @@ export class DirectoryDestination implements Destination {
       const temporary = this.#pathOf(`${INCOMPLETE}/${randomBytes(8).toString('hex')}`);
       const file = this.#pathOf(path);
       try {
-        await inFolder(temporary, () => writeFile(temporary, body, { flag: 'wx', mode: 0o600, flush: true }));
+        await inFolder(this.#files, temporary, () =>
+          this.#files.writeFile(temporary, body, { flag: 'wx', mode: 0o600, flush: true }),
+        );
         copyOwner(dirname(temporary), temporary);
-        await this.#sweep((await lstat(temporary)).mtimeMs);
-        const isCreated = await inFolder(file, () => this.#publish(temporary, path, body));
-        await syncFolder(dirname(file)); // also if the object exists, because its creator may have been killed
-        return isCreated;
+        await this.#sweep((await this.#files.lstat(temporary)).mtimeMs);
+        const isCreated = await inFolder(this.#files, file, () => this.#publish(temporary, path, body));
+        await syncFolder(this.#files, dirname(file)); // also if the object exists, because its creator may have been killed
+        return isCreated || ((await unlessMissing(this.#files.readFile(file), null))?.equals(body) ?? false);
       } finally {
-        await unlink(temporary).catch(() => {}); // or else a later sweep does
+        await this.#files.unlink(temporary).catch(() => {}); // or else a later sweep does
       }
     });
   }
 
   read(path: string, signal: AbortSignal): Promise<Uint8Array | null> {
-    return this.#request(`read ${path} in`, signal, () => unlessMissing(readFile(this.#pathOf(path)), null));
+    return this.#request(`read ${path} in`, signal, () =>
+      unlessMissing(this.#files.readFile(this.#pathOf(path)), null),
+    );
   }
 
   list(folder: string, signal: AbortSignal): Promise<string[]> {
     return this.#request(folder === '' ? 'list' : `list ${folder} in`, signal, async () => {
-      const names = await unlessMissing(readdir(this.#pathOf(folder)), []);
+      const names = await unlessMissing(this.#files.readdir(this.#pathOf(folder)), []);
       return names.filter((name) => name !== INCOMPLETE);
     });
   }
 
   remove(path: string, signal: AbortSignal): Promise<void> {
     return this.#request(`delete ${path} in`, signal, async () => {
-      await unlessMissing(unlink(this.#pathOf(path)), undefined);
+      await unlessMissing(this.#files.unlink(this.#pathOf(path)), undefined);
       for (let folder = dirname(path); folder !== '.'; folder = dirname(folder)) {
-        const isGone = await rmdir(this.#pathOf(folder)).then(() => true, isMissing);
+        const isGone = await this.#files.rmdir(this.#pathOf(folder)).then(() => true, isMissing);
         if (!isGone) return;
       }
     });
@@ -77,13 +80,12 @@ export class DirectoryDestination implements Destination {
   async #publish(temporary: string, path: string, body: Uint8Array): Promise<boolean> {
     const file = this.#pathOf(path);
     try {
-      await this.#link(temporary, file);
+      await this.#files.link(temporary, file);
       return true;
     } catch (error) {
-      // NFS reports this also when it has repeated a request that succeeded.
-      if (isError(error, 'EEXIST')) return (await lstat(temporary)).nlink > 1;
+      if (isError(error, 'EEXIST')) return false; // NFS reports this also when it has repeated a request that succeeded
       if (!NO_LINKS.some((code) => isError(error, code))) throw error;
-      return await renameUnlessExists(temporary, { file, id: path, body });
+      return await renameUnlessExists(this.#files, temporary, { file, id: path, body });
     }
   }
 
@@ -91,10 +93,10 @@ export class DirectoryDestination implements Destination {
     if (Math.abs(nowMs - this.#sweptAtMs) < ABANDONED_MS) return;
     this.#sweptAtMs = nowMs;
     const folder = this.#pathOf(INCOMPLETE);
-    for (const name of await readdir(folder)) {
-      const entry = await unlessMissing(lstat(join(folder, name)), null);
+    for (const name of await this.#files.readdir(folder)) {
+      const entry = await unlessMissing(this.#files.lstat(join(folder, name)), null);
       if (entry !== null && nowMs - entry.mtimeMs > ABANDONED_MS)
-        await rm(join(folder, name), { recursive: true, force: true }).catch(() => {}); // the next sweep tries again
+        await this.#files.rm(join(folder, name), { recursive: true, force: true }).catch(() => {}); // the next sweep tries again
     }
   }
 
@@ -118,10 +120,10 @@ export class DirectoryDestination implements Destination {
 }
 
 /** Runs a step that creates `file`, and again after making its folder if that is missing. */
-async function inFolder<T>(file: string, create: () => Promise<T>): Promise<T> {
+async function inFolder<T>(files: Files, file: string, create: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      if (attempt > 1) await makeFolder(dirname(file));
+      if (attempt > 1) await makeFolder(files, dirname(file));
       return await create();
     } catch (error) {
       if (!isMissing(error) || attempt === ATTEMPTS_MAX) throw error;
@@ -130,22 +132,22 @@ async function inFolder<T>(file: string, create: () => Promise<T>): Promise<T> {
 }
 
 /** What root creates belongs to the owner of its parent, so that a service can follow after `sudo … --take-over`. */
-async function makeFolder(folder: string): Promise<void> {
+async function makeFolder(files: Files, folder: string): Promise<void> {
   const parent = dirname(folder);
-  if (parent !== folder && (await unlessMissing(lstat(parent), null)) === null) await makeFolder(parent);
+  if (parent !== folder && (await unlessMissing(files.lstat(parent), null)) === null) await makeFolder(files, parent);
   try {
-    await mkdir(folder, { mode: 0o700 });
+    await files.mkdir(folder, { mode: 0o700 });
     copyOwner(parent, folder);
   } catch (error) {
     if (!isError(error, 'EEXIST')) throw error;
   }
-  await syncFolder(parent);
+  await syncFolder(files, parent);
 }
 
 /** Network file systems that refuse this have made the change durable already. */
-async function syncFolder(folder: string): Promise<void> {
+async function syncFolder(files: Files, folder: string): Promise<void> {
   try {
-    await syncDirectory(folder);
+    await files.syncDirectory(folder);
   } catch (error) {
     if (!isError(error, 'EINVAL') && !isError(error, 'ENOTSUP')) throw error;
   }

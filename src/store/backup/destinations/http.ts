@@ -2,7 +2,7 @@
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { buffer } from 'node:stream/consumers';
-import { isError } from '../../../runtimes/host/disk.ts';
+import { lookUpOrRecall } from './lookup.ts';
 
 export interface HttpRequest {
   readonly method: string;
@@ -17,40 +17,50 @@ export interface HttpResponse {
   readonly body: Buffer;
 }
 
-/** A request may take this many times its `silenceMsMax` in all, so that one that trickles ends too. */
-const TOTAL_TIMEOUT_FACTOR = 40;
+/** A request that exceeds one fails with the code `ETIMEDOUT`. Both grow by the time for sending the request's body. */
+interface Limits {
+  /** Until the response begins, or null for no limit. It does not limit a download, whose size is not known before. */
+  readonly responseMs: number | null;
+  /** While no byte moves. */
+  readonly silenceMs: number;
+}
 
-/**
- * The request may be sent twice. Its connection is kept for the next one, and then keeps no process alive.
- * @param silenceMsMax  the request fails with the code `ETIMEDOUT` once no byte has moved for this long
- */
-export function exchange(request: HttpRequest, silenceMsMax: number, signal: AbortSignal): Promise<HttpResponse> {
+/** A request may take this many times its `silenceMs` in all, so that one that trickles ends too. */
+const TOTAL_TIMEOUT_FACTOR = 40;
+/** 2 Mbit/s. */
+const SLOW_LINK_BYTES_PER_MS = 250;
+
+/** The time that a body takes on a slow link. An upload seems silent meanwhile, because buffers on its way hold it. */
+export function transferMs(body: Uint8Array | undefined): number {
+  return Math.ceil((body?.length ?? 0) / SLOW_LINK_BYTES_PER_MS);
+}
+
+/** The connection is kept for the next request, and then keeps no process alive. */
+export function exchange(request: HttpRequest, limits: Limits, signal: AbortSignal): Promise<HttpResponse> {
   const { method, url, headers, body } = request;
+  const { responseMs, silenceMs } = limits;
   const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>();
   const send = url.protocol === 'https:' ? httpsRequest : httpRequest;
-  const outgoing = send(url, { method, headers, signal, timeout: silenceMsMax });
+  const sendingMs = transferMs(body);
+  const outgoing = send(url, { method, headers, signal, lookup: lookUpOrRecall, timeout: silenceMs + sendingMs });
   const timeOut = (): void => {
     const error = Object.assign(new Error('timed out'), { code: 'ETIMEDOUT' });
     reject(error);
     outgoing.destroy(error);
   };
-  const deadline = setTimeout(timeOut, TOTAL_TIMEOUT_FACTOR * silenceMsMax);
-  let hasResponse = false;
+  const responseTimer = responseMs === null ? undefined : setTimeout(timeOut, responseMs + sendingMs);
+  const totalTimer = setTimeout(timeOut, TOTAL_TIMEOUT_FACTOR * silenceMs + sendingMs);
   outgoing.on('timeout', timeOut);
-  outgoing.on('error', (error) => {
-    // A server may close an idle connection just as it is used again.
-    const isClosed = isError(error, 'ECONNRESET') || isError(error, 'EPIPE');
-    if (isClosed && outgoing.reusedSocket && !hasResponse) resolve(exchange(request, silenceMsMax, signal));
-    else reject(error);
-  });
+  outgoing.on('error', reject);
   outgoing.on('response', (incoming) => {
-    hasResponse = true;
+    clearTimeout(responseTimer);
     const head = { status: incoming.statusCode ?? 0, headers: incoming.headers };
     buffer(incoming).then((content) => resolve({ ...head, body: content }), reject);
   });
   outgoing.end(body);
   return promise.finally(() => {
-    clearTimeout(deadline);
+    clearTimeout(responseTimer);
+    clearTimeout(totalTimer);
     if (!outgoing.writableFinished) outgoing.destroy(); // the server has responded early, and may never read the rest
   });
 }

@@ -11,7 +11,8 @@ export class MemoryDestination implements Destination {
 
   async create(path: string, body: Uint8Array, signal: AbortSignal): Promise<boolean> {
     await this.#begin('create', path, signal);
-    if (this.objects.has(path)) return false;
+    const existing = this.objects.get(path);
+    if (existing !== undefined) return Buffer.compare(existing, body) === 0;
     this.objects.set(path, body);
     await this.afterCreate(path);
     return true;

@@ -10,9 +10,9 @@
  * the steps blocks nobody, because the next one completes its work.
  */
 import { hash } from 'node:crypto';
-import { lstat, mkdir, readdir, readFile, rename, rm, rmdir, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isMissing } from '../../../runtimes/host/disk.ts';
+import type { Files } from './files.ts';
 
 /** Bounds the attempts to rename a folder to the claim, which may fail for another reason than a rival. */
 const ATTEMPTS_MAX = 10;
@@ -29,43 +29,44 @@ interface Target {
  * @param temporary  a file with a unique name, in the folder that all writers of the target use
  * @returns false if the target exists
  */
-export async function renameUnlessExists(temporary: string, target: Target): Promise<boolean> {
-  await lstat(dirname(target.file)); // fails while the caller can still make the folder and try again
+export async function renameUnlessExists(files: Files, temporary: string, target: Target): Promise<boolean> {
+  await files.lstat(dirname(target.file)); // fails while the caller can still make the folder and try again
   const name = basename(temporary);
   const claim = `${dirname(temporary)}/${hash('sha256', target.id).slice(0, 32)}.claim`;
   const own = `${temporary}.folder`;
-  await mkdir(own, { mode: 0o700 });
+  await files.mkdir(own, { mode: 0o700 });
   try {
-    await rename(temporary, `${own}/${name}`);
-    if (!(await takeClaim(own, claim, target.file))) return false;
-    await completeClaim(claim, target.file);
-    if (await succeeds(unlink(`${claim}/${name}`))) return false;
+    await files.rename(temporary, `${own}/${name}`);
+    if (!(await takeClaim(files, own, claim, target.file))) return false;
+    await completeClaim(files, claim, target.file);
+    if (await succeeds(files.unlink(`${claim}/${name}`))) return false;
     // The file has left the claim: for the target, unless it was deleted as abandoned.
-    return (await readFile(target.file)).equals(target.body);
+    return (await files.readFile(target.file)).equals(target.body);
   } finally {
-    await rm(own, { recursive: true, force: true });
-    await rmdir(claim).catch(() => {}); // it is gone, or another writer's
+    await files.rm(own, { recursive: true, force: true });
+    await files.rmdir(claim).catch(() => {}); // it is gone, or another writer's
   }
 }
 
 /** Returns false if the target exists. */
-async function takeClaim(own: string, claim: string, target: string): Promise<boolean> {
-  for (let attempt = 1; !(await succeeds(lstat(target))); attempt += 1) {
+async function takeClaim(files: Files, own: string, claim: string, target: string): Promise<boolean> {
+  for (let attempt = 1; !(await succeeds(files.lstat(target))); attempt += 1) {
     try {
-      await rename(own, claim);
+      await files.rename(own, claim);
       return true;
     } catch (error) {
       if (attempt === ATTEMPTS_MAX) throw error;
     }
-    await completeClaim(claim, target);
-    await rmdir(claim).catch(() => {}); // Windows does not replace even an empty folder
+    await completeClaim(files, claim, target);
+    await files.rmdir(claim).catch(() => {}); // Windows does not replace even an empty folder
   }
   return false;
 }
 
-async function completeClaim(claim: string, target: string): Promise<void> {
-  const [name] = await readdir(claim).catch((error) => (isMissing(error) ? [] : Promise.reject(error)));
-  if (name !== undefined && !(await succeeds(lstat(target)))) await succeeds(rename(`${claim}/${name}`, target));
+async function completeClaim(files: Files, claim: string, target: string): Promise<void> {
+  const [name] = await files.readdir(claim).catch((error) => (isMissing(error) ? [] : Promise.reject(error)));
+  if (name !== undefined && !(await succeeds(files.lstat(target))))
+    await succeeds(files.rename(`${claim}/${name}`, target));
 }
 
 /** Returns false if a call fails because its file is missing. */

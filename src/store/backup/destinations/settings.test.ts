@@ -3,7 +3,13 @@ import { test } from 'node:test';
 import { resolveDestination } from './settings.ts';
 
 const KEYS = { AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'hunter2\n' };
-const names = { to: 'to', endpoint: 'endpoint', region: 'region' };
+const names = {
+  to: 'to',
+  endpoint: 'endpoint',
+  region: 'region',
+  credentials: 'credentials',
+  sessionToken: 'sessionToken',
+};
 const resolve = (options, env: object = KEYS) =>
   resolveDestination(options, { env, workingDirectory: process.cwd(), names, ErrorClass: TypeError });
 
@@ -18,6 +24,14 @@ test('a bucket is at AWS, unless an option or a variable names a server', () => 
   assert.equal(urlOf({ endpoint: 'http://option' }, both), 'http://option/shop');
 });
 
+test("only Google's endpoints get its dialect", () => {
+  const dialectOf = (endpoint) => resolve({ to: 's3://shop', endpoint }).dialect;
+  assert.equal(dialectOf('https://storage.googleapis.com'), 'google');
+  assert.equal(dialectOf('https://storage.europe-west3.rep.googleapis.com/'), 'google');
+  assert.equal(dialectOf('https://storage.googleapis.com.example/storage.googleapis.com'), 's3');
+  assert.equal(dialectOf(undefined), 's3');
+});
+
 test('extra slashes in a prefix name the same destination', () => {
   const { name, prefix } = resolve({ to: 's3://shop//a/b/' });
   assert.deepEqual([name, prefix], ['s3://shop/a/b', 'a/b/']);
@@ -26,7 +40,11 @@ test('extra slashes in a prefix name the same destination', () => {
 
 test('credentials come from the options or from the environment, and are never mixed', () => {
   const env = { ...KEYS, AWS_SESSION_TOKEN: 'token' };
-  const credentials = ({ accessKeyId, secretAccessKey, sessionToken }) => [accessKeyId, secretAccessKey, sessionToken];
+  const credentials = ({ credentials: { accessKeyId, secretAccessKey, sessionToken } }) => [
+    accessKeyId,
+    secretAccessKey,
+    sessionToken,
+  ];
   assert.deepEqual(credentials(resolve({ to: 's3://shop' }, env)), ['key', 'hunter2', 'token']);
   const options = { to: 's3://shop', accessKeyId: 'a', secretAccessKey: 'b' };
   assert.deepEqual(credentials(resolve(options, env)), ['a', 'b', undefined]);
@@ -49,6 +67,11 @@ test('a wrong destination is refused without being quoted', () => {
     [{ to: 's3://shop', region: 'hunter2/' }, /region must be the name of a region/],
     [{ to: 's3://shop', accessKeyId: 'a\nhunter2', secretAccessKey: 'b' }, /must be one line/],
     [{ to: 'shop/backups', region: 'hunter2' }, /region is for a bucket/],
+    [{ to: 'shop/backups', credentials: () => {} }, /credentials is for a bucket/],
+    [
+      { to: 's3://shop', credentials: () => {}, sessionToken: 'hunter2' },
+      /credentials cannot be combined with sessionToken/,
+    ],
   ] as const) {
     assert.throws(
       () => resolve(options),

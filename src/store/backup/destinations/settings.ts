@@ -1,9 +1,10 @@
 /** Checks the options that name a destination, and completes them from AWS's environment variables. */
 import { absolutePath, type GivenPath } from '../../../runtimes/host/given-path.ts';
 import { type DestinationOptions, describeUrl } from '../../api/backup-target.ts';
+import { type Credentials, type CredentialsSource, PRINTABLE_LINE, toCredentialsSource } from './credentials.ts';
 import { describeMistake, withoutCredentials } from './mistyped.ts';
 
-/** Plain data, so that it can be passed to a thread. */
+/** `transfer.ts` passes them to a thread. */
 export type DestinationSettings = DirectorySettings | BucketSettings;
 
 export interface DirectorySettings extends GivenPath {
@@ -20,10 +21,9 @@ export interface BucketSettings {
   readonly url: string;
   /** The start of every key. It is empty, or ends with a slash. */
   readonly prefix: string;
+  readonly dialect: 's3' | 'google';
   readonly region: string;
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly sessionToken: string | undefined;
+  readonly credentials: Credentials | CredentialsSource;
 }
 
 /** Who has given the options. */
@@ -32,11 +32,11 @@ export interface OptionSource {
   /** The base of a relative path: a result of `workingDirectory`. */
   readonly workingDirectory: string;
   /** The flag or option with which the user sets each value, if there is one. */
-  readonly names: { readonly to: string } & Readonly<Partial<Record<BucketOption, string>>>;
+  readonly names: { readonly to: string } & Readonly<Partial<Record<BucketOption | 'credentials', string>>>;
   readonly ErrorClass: new (message: string) => Error;
 }
 
-type BucketOption = Exclude<keyof DestinationOptions, 'to'>;
+type BucketOption = Exclude<keyof DestinationOptions, 'to' | 'credentials'>;
 
 /** The first variable that is set applies. */
 const VARIABLES: Readonly<Record<BucketOption, readonly string[]>> = {
@@ -46,8 +46,8 @@ const VARIABLES: Readonly<Record<BucketOption, readonly string[]>> = {
   secretAccessKey: ['AWS_SECRET_ACCESS_KEY'],
   sessionToken: ['AWS_SESSION_TOKEN'],
 };
-const CREDENTIALS = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const;
-const BUCKET_OPTIONS = ['endpoint', 'region', ...CREDENTIALS] as const;
+const KEYS = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const;
+const BUCKET_OPTIONS = ['endpoint', 'region', 'credentials', ...KEYS] as const;
 const DEFAULT_REGION = 'us-east-1';
 const BUCKET_URL = /^s3:\/\/([a-z0-9][\w.-]{1,253}[a-z0-9])(?:\/(.*))?$/is;
 /** A bucket with any other name cannot be part of a host name that AWS's certificates cover. */
@@ -76,13 +76,16 @@ function resolveBucket(options: DestinationOptions, source: OptionSource): Bucke
     throw new source.ErrorClass(`${region.from} must be the name of a region, such as eu-west-1`);
   const regionName = region?.value ?? DEFAULT_REGION;
   const endpoint = lookUp('endpoint', options, source);
+  const url = endpoint === null ? urlAtAws(bucket, regionName) : `${parseEndpoint(endpoint, source)}/${bucket}`;
+  const isGoogle = /\.googleapis\.com\.?$/.test(URL.parse(url)?.hostname ?? '');
   return {
     kind: 'bucket',
     name: `s3://${[bucket, ...folders].join('/')}`,
-    url: endpoint === null ? urlAtAws(bucket, regionName) : `${parseEndpoint(endpoint, source)}/${bucket}`,
+    url,
     prefix: folders.map((folder) => `${folder}/`).join(''),
-    region: regionName,
-    ...resolveCredentials(options, source),
+    dialect: isGoogle ? 'google' : 's3',
+    region: isGoogle ? 'auto' : regionName,
+    credentials: resolveCredentials(options, source),
   };
 }
 
@@ -117,20 +120,23 @@ function parseEndpoint({ value, from }: Found, source: OptionSource): string {
 }
 
 /** Takes all credentials from one place, because a key of the options and a token of the environment never match. */
-function resolveCredentials(
-  options: DestinationOptions,
-  source: OptionSource,
-): Pick<BucketSettings, (typeof CREDENTIALS)[number]> {
-  const isInOptions = CREDENTIALS.some((name) => options[name] !== undefined);
-  const [accessKeyId, secretAccessKey, sessionToken] = CREDENTIALS.map((name) => {
-    const found = lookUp(name, options, isInOptions ? { ...source, env: {} } : source);
-    if (found !== null && !/^[ -~]+$/.test(found.value))
-      throw new source.ErrorClass(`${found.from} must be one line of printable ASCII characters`);
+function resolveCredentials(options: DestinationOptions, source: OptionSource): BucketSettings['credentials'] {
+  const { names, ErrorClass } = source;
+  const keyOption = KEYS.find((name) => options[name] !== undefined);
+  if (options.credentials !== undefined) {
+    if (keyOption !== undefined)
+      throw new ErrorClass(`${names.credentials} cannot be combined with ${names[keyOption]}: give only one`);
+    return toCredentialsSource(options.credentials, names.credentials ?? 'credentials');
+  }
+  const [accessKeyId, secretAccessKey, sessionToken] = KEYS.map((name) => {
+    const found = lookUp(name, options, keyOption === undefined ? source : { ...source, env: {} });
+    if (found !== null && !PRINTABLE_LINE.test(found.value))
+      throw new ErrorClass(`${found.from} must be one line of printable ASCII characters`);
     return found?.value;
   });
   if (accessKeyId !== undefined && secretAccessKey !== undefined) return { accessKeyId, secretAccessKey, sessionToken };
-  const remedy = `${howToGiveCredentials(source)}. Profiles in ~/.aws and instance roles are not used`;
-  throw new source.ErrorClass(`a bucket needs an access key and its secret: ${remedy}`);
+  const remedy = `${howToGiveCredentials(source)}. For a role or a profile in ~/.aws, use ${names.credentials}`;
+  throw new ErrorClass(`a bucket needs an access key and its secret: ${remedy}`);
 }
 
 function howToGiveCredentials({ names: { accessKeyId, secretAccessKey } }: OptionSource): string {

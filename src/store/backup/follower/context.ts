@@ -51,10 +51,7 @@ export async function upload(
 ): Promise<boolean> {
   for (let attempt = 0; ; attempt += 1) {
     try {
-      if (await destination.create(path, object, signal)) return true;
-      // An earlier attempt may have succeeded, and lost its response.
-      const existing = await destination.read(path, signal);
-      return existing !== null && Buffer.compare(existing, object) === 0;
+      return await destination.create(path, object, signal);
     } catch (error) {
       signal.throwIfAborted();
       failures.add(error);

@@ -2,7 +2,7 @@
 import { KeyValue } from '../../api/kv_pb.ts';
 import type { Users } from '../../machine/auth/users.ts';
 import type { RestoreRecord } from '../../server/maintenance/restore-source.ts';
-import { encodeObject, type LeaseTtl, type Manifest, type Part, partV1 } from '../format.ts';
+import { encodeLargeObject, type LeaseTtl, type Manifest, type Part, partV1 } from '../format.ts';
 import { newBackupName } from '../layout.ts';
 import type { Tail } from './attach.ts';
 import { type Failures, type FollowerContext, upload } from './context.ts';
@@ -37,7 +37,8 @@ export async function uploadParts(
   try {
     for await (const contents of divide(snapshot.records)) {
       parts += 1;
-      const object = await encodeObject(partV1, { chainId, backup, number: parts, ...contents });
+      const part = { chainId, backup, number: parts, ...contents };
+      const object = await encodeLargeObject(partV1, part, context.destination, signal);
       await uploadNew(context, chain.folder.partPath(backup, parts), object, failures, signal);
       keys += contents.keys.length;
       bytes += object.length;

@@ -7,7 +7,7 @@
  *
  * After any other failure the writer ends, and the follower looks for the end of the chain again.
  */
-import { encodeObject, isDamage, type LeaseTtl, orDamage, type Segment, segmentV1 } from '../format.ts';
+import { encodeLargeObject, isDamage, type LeaseTtl, orDamage, type Segment, segmentV1 } from '../format.ts';
 import { listChains } from '../layout.ts';
 import { storeIdOf } from '../ownership.ts';
 import type { Attachment, Tail } from './attach.ts';
@@ -195,7 +195,7 @@ export class SegmentWriter {
       leases: await this.#readNewLeases(leases, signal),
     };
     const path = chain.folder.segmentPath(segment.number);
-    const object = await encodeObject(segmentV1, segment);
+    const object = await encodeLargeObject(segmentV1, segment, this.#context.destination, signal);
     if (!(await upload(this.#context, path, object, this.#options.failures, signal))) return false;
     this.#uploadingAfterMs = null;
     this.#tail = { chain, segment: segment.number, position };

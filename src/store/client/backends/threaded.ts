@@ -11,6 +11,7 @@ import { type StoreRefusal, StoreRequest, StoreResponse } from '../../api/comman
 import { REQUEST_BYTES_DEFAULT } from '../../api/request-size.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import { backupForThread } from '../../backup/destinations/transfer.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import type { InstanceOptions } from '../embedded/instance.ts';
 import { rejectForCaller } from '../kv/caller-stack.ts';
@@ -81,9 +82,11 @@ export class ThreadedBackend implements Backend {
 
   private constructor(options: ThreadOptions) {
     this.requestBytesMax = options.requestLimits?.requestBytesMax ?? REQUEST_BYTES_DEFAULT;
+    const { backup, transferList } = backupForThread(options.backup);
     this.#thread = startNodeThread('member', {
       name: `member ${options.name}`,
-      data: options,
+      data: { ...options, backup },
+      transferList,
       onMessage: (message: ThreadMessage) => this.#onMessage(message, options.name),
     });
     this.#thread.worker.unref();

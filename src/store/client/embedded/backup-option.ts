@@ -40,6 +40,7 @@ const OPTIONS: OptionNames<ContinuousBackupOptions> = {
   accessKeyId: true,
   secretAccessKey: true,
   sessionToken: true,
+  credentials: true,
 };
 
 /** Validates the option, and warns of a destination that would be lost with the store. Makes no request. */
@@ -52,11 +53,18 @@ export async function toBackupSettings(given: GivenBackup, directory: DataPath):
     if (typeof value !== 'string' && (value !== undefined || option === 'to'))
       throw new InvalidArgumentError(`${name} must be a string: got ${value === null ? 'null' : typeof value}`);
   }
+  const { credentials } = options;
+  if (credentials !== undefined && typeof credentials !== 'function') {
+    const got = credentials === null ? 'null' : typeof credentials;
+    const remedy = 'Give fixed keys as backup.accessKeyId and backup.secretAccessKey';
+    throw new InvalidArgumentError(`backup.credentials must be a function: got ${got}. ${remedy}`);
+  }
+  const names = { ...TEXT_OPTIONS, credentials: 'backup.credentials' };
   const settings = {
     progress: createProgressMemory(),
     intervalMs: toIntervalMs(options.intervalMs),
     keepMs: toKeepMs(options.keep),
-    destination: resolveDestination(options, { ...environment, names: TEXT_OPTIONS, ErrorClass: InvalidArgumentError }),
+    destination: resolveDestination(options, { ...environment, names, ErrorClass: InvalidArgumentError }),
   };
   const { destination } = settings;
   if (destination.kind === 'directory' && destination.mistake !== undefined)
@@ -126,8 +134,10 @@ async function holdsStore(directory: DataPath): Promise<boolean> {
 function remedies(destination: DestinationSettings, { directory, name, isInstance }: NewStore): string {
   const hasEndpoint = destination.kind === 'bucket' && !destination.url.includes('.amazonaws.com');
   const endpoint = hasEndpoint ? '. These commands need --s3-endpoint, unless AWS_ENDPOINT_URL is set' : '';
+  const isRenewed = destination.kind === 'bucket' && !('accessKeyId' in destination.credentials);
+  const common = ['--take-over', ...(isRenewed ? ['--aws-credentials'] : [])];
   const command = (verb: string, flags: readonly string[]): string =>
-    `'coterie ${verb} ${shellLine(argumentWords([destination.name], [...flags, '--take-over']))}'`;
+    `'coterie ${verb} ${shellLine(argumentWords([destination.name], [...flags, ...common]))}'`;
   const data = flagWords('data', directory.name);
   const restore = command('restore', name === 'a' ? data : [...data, ...flagWords('name', name)]);
   const takeOver = command('backup', isInstance ? flagWords('endpoints', 'HOST:PORT') : data);

@@ -106,8 +106,8 @@ async function withBackup(
   if (!backup) return runtime;
   const { checkNewStore } = await import('./backup-option.ts');
   const { HostedFollower } = await import('../../backup/hosted-follower.ts');
-  const { openDestination } = await import('../../backup/destinations/open.ts');
-  const destination = await openDestination(backup.destination);
+  const { BackgroundDestination } = await import('../../backup/destinations/background.ts');
+  const destination = new BackgroundDestination(backup.destination); // its thread ends with the member's
   const startServer: typeof runtime.startServer = async (member) => {
     if (member.joins === undefined) await checkNewStore(backup, { directory, name: member.name, isInstance: true });
     const server = await runtime.startServer(member);

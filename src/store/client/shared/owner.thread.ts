@@ -60,10 +60,10 @@ async function run(): Promise<void> {
 async function follow({ member }: ServerParts): Promise<Listener> {
   if (options.backup === null) return noteMissingBackup(member.node.guard ?? null);
   const { HostedFollower } = await import('../../backup/hosted-follower.ts');
-  const { openDestination } = await import('../../backup/destinations/open.ts');
+  const { BackgroundDestination } = await import('../../backup/destinations/background.ts');
   const hosted = new HostedFollower(member, {
     ...options.backup,
-    destination: await openDestination(options.backup.destination),
+    destination: new BackgroundDestination(options.backup.destination), // its thread ends with this one
     onWarning: (code, message) => post({ type: 'warning', code, message }),
   });
   hosted.follow();

@@ -5,6 +5,7 @@ import { startNodeThread } from '../../../runtimes/host/disk-thread/connections.
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { Thread } from '../../../runtimes/host/thread.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
+import { backupForThread } from '../../backup/destinations/transfer.ts';
 import type { BackupSettings } from '../../backup/hosted-follower.ts';
 import type { MemberSettings, Occasion } from '../backends/embedded.ts';
 import { deserializeError, type SerializedError } from '../backends/thread-errors.ts';
@@ -47,9 +48,11 @@ export class Owner {
 
   constructor(lock: DirectoryLock, options: OwnerOptions) {
     this.#isCommand = options.occasion === 'command';
+    const { backup, transferList } = backupForThread(options.backup);
     this.#thread = startNodeThread('owner', {
       name: `member ${options.name}`,
-      data: { ...options, claim: lock.claim } satisfies OwnerThreadData,
+      data: { ...options, backup, claim: lock.claim } satisfies OwnerThreadData,
+      transferList,
       onMessage: (message: OwnerMessage) => this.#onMessage(message),
     });
     this.#thread.worker.unref();

@@ -2,17 +2,16 @@ import { setTimeout } from 'node:timers/promises';
 import { retry } from '../../../api/calls/retry.ts';
 import type { Destination } from '../../../backup/destinations/destination.ts';
 
-/** Until an object has been read, a failure probably means a wrong setting or permission, which should be reported soon. */
-const FIRST_RETRIES = { intervalMs: 300, attemptsMax: 4 };
-const LATER_RETRIES = { intervalMs: 500, timeoutMs: 60_000 };
+/** A request that was sent in an outage may wait for its timeout, so this is longer than the minute that it outlasts. */
+const RETRIES = { intervalMs: 500, timeoutMs: 90_000 };
 
 /** Returns a destination that retries its reads, so that a long restore outlasts a short outage. */
 export function retryReads(destination: Destination): Destination {
   let hasRead = false;
   const withRetries = async <T>(request: () => Promise<T>, signal: AbortSignal): Promise<T> => {
     const clock = { sleep: (ms: number) => setTimeout(ms, undefined, { signal }), realNow: () => performance.now() };
-    const schedule = hasRead ? LATER_RETRIES : FIRST_RETRIES;
-    return await retry(clock, request, { ...schedule, isRetryable: () => !signal.aborted });
+    // Until an object has been read, a failure probably means a wrong setting, which should be reported soon.
+    return await retry(clock, request, { ...RETRIES, isRetryable: () => hasRead && !signal.aborted });
   };
   return {
     name: destination.name,

@@ -1,0 +1,30 @@
+/** `--aws-credentials`, which needs an optional peer dependency. Nothing else loads that package. */
+import { isError } from '../../kernel/realms.ts';
+import type { DestinationOptions } from '../../store/api/backup-target.ts';
+import { CommandFailure } from '../command.ts';
+
+const PACKAGE = '@aws-sdk/credential-provider-node';
+
+let pendingCalls = 0;
+
+export async function loadAwsProvider(): Promise<DestinationOptions['credentials']> {
+  const { defaultProvider } = await import('@aws-sdk/credential-provider-node').catch((error: unknown) => {
+    if (!(isError(error) && 'code' in error && error.code === 'ERR_MODULE_NOT_FOUND')) throw error;
+    const remedy = `run 'npm install ${PACKAGE}' where coterie is installed, with --global if coterie is global`;
+    throw new CommandFailure(`--aws-credentials needs the package ${PACKAGE}: ${remedy}`);
+  });
+  return async () => {
+    pendingCalls += 1;
+    try {
+      // A provider that is kept would return the credentials that the server has just refused.
+      return await defaultProvider({ ignoreCache: true })();
+    } finally {
+      pendingCalls -= 1;
+    }
+  };
+}
+
+/** A call cannot be cancelled, and its socket or child process would keep a finished command from exiting. */
+export function isAwsCallPending(): boolean {
+  return pendingCalls > 0;
+}

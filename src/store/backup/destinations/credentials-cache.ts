@@ -1,0 +1,63 @@
+/**
+ * Keeps a bucket's credentials between requests. Near their expiry a request starts a renewal, and does not wait for it.
+ * So a renewal that is slow or fails delays nothing while the old credentials are valid.
+ */
+import { keepProcess, realWallNow } from '../../../runtimes/host/time.ts';
+import { onAbort } from '../../api/calls/abort.ts';
+import { type Credentials, type CredentialsResult, type CredentialsSource, fetchCredentials } from './credentials.ts';
+
+/** AWS's providers return their cached credentials until this long before the expiry. */
+const RENEWAL_LEAD_MS_MAX = 300_000;
+/** Credentials that arrive expired are used this long. The server decides, because this machine's clock may be ahead. */
+const EXPIRED_USE_MS = 1_000;
+
+export class CredentialsCache {
+  readonly #source: CredentialsSource;
+  #current: Credentials | null = null;
+  #usableUntilMs = 0;
+  #renewAtMs = 0;
+  #renewal: Promise<CredentialsResult> | null = null;
+
+  constructor(source: CredentialsSource) {
+    this.#source = source;
+  }
+
+  /** @param refused  an earlier result that the server has refused. Other requests still get it until it is replaced */
+  async get(refused: Credentials | null, signal: AbortSignal): Promise<CredentialsResult> {
+    const nowMs = realWallNow();
+    const current = this.#current;
+    if (current === null || current === refused || nowMs >= this.#usableUntilMs) return await this.#await(signal);
+    if (nowMs >= this.#renewAtMs) void this.#renew();
+    return current;
+  }
+
+  /** Keeps the process alive, as the rest of a request does. */
+  async #await(signal: AbortSignal): Promise<CredentialsResult> {
+    signal.throwIfAborted();
+    const { promise, resolve, reject } = Promise.withResolvers<CredentialsResult>();
+    const stopListening = onAbort(signal, () => reject(signal.reason));
+    const releaseProcess = keepProcess();
+    void this.#renew().then(resolve);
+    try {
+      return await promise;
+    } finally {
+      stopListening();
+      releaseProcess();
+    }
+  }
+
+  #renew(): Promise<CredentialsResult> {
+    this.#renewal ??= fetchCredentials(this.#source).then((result) => {
+      const nowMs = realWallNow();
+      if (!('failure' in result)) {
+        const { expiresAtMs = Number.POSITIVE_INFINITY } = result;
+        this.#current = result;
+        this.#usableUntilMs = expiresAtMs > nowMs ? expiresAtMs : nowMs + EXPIRED_USE_MS;
+      }
+      this.#renewAtMs = this.#usableUntilMs - Math.min(RENEWAL_LEAD_MS_MAX, (this.#usableUntilMs - nowMs) / 2);
+      this.#renewal = null;
+      return result;
+    });
+    return this.#renewal;
+  }
+}

@@ -1,0 +1,48 @@
+/** The calls to a file system that a directory as the destination makes, in two forms. */
+import * as fs from 'node:fs';
+import { link, lstat, mkdir, readdir, readFile, rename, rm, rmdir, unlink, writeFile } from 'node:fs/promises';
+import { syncDirectory, syncDirectoryNow } from '../../../runtimes/host/disk.ts';
+
+export interface Files {
+  link(from: string, to: string): Promise<void>;
+  lstat(path: string): Promise<fs.Stats>;
+  mkdir(path: string, options: { readonly mode: number }): Promise<unknown>;
+  readdir(path: string): Promise<string[]>;
+  readFile(path: string): Promise<Buffer>;
+  rename(from: string, to: string): Promise<void>;
+  rm(path: string, options: fs.RmOptions): Promise<void>;
+  rmdir(path: string): Promise<void>;
+  syncDirectory(path: string): Promise<void>;
+  unlink(path: string): Promise<void>;
+  writeFile(path: string, body: Uint8Array, options: fs.WriteFileOptions): Promise<void>;
+}
+
+/** They run side by side in Node's thread pool, and leave the caller's thread free. */
+export const POOLED_FILES: Files = {
+  link,
+  lstat,
+  mkdir,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  rmdir,
+  syncDirectory,
+  unlink,
+  writeFile,
+};
+
+/** They never wait for the pool, which the application may keep busy. Only for a thread that does nothing else. */
+export const BLOCKING_FILES: Files = {
+  link: async (from, to) => fs.linkSync(from, to),
+  lstat: async (path) => fs.lstatSync(path),
+  mkdir: async (path, options) => fs.mkdirSync(path, options),
+  readdir: async (path) => fs.readdirSync(path),
+  readFile: async (path) => fs.readFileSync(path),
+  rename: async (from, to) => fs.renameSync(from, to),
+  rm: async (path, options) => fs.rmSync(path, options),
+  rmdir: async (path) => fs.rmdirSync(path),
+  syncDirectory: async (path) => syncDirectoryNow(path),
+  unlink: async (path) => fs.unlinkSync(path),
+  writeFile: async (path, body, options) => fs.writeFileSync(path, body, options),
+};
