@@ -22,9 +22,11 @@ export interface Deployment {
 
 export interface Site {
   readonly directory: string;
-  /** The destination of the backup, and the variables with which a process reaches it. */
+  /** The destination of the backup, and all variables of a process that reaches it. */
   readonly to: string;
-  readonly env: Readonly<Record<string, string>>;
+  readonly env: NodeJS.ProcessEnv;
+  /** Whether the credentials come from AWS's SDK. */
+  readonly hasRole: boolean;
   readonly started: AsyncDisposableStack;
 }
 
@@ -33,9 +35,9 @@ export class Service extends Subprocess {
   readonly #env: Site['env'];
   #earlierOutput = '';
 
-  constructor({ env, started }: Site, settings: ServiceSettings) {
+  constructor({ env, hasRole, started }: Site, settings: ServiceSettings) {
     super('the shop');
-    this.#settings = settings;
+    this.#settings = { ...settings, hasRole };
     this.#env = env;
     started.use(this);
   }
@@ -48,7 +50,7 @@ export class Service extends Subprocess {
   async open(): Promise<this> {
     this.#earlierOutput += this.stdout;
     await this.fork(join(import.meta.dirname, 'service.fixture.ts'), [JSON.stringify(this.#settings)], {
-      env: { ...process.env, ...this.#env },
+      env: this.#env,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     }).ready();
     return this;
@@ -76,7 +78,7 @@ async function followed(site: Site, endpoints: readonly string[], servers: reado
   const follower = site.started.use(new Subprocess('the follower'));
   const follow = async (): Promise<void> => {
     const words = ['backup', site.to, '--follow', '--endpoints', endpoints.join()];
-    follower.fork(MAIN, words, { env: { ...process.env, ...site.env } });
+    follower.fork(MAIN, site.hasRole ? [...words, '--aws-credentials'] : words, { env: site.env });
   };
   // Like a supervisor, because the command exits if its first attempt fails.
   let isSupervised = true;

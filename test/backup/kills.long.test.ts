@@ -13,6 +13,7 @@ import { coterieShop, ordersIn } from '../../bench/checkout/coterie-shop.ts';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { open } from '../../src/exports/coterie.ts';
 import { IS_WIDE, sample } from '../support/seeds.ts';
+import { BucketGateway, withoutAws } from '../support/servers/bucket-gateway.ts';
 import { isEtcdMissing } from '../support/servers/etcd.ts';
 import { BUCKET, S3Server, skipWithoutS3 } from '../support/servers/s3-server.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -94,14 +95,21 @@ async function checkRestore(deployment: Deployment, to, data, at: string, mayBeR
   return 'restored';
 }
 
-// The tests of `open()` cover a change of the owner and of the leader.
-for (const kind of sample(Object.keys(DEPLOYMENTS), (kind) => kind !== 'shared' && kind !== 'replicated')) {
+// With a role, the credentials last three seconds, and a gateway refuses them afterwards.
+const cases = Object.keys(DEPLOYMENTS).flatMap((kind) => [false, true].map((hasRole) => ({ kind, hasRole })));
+// The tests of `open()` cover a change of the leader.
+const isInShortForm = ({ kind, hasRole }) => kind !== 'replicated' && hasRole === (kind === 'shared');
+
+for (const { kind, hasRole } of sample(cases, isInShortForm)) {
+  const name = hasRole ? `${kind}-with-role` : kind;
   const options = { skip: skipWithoutS3() || (kind === 'etcd' && isEtcdMissing), timeout: TIMEOUT_MS };
-  test(`after kills, each restore of a backup equals the store at one revision (${kind})`, options, async (t) => {
+  test(`after kills, each restore of a backup equals the store at one revision (${name})`, options, async (t) => {
     const root = temporaryDirectory(t);
-    const [to, data] = [`s3://${BUCKET}/${kind}`, join(root, 'restored')];
+    const [to, data] = [`s3://${BUCKET}/${name}`, join(root, 'restored')];
     await using started = new AsyncDisposableStack();
-    const deployment = await DEPLOYMENTS[kind]({ directory: join(root, 'data'), to, env: server.env, started });
+    const gateway = hasRole ? started.use(await BucketGateway.start(server.forward)) : null;
+    const env = { ...withoutAws(root), ...(gateway ?? server).env };
+    const deployment = await DEPLOYMENTS[kind]({ directory: join(root, 'data'), to, env, hasRole, started });
     const { services } = deployment;
     await services[0].ask('stock');
     for (const service of services) await service.ask('start');
@@ -115,6 +123,10 @@ for (const kind of sample(Object.keys(DEPLOYMENTS), (kind) => kind !== 'shared' 
       const crash = crashes[kill] ?? crashes[randomInt(crashes.length)];
       await crash(() => setTimeout(randomInt(IS_WIDE ? 8_000 : 1_000)));
       await untilMoreOrders(deployment);
+    }
+    if (gateway !== null) {
+      const { issued } = gateway;
+      await eventually(() => gateway.issued >= issued + 3, 'renewals in a process that keeps running');
     }
     for (const service of services) await service.ask('stop');
     const lastOrder = acknowledged(deployment)

@@ -12,6 +12,10 @@ import { PRODUCTS, readKeys, type ServiceSettings } from './shop.ts';
 
 const PAUSE_MS = 100;
 const settings: ServiceSettings = JSON.parse(process.argv[2] ?? '');
+if ('options' in settings && settings.hasRole) {
+  const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
+  Object.assign(settings.options.backup ?? {}, { credentials: defaultProvider() });
+}
 const store = 'endpoints' in settings ? connect(settings.endpoints) : await open(settings.directory, settings.options);
 const shop = coterieShop(store);
 const random = new Random(randomInt(2 ** 31));

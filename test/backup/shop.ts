@@ -3,9 +3,10 @@ import type { OpenOptions, Store } from '../../src/exports/coterie.ts';
 
 export const PRODUCTS = 10;
 
-export type ServiceSettings =
+export type ServiceSettings = { readonly hasRole?: boolean } & (
   | { readonly directory: string; readonly options: OpenOptions }
-  | { readonly endpoints: readonly string[] };
+  | { readonly endpoints: readonly string[] }
+);
 
 /** Describes every key, at a revision or at the latest, with all that a restore must keep. */
 export async function readKeys(store: Store, revision?: number): Promise<string[]> {

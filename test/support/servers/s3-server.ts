@@ -8,6 +8,7 @@ import { freePorts } from '../ports.ts';
 import { Subprocess } from '../subprocess.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { until } from '../until.ts';
+import type { BucketRequest, BucketResponse } from './bucket-gateway.ts';
 
 export const BUCKET = 'backups';
 const CREDENTIALS = { accessKeyId: 'test-access-key', secretAccessKey: 'test-secret-key' };
@@ -34,6 +35,7 @@ export class S3Server implements AsyncDisposable {
   readonly endpoint: string;
   readonly #process = new Subprocess('SeaweedFS');
   readonly #directory = mkdtempSync(join(tmpdir(), 'coterie-s3-'));
+  readonly #client = new AwsClient({ ...CREDENTIALS, service: 's3', region: 'us-east-1', retries: 0 });
   readonly #ports: readonly number[];
 
   private constructor(ports: readonly number[]) {
@@ -71,6 +73,16 @@ export class S3Server implements AsyncDisposable {
     return { to: `s3://${BUCKET}/${prefix}`, endpoint: this.endpoint, ...CREDENTIALS };
   }
 
+  /** Signs a request with this server's keys, and sends it. It is the bucket of a `BucketGateway`. */
+  readonly forward = async ({ method, target, isConditional, body }: BucketRequest): Promise<BucketResponse> => {
+    const response = await this.#client.fetch(this.endpoint + target, {
+      method,
+      headers: isConditional ? { 'if-none-match': '*' } : {},
+      body: method === 'PUT' ? new Uint8Array(body) : null,
+    });
+    return { status: response.status, body: await response.bytes() };
+  };
+
   /** Ends the server like a crash. Its data and ports stay reserved. */
   kill(): Promise<void> {
     return this.#process.kill();
@@ -104,9 +116,8 @@ export class S3Server implements AsyncDisposable {
   }
 
   async #untilWritable(): Promise<void> {
-    const client = new AwsClient({ ...CREDENTIALS, service: 's3', region: 'us-east-1', retries: 0 });
     const put = async (path: string, body: string | null, headers = {}): Promise<number | null> => {
-      const response = await client
+      const response = await this.#client
         .fetch(`${this.endpoint}/${path}`, { method: 'PUT', body, headers })
         .catch(() => null);
       await response?.body?.cancel();
