@@ -22,7 +22,7 @@ const CAUSES: Readonly<Record<ChainStart['cause'], string>> = {
 };
 
 const GAP_CAUSES: Readonly<Record<Gap['cause'], string>> = {
-  lag: 'the follower was down or far behind, so only revisions can be restored, and no times',
+  lag: 'the uploader was down or far behind, so only revisions can be restored, and no times',
   damage: 'a segment is missing or damaged',
   nextChain: 'no chain has this time',
 };
@@ -85,7 +85,7 @@ export function describeSurvey({ catalog, chains }: DestinationSurvey, options: 
   ];
   const texts = sections.sort((a, b) => a.number - b.number).map(({ text }) => text);
   if (options.suggestsSince && chains.some(({ isWhole, minutes }) => !isWhole || minutes.length > options.minutesMax))
-    texts.push('For earlier minutes, and earlier times when the follower was down, add --since, as in --since 24h\n');
+    texts.push('For earlier minutes, and earlier times when the uploader was down, add --since, as in --since 24h\n');
   return texts.join('\n');
 }
 

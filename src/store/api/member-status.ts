@@ -111,7 +111,7 @@ export interface MemberStatus {
 export interface ContinuousBackupStatus {
   /** The destination, without credentials. */
   readonly to: string;
-  /** Every change up to this revision is uploaded. Null until the follower has found or started its chain. */
+  /** Every change up to this revision is uploaded. Null until the uploader has found or started its chain. */
   readonly revision: number | null;
   /** Age of the oldest change that a restore would lack, or 0 if there is none. It may be up to a second too high. */
   readonly lagMs: number;

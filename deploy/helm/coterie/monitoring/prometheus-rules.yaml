@@ -252,7 +252,7 @@ groups:
           summary: The continuous backup of {{ $labels.job }} is {{ $value | humanizeDuration }} behind.
           runbook_url: docs/operations/alerts.md#coteriecontinuousbackuplagging
 
-      # Only the process that follows has the gauge, so the two rules above are silent when none does.
+      # Only the uploader has the gauge, so the two rules above are silent without one.
       - alert: CoterieContinuousBackupStopped
         expr: |
           group by (cluster, namespace, job) (last_over_time(coterie_continuous_backup_lag_seconds[1d]))

@@ -19,7 +19,7 @@ import { parseChain, withDestination } from './restore-destination.ts';
 /** For each chain, without `--since`. */
 const MINUTES_SHOWN = 60;
 const REPAIR =
-  'If the latest moment cannot be restored, move any damaged object out of the destination and restart the follower, ' +
+  'If the latest moment cannot be restored, move any damaged object out of the destination and restart the uploader, ' +
   'which then takes a full backup';
 /** No store continues a chain without its start, or starts another after it. */
 const TAKE_OVER =
@@ -72,6 +72,6 @@ function findFailure(survey: DestinationSurvey): BackupError | null {
   const why = `chain ${newest.number}, the newest, has no complete full backup`;
   return new BackupError(
     'backupUnusable',
-    `the latest moment cannot be restored: ${why}. Check that its follower runs`,
+    `the latest moment cannot be restored: ${why}. Check that its uploader runs`,
   );
 }

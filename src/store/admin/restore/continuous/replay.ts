@@ -20,7 +20,7 @@ export type Replayed =
 
 type Cause = 'lag' | 'end' | 'damage';
 
-const LAG = 'it is in a gap, in which the follower was down or far behind, so only revisions can be restored there';
+const LAG = 'it is in a gap, in which the uploader was down or far behind, so only revisions can be restored there';
 const END = 'the backup ends before it';
 
 export async function replay(
