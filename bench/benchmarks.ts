@@ -13,6 +13,9 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
   Object.entries<Benchmark>({
     checkout: { question: 'How fast is a checkout with its job, compared with PostgreSQL?', peer: 'postgres' },
     following: { question: 'What does a continuous backup cost the checkout, also while its bucket is down?' },
+    'at-risk': {
+      question: 'How many seconds of writes does a continuous backup lack under load, and what does it cost?',
+    },
     sqlite: { question: 'How does the embedded store compare with SQLite?' },
     cost: { question: 'Does the working tree cost more than a commit, in CPU time, calls and allocation?' },
     etcd: { question: "How do speed and memory compare with etcd's?", peer: 'etcd' },

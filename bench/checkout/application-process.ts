@@ -1,5 +1,5 @@
 /** The process that places orders and runs their jobs. Each system has its own, so that they share no heap and no JIT. */
-import { connect, open } from '../../src/exports/coterie.ts';
+import { connect } from '../../src/exports/coterie.ts';
 import { Random } from '../../src/exports/kernel.ts';
 import { ownCpuMicros } from '../../test/support/process-usage.ts';
 import { serveParent } from '../child.ts';
@@ -7,6 +7,8 @@ import type { ApplicationCalls, Database, Replies, Request, Turn } from './appli
 import { coterieShop, shopInNamespaces } from './coterie-shop.ts';
 import { postgresShop } from './postgres-shop.ts';
 import { inTurn, newOrder, numbersBelow, requireTotals, type Shop } from './shop.ts';
+
+type Coterie = typeof import('../../src/exports/coterie.ts');
 
 /** Clients of a server, each with a worker. An embedded store has one. */
 const CLIENTS = 3;
@@ -45,8 +47,10 @@ async function openShops(database: Database): Promise<Shop[]> {
   switch (database.type) {
     case 'postgres':
       return numbersBelow(CLIENTS).map(() => postgresShop(database.port, database.hasSeparateStatements));
-    case 'embedded':
+    case 'embedded': {
+      const { open }: Coterie = await import(database.entryPoint ?? '../../src/exports/coterie.ts');
       return [coterieShop(await open(database.directory, database.options))];
+    }
     case 'members':
       return numbersBelow(CLIENTS).map((index) => {
         const store = connect(inTurn(database.addresses, index), { timeoutMs: TIMEOUT_MS });

@@ -8,7 +8,13 @@ const REPLY_MS_MAX = 120_000;
 
 export type Database =
   | { readonly type: 'postgres'; readonly port: number; readonly hasSeparateStatements: boolean }
-  | { readonly type: 'embedded'; readonly directory: string; readonly options?: OpenOptions }
+  | {
+      readonly type: 'embedded';
+      readonly directory: string;
+      readonly options?: OpenOptions;
+      /** The URL of the module with `open`. Default: the working tree's. */
+      readonly entryPoint?: string;
+    }
   | {
       readonly type: 'members';
       readonly addresses: readonly string[];
