@@ -237,7 +237,7 @@ export class Follower {
       const slow = this.#fullBackups.isRestorable
         ? 'it cannot keep up with the writes'
         : 'its full backup is not complete';
-      const why = this.#error() ?? slow;
+      const why = this.#error(1) ?? slow;
       this.#warn('lag', `the backup in ${destination.name} is ${Math.round(lagMs / 1000)} s behind: ${why}`);
     }
   }
