@@ -172,15 +172,18 @@ test("a command ends although the SDK's request for credentials hangs", async (t
   assert.equal(await restore.ended, 1);
 });
 
-for (const kind of ['plain', 'shared']) {
-  test(`a ${kind} store reaches its bucket through the proxy of NODE_USE_ENV_PROXY`, async (t) => {
+for (const [kind, env] of [
+  ['plain', { NODE_USE_ENV_PROXY: '1' }],
+  ['shared', { NODE_OPTIONS: '--use-env-proxy' }],
+]) {
+  test(`a ${kind} store reaches its bucket through a proxy, with ${Object.keys(env)}`, async (t) => {
     const { data, gateway, program } = await setUp(t);
     const backup = { to: TO, endpoint: `http://127.0.0.1:${await freePorts(1)}`, ...KEYS };
     const source = `
       const store = await open(${JSON.stringify(data)}, ${JSON.stringify({ ...(await optionsOf(kind)), backup })});
       await store.put('key', 'value');
       await store.close();`;
-    const running = program(source, { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: gateway.endpoint });
+    const running = program(source, { ...env, HTTP_PROXY: gateway.endpoint });
     assert.equal(await running.ended, 0, running.complaints);
     assert.doesNotMatch(running.complaints, /backupFailing/);
   });

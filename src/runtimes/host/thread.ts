@@ -115,10 +115,14 @@ export function stopIfExiting(): void {
   leaveIfClosed(ancestorGates);
 }
 
+/** Node's flags that decide how a bucket is reached, and the variables that do the same in a thread without flags. */
+const NETWORK_FLAGS = { '--use-env-proxy': 'NODE_USE_ENV_PROXY', '--use-system-ca': 'NODE_USE_SYSTEM_CA' };
+
 function threadEnvironment(): NodeJS.ProcessEnv {
+  const { NODE_OPTIONS = '', ...others } = process.env;
+  const flags = [...process.execArgv, ...NODE_OPTIONS.split(' ')];
+  for (const [flag, variable] of Object.entries(NETWORK_FLAGS)) if (flags.includes(flag)) others[variable] = '1';
   // Keep NODE_OPTIONS under Yarn Plug'n'Play, because the thread needs the loader that it preloads to resolve any
   // package.
-  if ('pnp' in process.versions) return process.env;
-  const { NODE_OPTIONS: _, ...others } = process.env;
-  return others;
+  return 'pnp' in process.versions ? { ...others, NODE_OPTIONS } : others;
 }
