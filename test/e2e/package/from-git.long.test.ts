@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { sample } from '../../support/seeds.ts';
 import { MACHINE, STRICTEST, TOOLCHAINS, USUAL } from './toolchains.ts';
@@ -18,6 +18,12 @@ import {
 } from './workspace.ts';
 
 const workspace = new Workspace();
+/** The paths in the tarball of `npm pack`. An installation from git must have all of them. */
+let packed: readonly string[] = [];
+
+before(async () => {
+  packed = await pathsInTarball((await workspace.followReadme(USUAL)).tarball);
+});
 
 for (const toolchain of sample(TOOLCHAINS, (each) => each === STRICTEST || each === MACHINE)) {
   const { name, path, skip } = toolchain;
@@ -29,8 +35,7 @@ for (const toolchain of sample(TOOLCHAINS, (each) => each === STRICTEST || each 
     const install = command.trim().replace('file:///path/to/checkout', `${pathToFileURL(await workspace.checkout())}`);
     await shell(install, cwd, path, toolchain === USUAL ? COMPILING : REUSING_BUILD);
     await shell('npm ci --omit=dev', cwd, path, REUSING_BUILD);
-    const { tarball } = await workspace.followReadme(USUAL);
-    assert.deepEqual(missingFiles(cwd, await pathsInTarball(tarball)), []);
+    assert.deepEqual(missingFiles(cwd, packed), []);
     await assertExampleRuns(cwd, process.execPath);
   });
 }
