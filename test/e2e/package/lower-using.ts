@@ -4,7 +4,11 @@ import { readFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 
-const ESBUILD = join(import.meta.dirname, '../../../node_modules/.bin/esbuild');
+/** The native program. The one in `.bin` may be a script, which needs a Node on the PATH that can load this hook. */
+const ESBUILD = join(
+  import.meta.dirname,
+  `../../../node_modules/@esbuild/${process.platform}-${process.arch}/bin/esbuild`,
+);
 
 registerHooks({
   load(url, context, nextLoad) {
