@@ -44,9 +44,12 @@ export function openHost(
 
 /** Adds incarnations to a directory, as if its node had crashed at each start before it reached a peer. */
 export async function addIncarnations(path: string, starts: number, walBatches = 0): Promise<void> {
-  const directory = await DataDirectory.open(path, (await ownerOf(path)) ?? assert.fail(`${path} has no owner`));
-  for (let start = 0; start < starts; start += 1) await directory.beginIncarnation(walBatches);
-  await directory.close();
+  const owner = (await ownerOf(path)) ?? assert.fail(`${path} has no owner`);
+  for (let start = 0; start < starts; start += 1) {
+    const directory = await DataDirectory.open(path, owner);
+    await directory.beginIncarnation(walBatches);
+    await directory.close();
+  }
 }
 
 async function countUntilKilled(directory: string): Promise<void> {

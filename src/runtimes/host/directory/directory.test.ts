@@ -8,7 +8,8 @@ import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { TEST_HOST } from '../test-host.fixture.ts';
 import { keepProcess } from '../time.ts';
-import { DataDirectory, DirectoryError, ownerOf } from './directory.ts';
+import { dataPath } from './data-path.ts';
+import { DataDirectory, DirectoryError, lockDirectory, ownerOf } from './directory.ts';
 import { EMPTY_HISTORY, withNewIncarnation } from './incarnations.ts';
 import { KnownPeers } from './known-peers.ts';
 import { DirectoryHeldError } from './lock.ts';
@@ -199,4 +200,18 @@ test('peers.json is saved again after a save that had no free descriptor', async
   assert.deepEqual(Object.keys(JSON.parse(await saved.promise)), ['b']);
   assert.equal(onFailed.mock.callCount(), 1);
   await peers.close();
+});
+
+test('the threads of a node that has lost its lock lose the directory when the next node starts', async (t) => {
+  const path = temporaryDirectory(t);
+  const lock = await lockDirectory(dataPath(path), false);
+  const dead = await DataDirectory.open(path, IDENTITY, lock.claim);
+  await dead.beginIncarnation(0);
+  const segment = await dead.disk.create(join(path, 'wal', 'segment'));
+  await lock.release();
+  const next = await DataDirectory.open(path, IDENTITY);
+  await next.beginIncarnation(0);
+  await assert.rejects(segment.write(Uint8Array.of(1), 0), /was deleted, moved or replaced/);
+  next.guard.check();
+  await Promise.all([dead.close(), next.close()]);
 });

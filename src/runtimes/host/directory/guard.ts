@@ -5,7 +5,8 @@
  * Whatever acts by path calls `check` first, in the same thread and with no `await` in between. Either of two findings
  * means that the directory is lost:
  *   - The folder `wal` or `storage`, which the node holds open, is no longer at its path.
- *   - identity.json lacks the name of this incarnation, so another store's files were copied over ours.
+ *   - The last incarnation in identity.json is not this one. Then another store's files were copied over ours, or the
+ *     node's thread has died with its lock, and a later start has the directory while our other threads still run.
  *
  * A starting node has neither yet, and relies on the claim file of its lock. Once it runs, missing lock files prove
  * nothing. Nor does a file that cannot be examined. A loss is final, for all threads.
@@ -59,6 +60,8 @@ export interface SharedGuard {
 const [STATE, INCARNATION_BYTES, FIRST_FOLDER] = [0, 1, 2];
 const INCARNATION_AT = (FIRST_FOLDER + FOLDERS.length) * Int32Array.BYTES_PER_ELEMENT;
 const REQUIRED = 1;
+/** Begins each incarnation in identity.json, which lists the oldest first. */
+const INCARNATION_NAME_FIELD = '"name"';
 const MEMORY_BYTES = 64;
 /** A guard has ended once its directory is lost or closed, and then fails every check. */
 const [STARTING, RUNNING, ENDED] = [0, 1, 2];
@@ -183,7 +186,9 @@ export class DirectoryGuard {
       if (ctimeNs === this.#identityChangedNs) return false;
       const identity = readFileSync(this.#identityFile);
       const incarnation = Buffer.from(this.shared.memory, INCARNATION_AT, Atomics.load(this.#words, INCARNATION_BYTES));
-      if (!identity.includes(incarnation)) return identity.length > 0;
+      const at = identity.indexOf(incarnation);
+      if (at < 0) return identity.length > 0;
+      if (identity.includes(INCARNATION_NAME_FIELD, at)) return true;
       this.#identityChangedNs = ctimeNs;
       return false;
     } catch {
