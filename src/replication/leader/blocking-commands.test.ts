@@ -113,3 +113,30 @@ for (const [when, rests] of [
     }
   });
 }
+
+test("the time for which a command blocks the leader does not shorten the next one's announcement", () => {
+  const { group, leader } = afterLargeProposal('abc', 60_000);
+  const { term } = group.replica(leader).leader;
+  group.run(1_000, () => term.proposals.size === 0);
+  for (const node of group.others(leader)) group.sim.pause(node, 3_000);
+  group.sim.pause(leader, 1_500);
+  group.run(1_510);
+  group.command(leader, LARGE);
+  group.run(10);
+  assert.ok(term.contact.busyMs(term.beatAtMs) > 3_900);
+});
+
+test('the stalls of a leader that hears nobody do not renew its announcement', () => {
+  const { group, leader } = afterLargeProposal('abc', 60_000);
+  const { term } = group.replica(leader).leader;
+  group.run(100);
+  group.sim.partition(group.others(leader).map((node) => [node, leader]));
+  const cutAtMs = term.beatAtMs;
+  for (let stall = 0; stall < 4; stall += 1) {
+    group.run(500);
+    group.sim.pause(leader, 400);
+    group.run(410);
+    group.command(leader, LARGE);
+  }
+  assert.ok(term.contact.busyUntilMs - cutAtMs < 4_400);
+});

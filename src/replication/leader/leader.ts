@@ -518,7 +518,10 @@ export class Leader extends Role {
     const { term } = this;
     if (term === null) return;
     const { timing } = replica;
-    if (this.now() - term.beatAtMs > electionTimeoutMs(timing) + term.pace.extraMs) term.awakeSinceMs = this.now();
+    if (this.now() - term.beatAtMs > electionTimeoutMs(timing) + term.pace.extraMs) {
+      term.awakeSinceMs = this.now();
+      term.contact.onStall(term.beatAtMs, this.now(), replica);
+    }
     term.beatAtMs = this.now();
     term.pace.onTimer(this.now(), timing);
     if (!this.checkQuorum(term, replica)) return;

@@ -47,7 +47,7 @@ export class QuorumContact {
   isCutOff = false;
   /** Time until which the execution of a command explains any member's silence. */
   busyUntilMs: number = Number.NEGATIVE_INFINITY;
-  /** Time of the election, or of the last wake-up from quiescence, during which no member responds. */
+  /** No response was expected before this time: that of the election, of a wake-up from quiescence, or of `onStall`. */
   activeSinceMs: number;
 
   constructor(nowMs: number) {
@@ -61,6 +61,14 @@ export class QuorumContact {
     const endMs = nowMs + Math.min(executionMs - electionMs, BUSY_MS_MAX);
     const limitMs = this.silentSinceMs(replica) + electionMs + BUSY_MS_MAX;
     this.busyUntilMs = Math.max(this.busyUntilMs, Math.min(endMs, limitMs));
+  }
+
+  /**
+   * Records that the leader was blocked. If a quorum responded just before, the leader has probably executed a command,
+   * and that time was no silence. The stalls of a leader that hears nobody do not count, or they would renew its excuse.
+   */
+  onStall(lastBeatAtMs: number, nowMs: number, replica: Replica): void {
+    if (this.hasHeardQuorumSince(lastBeatAtMs, replica)) this.activeSinceMs = nowMs;
   }
 
   /** Returns the time since which responses have been expected, and no phase-2 quorum has sent any. */
