@@ -144,9 +144,8 @@ test("the commands use AWS's SDK only with --aws-credentials", async (t) => {
   await eventually(() => gateway.issued > 1);
   assert.equal(await uploader.stop(), 0, uploader.complaints);
 
-  const restore = node([MAIN, 'restore', TO, '--data', restored, '--aws-credentials']);
-  await restore.line(/backup .* --take-over .*--aws-credentials/);
-  assert.equal(await restore.ended, 0);
+  const restore = node([MAIN, 'restore', TO, '--data', restored, '--take-over', '--aws-credentials']);
+  assert.equal(await restore.ended, 0, restore.complaints);
   await using copy = await open(restored);
   assert.equal((await copy.get('key')).valueText, 'last');
 });

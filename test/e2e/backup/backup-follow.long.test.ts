@@ -4,7 +4,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { connect, open } from '../../../src/exports/coterie.ts';
 import { RemoteStore } from '../../../src/store/admin/follow/remote-store.ts';
-import { DirectoryDestination } from '../../../src/store/backup/destinations/directory.ts';
+import { BackgroundDestination } from '../../../src/store/backup/destinations/background.ts';
 import { BackupError } from '../../../src/store/server/maintenance/backup-error.ts';
 import { scrape } from '../../../src/store/server/monitoring/scrape.fixture.ts';
 import { freePorts } from '../../support/ports.ts';
@@ -209,10 +209,10 @@ test('a start that fails because the destination is full prunes it, so that the 
   await using store = await open(directory, { shared: true });
   await store.put('key', 'missed');
   await store.compact((await store.put('key', 'latest')).revision);
-  const full = t.mock.method(DirectoryDestination.prototype, 'create', () =>
+  const full = t.mock.method(BackgroundDestination.prototype, 'create', () =>
     Promise.reject(new BackupError('backupUnusable', 'no space left')),
   );
-  const removal = t.mock.method(DirectoryDestination.prototype, 'remove');
+  const removal = t.mock.method(BackgroundDestination.prototype, 'remove');
   const flags = ['--data', directory, '--keep-for', '1d'];
   const failed = await runRecorded(['backup', to, '--follow', ...flags], { interrupted: () => new Promise(() => {}) });
   assert.deepEqual([failed.code, /no space left/.test(failed.stderr)], [1, true]);
