@@ -3,10 +3,11 @@ import type { HintFile } from '../../runtimes/host/directory/hint-file.ts';
 import type { RunningMember } from '../server/index.ts';
 import { BackgroundDestination } from './destinations/background.ts';
 import type { DestinationSettings } from './destinations/settings.ts';
+import type { BacklogState } from './follower/backlog.ts';
 import { Follower, type FollowerOptions, type FollowerReport } from './follower/follower.ts';
 import { followMember } from './follower/member-store.ts';
 import { systemClock } from './follower/timing.ts';
-import { type LocalRecord, localRecordIn } from './local-record.ts';
+import { localRecordIn } from './local-record.ts';
 import { SharedProgress } from './shared-progress.ts';
 
 /** `destinations/transfer.ts` passes them to the member's thread. */
@@ -40,8 +41,10 @@ export class HostedFollower {
   readonly #options: FollowerOptions;
   readonly #progress: SharedProgress;
   /** Null without a data directory. */
-  readonly #recordFile: HintFile<LocalRecord> | null;
-  #record: LocalRecord | null;
+  readonly #recordFile: HintFile<BacklogState> | null;
+  #record: BacklogState | null;
+  /** What an exit takes for uploaded until the destination has been read. In a first run, it waits only for new changes. */
+  readonly #assumedRevision: number;
   #follower: Follower | null = null;
   #cancelStop: (() => void) | null = null;
   #closing: Promise<void> | null = null;
@@ -55,6 +58,7 @@ export class HostedFollower {
     this.#progress = new SharedProgress(progress);
     this.#recordFile = guard ? localRecordIn(guard) : null;
     this.#record = this.#recordFile?.read() ?? null;
+    this.#assumedRevision = this.#record === null ? member.status().revision : 0;
     member.backupStatus = () => this.#follower?.status();
   }
 
@@ -62,7 +66,7 @@ export class HostedFollower {
   follow(): void {
     this.#follower ??= new Follower({
       ...this.#options,
-      behindSinceMs: this.#record?.behindSinceMs,
+      earlier: this.#record,
       onReport: (report) => this.#onReport(report),
       isAwaited: () => this.#progress.isAwaited,
     });
@@ -102,12 +106,15 @@ export class HostedFollower {
     this.#progress.write(null);
   }
 
-  #onReport(report: FollowerReport): void {
-    const { behindSinceMs } = report;
-    this.#progress.write(report);
-    if (behindSinceMs === this.#record?.behindSinceMs) return;
-    this.#record = { behindSinceMs };
-    this.#recordFile?.write(this.#record);
+  #onReport({ revision, behindSinceMs, isFailing }: FollowerReport): void {
+    this.#progress.write({ revision: revision ?? this.#assumedRevision, isFailing });
+    this.#save({ revision, behindSinceMs });
+  }
+
+  #save(record: BacklogState): void {
+    if (record.revision === this.#record?.revision && record.behindSinceMs === this.#record.behindSinceMs) return;
+    this.#record = record;
+    this.#recordFile?.write(record);
   }
 
   #followIfLeader(): void {
@@ -128,5 +135,6 @@ export class HostedFollower {
     void this.#follower?.close(0);
     this.#follower = null;
     this.#progress.write(null);
+    this.#save({ revision: null, behindSinceMs: null });
   }
 }

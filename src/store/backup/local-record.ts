@@ -1,15 +1,14 @@
 /** What a data directory remembers of its continuous backup. That it has this record shows that it had a follower. */
-import { finite, nullable, record } from '../../kernel/data/schema.ts';
+import { count, finite, nullable, record } from '../../kernel/data/schema.ts';
 import type { DirectoryGuard } from '../../runtimes/host/directory/guard.ts';
 import { HintFile } from '../../runtimes/host/directory/hint-file.ts';
+import type { BacklogState } from './follower/backlog.ts';
 
-export interface LocalRecord {
-  /** The wall time of the oldest change that a restore lacks, if the backup is behind. Null if it keeps up. */
-  readonly behindSinceMs: number | null;
-}
+const localRecordV1 = record<BacklogState>({
+  revision: ['revision', nullable(count)],
+  behindSinceMs: ['behindSinceMs', nullable(finite)],
+});
 
-const localRecordV1 = record<LocalRecord>({ behindSinceMs: ['behindSinceMs', nullable(finite)] });
-
-export function localRecordIn(guard: DirectoryGuard): HintFile<LocalRecord> {
+export function localRecordIn(guard: DirectoryGuard): HintFile<BacklogState> {
   return new HintFile(guard, 'backup.json', localRecordV1);
 }

@@ -1,7 +1,7 @@
 /** Lets an application's thread read its follower's progress even while it exits, when it receives no more messages. */
 
 export interface Progress {
-  /** A restore has every change up to this revision. It is 0 until that is known. */
+  /** A restore has every change up to this revision. */
   readonly revision: number;
   /** Whether further changes cannot be made restorable just now. */
   readonly isFailing: boolean;

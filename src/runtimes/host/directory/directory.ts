@@ -377,6 +377,7 @@ function writeIdentityFile(path: string, contents: IdentityFile): void {
   replaceDurably(join(path, IDENTITY_FILE), formatIdentityFile(contents));
 }
 
+/** The guard finds the last incarnation by the field `name`, so no other field of that name may follow them. */
 function formatIdentityFile({ format, node, cluster, clusterId, history }: IdentityFile): string {
   const contents = identityFileV4.save({ format, node, cluster, clusterId, history });
   return `${JSON.stringify(contents, null, 2)}\n`;

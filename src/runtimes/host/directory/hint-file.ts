@@ -6,7 +6,7 @@ import { tryRemove } from '../disk.ts';
 import { privateMode } from '../file-modes.ts';
 import type { DirectoryGuard } from './guard.ts';
 
-const FILE_BYTES = 64;
+const FILE_BYTES = 128;
 
 /**
  * A few bytes of JSON in a data directory, which the node can do without. The file is overwritten in place and never

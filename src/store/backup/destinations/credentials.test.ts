@@ -100,8 +100,8 @@ test('credentials are renewed before they expire, and outlast a renewal that fai
   await Promise.all(renewals.map(outlast));
 });
 
-test('a call that never ends is abandoned, and the next request makes another', async (t) => {
-  const bucket = await bucketOf(t, (call) => (call === 1 ? new Promise(() => {}) : keys('two')));
+test('a call that never ends is abandoned, and the next request makes another, which may take longer', async (t) => {
+  const bucket = await bucketOf(t, (call) => (call === 1 ? new Promise(() => {}) : setTimeout(10_500, keys('slow'))));
   await assert.rejects(bucket.read(), /gave no credentials within 10 s/);
-  assert.equal(await bucket.read(), 'two');
+  assert.equal(await bucket.read(), 'slow');
 });

@@ -1,7 +1,7 @@
 /** Calls the application's function for credentials, and lets other threads reach it. */
 import { once } from 'node:events';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
-import { unfakedSleep } from '../../../runtimes/host/time.ts';
+import { realNow, unfakedSleep } from '../../../runtimes/host/time.ts';
 
 export interface Credentials {
   readonly accessKeyId: string;
@@ -19,14 +19,17 @@ export type CredentialsSource = (() => Promise<CredentialsResult>) | MessagePort
 
 /** A credential with any other character cannot be sent in a header. */
 export const PRINTABLE_LINE: RegExp = /^[ -~]+$/;
-const CALL_MS_MAX = 10_000;
+const TIMEOUT_MS_MIN = 10_000;
+const TIMEOUT_MS_MAX = 320_000;
 
 /**
- * Makes one call at a time, and abandons a call after a timeout. It keeps no process alive.
+ * Makes one call at a time, and abandons a call after a timeout. It keeps no process alive. The timeout then doubles, or a
+ * slow function would never succeed, and its overlapping calls would keep the process alive.
  * @param name  the option or flag, for messages
  */
 export function toCredentialsSource(provide: () => unknown, name: string): CredentialsSource {
   let running: Promise<CredentialsResult> | null = null;
+  let timeoutMs = TIMEOUT_MS_MIN;
   const call = async (): Promise<CredentialsResult> => {
     try {
       return toResult(await provide(), name);
@@ -36,12 +39,16 @@ export function toCredentialsSource(provide: () => unknown, name: string): Crede
       };
     }
   };
-  const timeOut = async (): Promise<CredentialsResult> => {
-    await unfakedSleep(CALL_MS_MAX);
-    return { failure: `${name} gave no credentials within ${CALL_MS_MAX / 1000} s` };
+  const callInTime = async (): Promise<CredentialsResult> => {
+    const startedAtMs = realNow();
+    const result = await Promise.race([call(), unfakedSleep(timeoutMs)]);
+    const failure = `${name} gave no credentials within ${timeoutMs / 1000} s`;
+    if (result === undefined) timeoutMs = Math.min(2 * timeoutMs, TIMEOUT_MS_MAX);
+    else if (realNow() - startedAtMs < TIMEOUT_MS_MIN) timeoutMs = TIMEOUT_MS_MIN;
+    return result ?? { failure };
   };
   return () => {
-    running ??= Promise.race([call(), timeOut()]).finally(() => {
+    running ??= callInTime().finally(() => {
       running = null;
     });
     return running;

@@ -24,6 +24,7 @@ export class ChainFollower {
   writer: SegmentWriter | null = null;
   /** The chain that the last search found to be this store's newest, even if it could not start the next. Or null. */
   ownChain: Chain | null = null;
+  latestProbe: Probe | null = null;
   /** The latest `authVersion` of the store. */
   authVersion: string | null = null;
   isRefused = false;
@@ -31,6 +32,8 @@ export class ChainFollower {
   readonly #options: ChainFollowerOptions;
   readonly #started = Promise.withResolvers<void>();
   readonly #differing = new Set<string>();
+  /** The id of the latest `ownChain`, and the number of failures before it was found. */
+  #found: { readonly chainId: string; readonly failures: number } | null = null;
   /** Writers in a row that have ended without an upload. */
   #attempts = 0;
 
@@ -39,6 +42,16 @@ export class ChainFollower {
     this.#options = options;
     this.started = this.#started.promise;
     this.started.catch(() => {}); // the failure is also reported as a warning
+  }
+
+  /** Whether a search has found a chain of this store, and none has been refused since. */
+  get mayOwn(): boolean {
+    return this.#found !== null && !this.isRefused;
+  }
+
+  /** The failures in a row since `ownChain` was found. Those of the search before it were reads. */
+  get failedWrites(): number {
+    return this.#found === null ? 0 : this.#options.failures.count - this.#found.failures;
   }
 
   /** Ends only by rejecting with the signal's reason. */
@@ -63,6 +76,7 @@ export class ChainFollower {
     const atMs = this.#context.clock.wallMs();
     const head = await this.#context.store.readHead(signal);
     this.authVersion = head.authVersion;
+    this.latestProbe = { revision: head.revision, atMs };
     return { ...head, atMs };
   }
 
@@ -75,15 +89,19 @@ export class ChainFollower {
     }
   }
 
+  #setOwnChain(chain: Chain): void {
+    const { chainId } = chain.start;
+    this.ownChain = chain;
+    if (this.#found?.chainId !== chainId) this.#found = { chainId, failures: this.#options.failures.count };
+  }
+
   async #follow(signal: AbortSignal): Promise<void> {
     const { changed } = this.#context;
     const { intervalMs, isAwaited, failures, onNewChain } = this.#options;
     // First of all, because it may show that nothing has changed since the last follower stopped.
     const probe = await this.probe(signal);
     const storeId = storeIdOf(probe.clusterId);
-    const onGap = (chain: Chain): void => {
-      this.ownChain = chain;
-    };
+    const onGap = (chain: Chain): void => this.#setOwnChain(chain);
     const search = { ...this.#context, storeId, own: this.tail, differing: this.#differing, onGap, signal };
     this.ownChain = null;
     const attachment = await attach(search);
@@ -91,7 +109,7 @@ export class ChainFollower {
     this.#started.resolve();
     this.isRefused = false;
     this.tail = attachment;
-    this.ownChain = attachment.chain;
+    this.#setOwnChain(attachment.chain);
     this.writer = new SegmentWriter(this.#context, attachment, probe, {
       intervalMs,
       isAwaited,
@@ -102,6 +120,7 @@ export class ChainFollower {
       onUploaded: (tail) => {
         this.tail = tail;
         this.#attempts = 0;
+        this.#found = { chainId: tail.chain.start.chainId, failures: 0 };
         failures.clear();
       },
     });

@@ -293,7 +293,7 @@ test('a chain that ends with the empty store goes on while the first writes are 
 test('after a restart, the lag counts from the last report while the destination is down', async (t) => {
   const { member, destination, clock, follow } = await setUp(t);
   let report = null;
-  const restart = () => follow({ behindSinceMs: report?.behindSinceMs, onReport: (next) => (report = next) });
+  const restart = () => follow({ earlier: report, onReport: (next) => (report = next) });
   await using first = restart();
   await first.reaches(1);
   destination.before = fail;
@@ -310,6 +310,27 @@ test('after a restart, the lag counts from the last report while the destination
   await second.reaches(revision);
   await second.close();
   assert.deepEqual(report, { revision, isFailing: false, behindSinceMs: null });
+});
+
+test('runs that end before their first failure pass the lag on, but only if something is left', async (t) => {
+  const { member, destination, clock, follow } = await setUp(t);
+  let report = null;
+  const restart = () => follow({ earlier: report, onReport: (next) => (report = next) });
+  await restart().close();
+  destination.before = fail;
+  await restart().close(0);
+  clock.advance(600_000);
+  {
+    await using unchanged = restart();
+    await unchanged.warns(/is down/);
+    assert.equal(unchanged.status().lagMs, 0);
+  }
+  await write(member, 'a');
+  for (const lagMs of [600_000, 1_200_000]) {
+    clock.advance(600_000);
+    await using short = restart();
+    assert.equal(short.status().lagMs, lagMs);
+  }
 });
 
 for (const [when, hasEarlierChain] of [

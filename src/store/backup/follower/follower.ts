@@ -9,8 +9,8 @@ import { keepProcess } from '../../../runtimes/host/time.ts';
 import type { ContinuousBackupStatus } from '../../api/member-status.ts';
 import type { Destination } from '../destinations/destination.ts';
 import type { Chain } from '../layout.ts';
-import type { Progress } from '../shared-progress.ts';
 import type { Tail } from './attach.ts';
+import { Backlog, type BacklogState, PROBE_AGE_MS_MAX } from './backlog.ts';
 import { ChainFollower } from './chain-follower.ts';
 import type { Probe } from './change-buffer.ts';
 import { Failures, type FollowerContext } from './context.ts';
@@ -33,23 +33,21 @@ export interface FollowerOptions {
   /** Receives a line for each chain and each full backup. */
   readonly onLog?: ((line: string) => void) | undefined;
   readonly clock?: FollowerClock | undefined;
-  /** The last `behindSinceMs` of an earlier follower. It counts until the destination can be read. */
-  readonly behindSinceMs?: number | null | undefined;
+  /** The last report of an earlier follower of this store. */
+  readonly earlier?: BacklogState | null | undefined;
   /** Receives each change of the report, until the follower stops. */
   readonly onReport?: ((report: FollowerReport) => void) | undefined;
   /** While this is true, changes do not wait for the interval. */
   readonly isAwaited?: (() => boolean) | undefined;
 }
 
-export interface FollowerReport extends Progress {
-  /** The wall time of the oldest change that a restore lacks, if its upload has failed or is overdue. Otherwise null. */
-  readonly behindSinceMs: number | null;
+export interface FollowerReport extends BacklogState {
+  /** Whether further changes cannot be made restorable just now. */
+  readonly isFailing: boolean;
 }
 
 const DEFAULT_INTERVAL_MS = 1_000;
 const DEFAULT_CLOSE_TIMEOUT_MS = 10_000;
-/** While all is well, the latest probe that the watch has reached is no older. */
-const PROBE_AGE_MS_MAX = 2 * PROBE_INTERVAL_MS;
 /** A single failure is usual, as in an election, and is not reported. */
 const FAILURES_TO_REPORT = 2;
 /** Added to the interval. */
@@ -76,7 +74,7 @@ export class Follower {
   readonly #chain: ChainFollower;
   readonly #fullBackups: FullBackups;
   readonly #pruner: Pruner | null;
-  readonly #intervalMs: number;
+  readonly #backlog: Backlog;
   readonly #segmentFailures = new Failures(() => this.#onFailuresChange());
   readonly #fullFailures = {
     attempts: new Failures(() => this.#onFailuresChange()),
@@ -86,16 +84,12 @@ export class Follower {
   readonly #stop = new AbortController();
   readonly #running: Promise<unknown>;
   readonly #warnedAtMs = new Map<Topic, number>();
-  /** The last time at which a restore was known to lack nothing, or else when this follower started. */
-  #safeAtMs: number;
   #closing: Promise<boolean> | null = null;
 
   constructor(options: FollowerOptions) {
     const { store, destination, intervalMs = DEFAULT_INTERVAL_MS, keepMs, clock = systemClock } = options;
     this.#options = options;
     this.#context = { store, destination, clock, changed: new Condition(clock) };
-    this.#intervalMs = intervalMs;
-    this.#safeAtMs = Math.min(clock.wallMs(), options.behindSinceMs ?? Number.POSITIVE_INFINITY);
     this.#chain = new ChainFollower(this.#context, {
       intervalMs,
       isAwaited: options.isAwaited ?? (() => false),
@@ -104,27 +98,26 @@ export class Follower {
     });
     this.#fullBackups = new FullBackups(this.#context, this.#chain, {
       ...this.#fullFailures,
-      onMissing: (restorableUntilMs) => {
-        this.#safeAtMs = Math.min(this.#safeAtMs, restorableUntilMs);
-      },
+      onMissing: (restorableUntilMs) => this.#backlog.onUnrestorable(restorableUntilMs),
       onDamage: (problem) =>
         this.#warn('damage', `${problem}, so a new full backup is taken. 'coterie restore --check' shows what is lost`),
       onTaken: ({ revision, keys, bytes }) =>
         options.onLog?.(`saved a full backup of revision ${revision}: ${keys} keys, ${bytes} bytes`),
     });
+    this.#backlog = new Backlog(clock, this.#chain, this.#fullBackups, options.earlier ?? null);
     const pruning = { ownChain: () => this.#chainToPrune(), failures: this.#pruneFailures };
     this.#pruner = keepMs === undefined ? null : new Pruner(this.#context, { ...pruning, keepMs });
     this.started = this.#chain.started;
     const { signal } = this.#stop;
     const loops = [this.#chain, this.#fullBackups, this.#pruner].map((part) => part?.run(signal));
-    this.#running = Promise.allSettled([...loops, this.#monitor(signal), this.#sendReports(signal)]);
+    this.#running = Promise.allSettled([...loops, this.#monitor(intervalMs, signal), this.#sendReports(signal)]);
   }
 
   status(): ContinuousBackupStatus {
     return {
       to: this.#context.destination.name,
       revision: this.#fullBackups.isRestorable ? (this.#chain.tail?.position.revision ?? null) : null,
-      lagMs: this.#measureLag(),
+      lagMs: this.#backlog.measureLagMs(),
       error: this.#error(),
       lastFullBackupAtMs: this.#fullBackups.newest?.takenAtMs ?? null,
     };
@@ -140,9 +133,11 @@ export class Follower {
     return this.#closing;
   }
 
-  /** Resolves once the destination has been pruned, if that is due and can be done within the time limit of `close`. */
+  /** For a start that has failed: resolves once a full destination has been pruned, or after the time limit of `close`. */
   async finishPruning(): Promise<void> {
-    await this.#context.changed.until(() => this.#isPruned(), this.#stop.signal, DEFAULT_CLOSE_TIMEOUT_MS);
+    const isInDoubt = (): boolean => this.#chain.mayOwn && this.#chainToPrune() === null;
+    const isDone = (): boolean => this.#pruner === null || (!isInDoubt() && this.#pruner.isSettled);
+    await this.#context.changed.until(isDone, this.#stop.signal, DEFAULT_CLOSE_TIMEOUT_MS);
   }
 
   async #close(timeoutMs: number): Promise<boolean> {
@@ -187,22 +182,18 @@ export class Follower {
       return tail.position.completeAtMs >= probe.atMs - PROBE_AGE_MS_MAX || this.#segmentFailures.count > 0;
     };
     const hasGivenUp = (): boolean => fullBackups.isRestorable && this.#firstError(this.#uploadFailures) !== null;
-    const isSettled = (): boolean => this.#isPruned() && (fullBackups.isIdle || hasGivenUp());
+    const isSettled = (): boolean => this.#pruner?.isSettled !== false && (fullBackups.isIdle || hasGivenUp());
     await chain.flush(probe, (tail) => chain.isRefused || isFlushed(tail), signal);
     await this.#context.changed.until(() => chain.isRefused || isSettled(), signal);
   }
 
-  #isPruned(): boolean {
-    return this.#pruner?.isSettled ?? true;
-  }
-
   /**
-   * A new chain's first full backup comes first, unless it fails. If this store is a copy that was taken for the original,
-   * that gives the original the time to show that its chain goes on.
+   * A new chain's first full backup comes first, unless writes keep failing, as in a full destination. If this store is a
+   * copy that was taken for the original, that gives the original the time to show that its chain goes on.
    */
   #chainToPrune(): Chain | null {
-    const hasFailed = this.#uploadFailures.some(({ count }) => count > 0);
-    return this.#fullBackups.isRestorable || hasFailed ? this.#chain.ownChain : null;
+    const failedWrites = Math.max(this.#chain.failedWrites, this.#fullFailures.uploads.count);
+    return this.#fullBackups.isRestorable || failedWrites >= FAILURES_TO_REPORT ? this.#chain.ownChain : null;
   }
 
   async #sendReports(signal: AbortSignal): Promise<void> {
@@ -216,23 +207,17 @@ export class Follower {
   }
 
   #report(): FollowerReport {
-    const { writer, tail } = this.#chain;
-    const { isRestorable } = this.#fullBackups;
-    const revision = isRestorable ? (writer?.uploadedRevision ?? tail?.position.revision ?? 0) : 0;
     // A daily full backup that fails keeps no change from being restored.
-    const isFailing = this.#firstError(isRestorable ? [this.#segmentFailures] : this.#uploadFailures) !== null;
-    const lagMs = this.#measureLag();
-    const isBehind = lagMs > (isFailing ? 0 : this.#intervalMs + PROBE_AGE_MS_MAX);
-    return { revision, isFailing, behindSinceMs: isBehind ? this.#safeAtMs : null };
+    const failures = this.#fullBackups.isRestorable ? [this.#segmentFailures] : this.#uploadFailures;
+    return { ...this.#backlog.measure(), isFailing: this.#firstError(failures) !== null };
   }
 
-  async #monitor(signal: AbortSignal): Promise<never> {
+  async #monitor(intervalMs: number, signal: AbortSignal): Promise<never> {
     const { changed, destination } = this.#context;
     for (let checks = 0; ; ) {
       await changed.pause(PROBE_INTERVAL_MS, signal);
-      changed.notify(); // the lag grows without any event
-      const lagMs = this.#measureLag();
-      checks = lagMs < this.#intervalMs + LAG_MS_TO_WARN ? 0 : checks + 1;
+      const lagMs = this.#backlog.measureLagMs();
+      checks = lagMs < intervalMs + LAG_MS_TO_WARN ? 0 : checks + 1;
       if (checks < LAGGING_CHECKS_TO_WARN) continue;
       const slow = this.#fullBackups.isRestorable
         ? 'it cannot keep up with the writes'
@@ -240,17 +225,6 @@ export class Follower {
       const why = this.#error(1) ?? slow;
       this.#warn('lag', `the backup in ${destination.name} is ${Math.round(lagMs / 1000)} s behind: ${why}`);
     }
-  }
-
-  #measureLag(): number {
-    const nowMs = this.#context.clock.wallMs();
-    const { writer } = this.#chain;
-    if (writer !== null && this.#fullBackups.isRestorable) {
-      const { afterMs, isEmpty } = writer.backlog;
-      this.#safeAtMs = afterMs;
-      if (isEmpty && nowMs - afterMs <= PROBE_AGE_MS_MAX) return 0;
-    }
-    return Math.max(0, nowMs - this.#safeAtMs);
   }
 
   get #uploadFailures(): Failures[] {

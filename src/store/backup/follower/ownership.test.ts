@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { eventually } from '../../../../test/support/until.ts';
 import { readCatalog } from '../../admin/restore/continuous/catalog.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
@@ -313,6 +314,29 @@ test('a refused copy stays refused once its history is compacted, until a takeov
   });
   await assertChainEquals((await openChains(destination))[1], copy.member);
 });
+
+for (const method of ['list', 'create']) {
+  test(`one failed ${method} does not let an unrecognized copy prune before its first full backup`, async (t) => {
+    const { destination, clock, storeWith } = setUp(t);
+    const [original, copy] = [await storeWith(1n, 'a'), await storeWith(1n, 'x', 'y')];
+    await call(copy.member, compact(3));
+    for (let day = 0; day < 2; day += 1) {
+      await original.follow().close();
+      clock.advance(DAY_MS);
+    }
+    const requests: string[] = [];
+    let hasFailed = false;
+    destination.before = async (requested, path) => {
+      if (requested === 'remove' || (requested === 'create' && path.includes('/full/'))) requests.push(requested);
+      if (requested === 'create' && path.includes('/parts/')) await setTimeout(300);
+      if (hasFailed || requested !== method) return;
+      hasFailed = true;
+      throw new Error('503');
+    };
+    await copy.follow({ keepMs: HOUR_MS }).close();
+    assert.equal(requests[0], 'create');
+  });
+}
 
 test('a copy that could not be recognized prunes nothing of a chain that goes on', async (t) => {
   const { clock, storeWith, paths } = setUp(t);

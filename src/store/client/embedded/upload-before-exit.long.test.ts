@@ -11,13 +11,16 @@ import { open } from '../../../exports/coterie.ts';
 
 const newPath = pathsIn(temporaryDirectory());
 const HOUR_MS = 3_600_000;
-const WARNING = /\[backupFailing\] Coterie: this process is exiting, and the backup in \S+ lacks its last changes/;
+const WARNING = /\[backupFailing\] Coterie: this process is exiting, and the backup in \S+ lacks the last changes/;
 
-/** Sets the clock back at each `beforeExit`, which gives the upload ten more minutes on a busy machine. */
-const WITHOUT_LIMIT = `process.prependListener('beforeExit', () => {
+/** Lets the ten seconds pass sixty times as slowly, so that the upload also ends in time on a busy machine. */
+const WITHOUT_LIMIT = `{
   const { uptime } = process;
-  process.uptime = () => uptime() - 600;
-});`;
+  const { waitAsync } = Atomics;
+  const sinceSeconds = uptime();
+  process.uptime = () => sinceSeconds + (uptime() - sinceSeconds) / 60;
+  Atomics.waitAsync = (words, at, value, ms) => waitAsync(words, at, value, ms > 5_000 ? 60 * ms : ms);
+}`;
 
 /** The script has `store`, and `backedUp()`, which waits until the backup has caught up. */
 function argumentsOf(directory: string, options: object, script: string): string[] {
@@ -91,6 +94,33 @@ test("what the program's own beforeExit listener writes is backed up too", async
   const { code, stderr } = await run(newPath(), { backup: { to } }, script);
   assert.equal(code, 0, stderr);
   assert.equal(await restoredKeys(to), 'a,b');
+});
+
+test('a run that only reads uploads what an earlier run has left, and a write that changes nothing is no cause to warn', async () => {
+  const [directory, options] = [newPath(), { backup: { to: newPath(), intervalMs: HOUR_MS } }];
+  await run(directory, options, `await backedUp(); await store.put('a', ''); process.exit();`);
+  for (const script of [`${WITHOUT_LIMIT} await store.get('a');`, `await store.delete('absent'); process.exit();`])
+    assert.doesNotMatch((await run(directory, options, script)).stderr, /backupFailing/);
+  assert.equal(await restoredKeys(options.backup.to), 'a');
+});
+
+test('the owner of a shared directory uploads what a client has left', async () => {
+  const [directory, options] = [newPath(), { shared: true, backup: { to: newPath(), intervalMs: HOUR_MS } }];
+  const script = `${WITHOUT_LIMIT} await backedUp(); console.log('ready'); process.stdin.resume();`;
+  await using owner = new Subprocess('owner').spawn(process.execPath, argumentsOf(directory, options, script), {
+    stdio: 'pipe',
+  });
+  await owner.line(/ready/);
+  await run(directory, options, `await store.put('a', ''); process.exit();`);
+  owner.child.stdin.end();
+  assert.equal(await owner.ended, 0);
+  assert.equal(await restoredKeys(options.backup.to), 'a');
+});
+
+test('a timer that keeps writing, but does not keep the process alive, ends with the ten seconds', async () => {
+  const script = `await backedUp(); setInterval(() => store.put('beat', ''), 1).unref(); await store.put('a', '');
+    process.on('beforeExit', () => (process.exitCode = 5));`;
+  assert.equal((await run(newPath(), { backup: { to: newPath() } }, script)).code, 5);
 });
 
 test('a destination that fails does not keep the process alive', async () => {

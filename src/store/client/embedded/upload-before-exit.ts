@@ -3,7 +3,7 @@
  * for their upload. If it exits without them, it says so. The store stays open, because the program's own `beforeExit`
  * listeners may still write.
  *
- * Only this process's own writes count, so that other writers cannot keep it alive.
+ * A process that runs the follower answers for all changes of the store, and any other process for its own writes.
  */
 import { writeSync } from 'node:fs';
 import { printable } from '../../../kernel/text/printable.ts';
@@ -11,9 +11,9 @@ import { keepProcess, realNow, unfakedSleep } from '../../../runtimes/host/time.
 import type { BackupSettings } from '../../backup/hosted-follower.ts';
 import { SharedProgress } from '../../backup/shared-progress.ts';
 import { isIdempotent } from '../../machine/validate.ts';
-import type { Backend } from '../backends/backend.ts';
+import type { Backend, StoreStatus } from '../backends/backend.ts';
 
-/** Counts from the last write. */
+/** Limits both the time since the last write and the sum of all waits, during which a timer may write again. */
 const WAIT_MS_MAX = 10_000;
 const POLL_MS = 25;
 const STDERR = 2;
@@ -52,12 +52,15 @@ class LastWrites {
   readonly #backend: Backend;
   readonly #settings: BackupSettings;
   readonly #progress: SharedProgress;
-  /** The store's revision after the last write, or 0 if there was none. */
-  #revision = 0;
+  /** The store's revision after this process's last write, or 0 if there was none. */
+  #writtenRevision = 0;
   #writtenAtMs = 0;
-  /** The revision of the last wait, after which Node emits `beforeExit` again. */
-  #awaitedRevision = 0;
-  /** Whether that wait ended without the upload. */
+  /** The store's revision, as the last wait saw it. */
+  #storeRevision = 0;
+  /** Whether a wait has begun since the last write. Node emits `beforeExit` again after each wait. */
+  #hasWaited = false;
+  #waitMsLeft = WAIT_MS_MAX;
+  /** Whether the last wait ended without the upload. */
   #hasGivenUp = false;
 
   constructor(backend: Backend, settings: BackupSettings) {
@@ -67,22 +70,24 @@ class LastWrites {
   }
 
   readonly onResponse = (response: object): void => {
-    if (!('revision' in response) || typeof response.revision !== 'number' || response.revision <= this.#revision)
-      return;
-    this.#revision = response.revision;
+    const revision = 'revision' in response ? response.revision : null;
+    if (typeof revision !== 'number' || revision <= this.#writtenRevision) return;
+    this.#writtenRevision = revision;
     this.#writtenAtMs = realNow();
+    this.#hasWaited = false;
   };
 
   async awaitUpload(): Promise<void> {
-    if (this.#revision === this.#awaitedRevision) return;
-    this.#awaitedRevision = this.#revision;
-    const leftMs = this.#writtenAtMs + WAIT_MS_MAX - realNow();
-    if (leftMs <= 0) return;
+    const startedAtMs = realNow();
+    const waitMs = this.#hasWaited ? 0 : this.#allowedWaitMs(startedAtMs);
+    this.#hasWaited = true;
+    if (waitMs <= 0) return;
     const releaseProcess = keepProcess();
     const ended = new AbortController();
     this.#progress.isAwaited = true;
-    const upload = await Promise.race([this.#poll(leftMs, ended.signal), unfakedSleep(leftMs)]);
+    const upload = await Promise.race([this.#poll(waitMs, ended.signal), unfakedSleep(waitMs)]);
     this.#hasGivenUp = upload !== 'done';
+    this.#waitMsLeft -= realNow() - startedAtMs;
     this.#progress.isAwaited = false;
     ended.abort();
     releaseProcess();
@@ -91,8 +96,8 @@ class LastWrites {
   /** Writes to the descriptor, because `emitWarning` prints nothing once the process is exiting. */
   warnIfLeftBehind(): void {
     const own = this.#progress.read();
-    if (own === null ? !this.#hasGivenUp : own.revision >= this.#revision) return;
-    const problem = `this process is exiting, and the backup in ${this.#settings.destination.name} lacks its last changes`;
+    if (own === null ? !this.#hasGivenUp : own.revision >= Math.max(this.#writtenRevision, this.#storeRevision)) return;
+    const problem = `this process is exiting, and the backup in ${this.#settings.destination.name} lacks the last changes`;
     const why = own?.isFailing ? 'the backup is failing' : 'await close() before an exit';
     const rest = 'They are uploaded when the store next runs, if its history still has them';
     try {
@@ -102,31 +107,41 @@ class LastWrites {
     }
   }
 
-  async #poll(leftMs: number, signal: AbortSignal): Promise<Upload> {
+  #allowedWaitMs(nowMs: number): number {
+    const own = this.#progress.read();
+    if (own !== null && own.revision >= this.#writtenRevision) return this.#waitMsLeft; // for the changes of others
+    if (this.#writtenRevision === 0) return 0;
+    return Math.min(this.#waitMsLeft, this.#writtenAtMs + WAIT_MS_MAX - nowMs);
+  }
+
+  async #poll(waitMs: number, signal: AbortSignal): Promise<Upload> {
     for (;;) {
-      const upload = this.#ownUpload() ?? (await this.#otherUpload(leftMs, signal).catch((): Upload => 'failing'));
+      const upload = await this.#backend.status(signal).then(
+        (status) => this.#ownUpload(status) ?? this.#otherUpload(status, waitMs),
+        (): Upload => 'failing',
+      );
       if (upload !== 'pending' || signal.aborted) return upload;
       await unfakedSleep(POLL_MS);
     }
   }
 
   /** Returns null if this process runs no follower. */
-  #ownUpload(): Upload | null {
+  #ownUpload({ revision }: StoreStatus): Upload | null {
     const own = this.#progress.read();
     if (own === null) return null;
-    if (own.revision >= this.#revision) return 'done';
+    this.#storeRevision = revision;
+    if (own.revision >= revision) return 'done';
     return own.isFailing ? 'failing' : 'pending';
   }
 
   /**
-   * Waits for the owner of a shared directory, which may be a script that is about to end, and then leaves the directory
-   * to this process. But no other process can shorten the owner's interval. A cluster's leader is not waited for.
+   * The owner of a shared directory may be a script that is about to end, and then leaves the directory to this process.
+   * But no other process can shorten the owner's interval. A cluster's leader is not waited for.
    */
-  async #otherUpload(leftMs: number, signal: AbortSignal): Promise<Upload> {
-    if ((this.#settings.intervalMs ?? 0) >= leftMs) return 'done';
-    const { backup } = await this.#backend.status(signal);
-    if (backup === undefined || (backup.revision ?? 0) >= this.#revision) return 'done';
-    return backup.error === null ? 'pending' : 'failing';
+  #otherUpload({ backup }: StoreStatus, waitMs: number): Upload {
+    if (backup === undefined || (backup.revision ?? 0) >= this.#writtenRevision) return 'done';
+    if (backup.error !== null) return 'failing';
+    return (this.#settings.intervalMs ?? 0) < waitMs ? 'pending' : 'done';
   }
 }
 

@@ -19,8 +19,7 @@ function controlledLink(t) {
   const onStalled = () => {
     stalls += 1;
   };
-  const directory = dataPath(temporaryDirectory(t));
-  const link = new OwnerLink({ directory, ownership, takesOver: true, onStalled, onConnected: () => {} });
+  const link = new OwnerLink({ directory: dataPath(temporaryDirectory(t)), ownership, takesOver: true, onStalled });
   mock.restore();
   t.after(() => link.close());
   return {

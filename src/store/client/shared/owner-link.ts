@@ -25,7 +25,7 @@ interface LinkOptions {
   /** Called every second once there has been neither an owner nor a takeover for the usual timeout. */
   readonly onStalled: () => void;
   /** Called when an owner first responds on a connection. */
-  readonly onConnected: () => void;
+  readonly onConnected?: () => void;
 }
 
 export class OwnerLink {
@@ -68,7 +68,10 @@ export class OwnerLink {
         this.#stalledMs = 0;
         this.#waitingSinceMs = null;
         this.#hasObstacle = false;
-        if (isNew) this.#options.onConnected();
+        if (isNew) {
+          this.#options.ownership.onConnected();
+          this.#options.onConnected?.();
+        }
         listener.onMessages(messages);
       },
       onClosed: () => {

@@ -45,10 +45,7 @@ export class SharedBackend implements Backend {
       // A process that only watches would see no error.
       if (takesOver) warnOnce('ownerUnavailable', link.problem, link.problem);
     };
-    const onConnected = (): void => {
-      ownership.onConnected();
-      this.onReconnected?.();
-    };
+    const onConnected = (): void => this.onReconnected?.();
     const link = new OwnerLink({ directory, ownership, takesOver, onStalled, onConnected });
     this.#ownership = ownership;
     this.#timeoutMs = timeoutMs ?? TAKEOVER_MS_MAX;

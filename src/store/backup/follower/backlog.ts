@@ -1,0 +1,58 @@
+/** Knows what a restore lacks: up to which revision it reaches, and how old the first change beyond that is. */
+import type { ChainFollower } from './chain-follower.ts';
+import type { FullBackups } from './full-backups.ts';
+import { PROBE_INTERVAL_MS } from './segment-writer.ts';
+import type { FollowerClock } from './timing.ts';
+
+/** While all is well, the latest probe that the watch has reached is no older. */
+export const PROBE_AGE_MS_MAX: number = 2 * PROBE_INTERVAL_MS;
+
+export interface BacklogState {
+  /** A restore has every change up to this revision. Null if that is not known. */
+  readonly revision: number | null;
+  /** The wall time before which a restore has every change. Null if it lacks no change that is known. */
+  readonly behindSinceMs: number | null;
+}
+
+export class Backlog {
+  readonly #clock: FollowerClock;
+  readonly #chain: ChainFollower;
+  readonly #fullBackups: FullBackups;
+  #revision: number | null;
+  /** The last time at which a restore was known to lack nothing, or else when the follower started. */
+  #safeAtMs: number;
+
+  /** @param earlier  the last state of an earlier follower. It counts until the destination can be read */
+  constructor(clock: FollowerClock, chain: ChainFollower, fullBackups: FullBackups, earlier: BacklogState | null) {
+    this.#clock = clock;
+    this.#chain = chain;
+    this.#fullBackups = fullBackups;
+    this.#revision = earlier?.revision ?? null;
+    this.#safeAtMs = Math.min(clock.wallMs(), earlier?.behindSinceMs ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Records that the chain has no full backup yet. */
+  onUnrestorable(restorableUntilMs: number): void {
+    this.#revision = 0;
+    this.#safeAtMs = Math.min(this.#safeAtMs, restorableUntilMs);
+  }
+
+  measureLagMs(): number {
+    const { behindSinceMs } = this.measure();
+    return behindSinceMs === null ? 0 : Math.max(0, this.#clock.wallMs() - behindSinceMs);
+  }
+
+  measure(): BacklogState {
+    const { writer, tail, latestProbe } = this.#chain;
+    let isEmpty = false;
+    if (writer !== null && this.#fullBackups.isRestorable) {
+      const { backlog } = writer;
+      this.#revision = writer.uploadedRevision;
+      this.#safeAtMs = backlog.afterMs;
+      isEmpty = backlog.isEmpty && this.#clock.wallMs() - backlog.afterMs <= PROBE_AGE_MS_MAX;
+    } else if (tail === null && latestProbe?.revision === this.#revision) {
+      this.#safeAtMs = latestProbe.atMs; // nothing was written since the earlier follower's last upload
+    }
+    return { revision: this.#revision, behindSinceMs: isEmpty ? null : this.#safeAtMs };
+  }
+}
