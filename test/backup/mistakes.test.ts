@@ -69,6 +69,13 @@ test('a store with data backs up to a mistyped folder, warns at each start, and 
   }
   assert.equal(messagesOf('backupMistyped').length, 2);
   assert.doesNotMatch(warnings.join(), /hunter2/);
+  const [recent, intact] = [
+    await runRecorded(['restore', QUOTED, '--max-age', '1h']),
+    await runRecorded(['restore', QUOTED, '--check']),
+  ];
+  assert.deepEqual([recent.code, intact.code], [1, 0]);
+  for (const { stderr } of [recent, intact]) assert.match(stderr, /^(?!.*hunter2).* names a local folder/);
+  assert.equal((await runRecorded(['restore', `./${QUOTED}`, '--max-age', '1h'])).code, 0);
   assert.equal((await runRecorded(['restore', QUOTED, '--data', './restored', '--take-over'])).code, 0);
   await using restored = await open('./restored');
   assert.notEqual(await restored.get('second'), null);

@@ -23,7 +23,8 @@ const REPAIR =
   'which then takes a full backup';
 /** No store continues a chain without its start, or starts another after it. */
 const TAKE_OVER =
-  "If the newest chain has lost its start, its store can back up again only after 'coterie backup' with --take-over";
+  "If the newest chain has lost its start, its store can back up again only after 'coterie backup' with --take-over. " +
+  'Delete the folder of an older chain without a start once you no longer need it';
 
 export async function inspectDestination(given: Arguments, terminal: Terminal): Promise<number> {
   const scope = parseScope(given);

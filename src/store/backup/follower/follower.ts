@@ -220,7 +220,7 @@ export class Follower {
       checks = lagMs < intervalMs + LAG_MS_TO_WARN ? 0 : checks + 1;
       if (checks < LAGGING_CHECKS_TO_WARN) continue;
       const slow = this.#fullBackups.isRestorable
-        ? 'it cannot keep up with the writes'
+        ? 'its uploads are slower than the writes, or get no response'
         : 'its full backup is not complete';
       const why = this.#error(1) ?? slow;
       this.#warn('lag', `the backup in ${destination.name} is ${Math.round(lagMs / 1000)} s behind: ${why}`);

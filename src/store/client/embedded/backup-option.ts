@@ -67,10 +67,10 @@ export async function toBackupSettings(given: GivenBackup, directory: DataPath):
     destination: resolveDestination(options, { ...environment, names, ErrorClass: InvalidArgumentError }),
   };
   const { destination } = settings;
-  if (destination.kind === 'directory' && destination.mistake !== undefined)
-    warn('backupMistyped', `backup.to ${destination.mistake}`);
+  const mistake = destination.kind === 'directory' ? destination.mistake : undefined;
+  if (mistake !== undefined) warn('backupMistyped', `backup.to ${mistake}`);
   const warning = await checkPlacement(destination, directory, InvalidArgumentError);
-  if (warning !== null) warnOnce('backupOnSameDisk', warning, warning);
+  if (warning !== null && mistake === undefined) warnOnce('backupOnSameDisk', warning, warning);
   return settings;
 }
 
