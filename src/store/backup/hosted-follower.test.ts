@@ -13,6 +13,7 @@ async function startFollowed(t: TestContext) {
   const destination = new MemoryDestination();
   const follower = new HostedFollower(member, {
     destination,
+    destinationId: 1,
     progress: createProgressMemory(),
     intervalMs: 3_600_000,
     onWarning: assert.fail,

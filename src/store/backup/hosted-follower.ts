@@ -7,12 +7,14 @@ import type { BacklogState } from './follower/backlog.ts';
 import { Follower, type FollowerOptions, type FollowerReport } from './follower/follower.ts';
 import { followMember } from './follower/member-store.ts';
 import { systemClock } from './follower/timing.ts';
-import { localRecordIn } from './local-record.ts';
+import { type LocalRecord, localRecordIn } from './local-record.ts';
 import { SharedProgress } from './shared-progress.ts';
 
 /** `destinations/transfer.ts` passes them to the member's thread. */
 export interface BackupSettings extends Pick<FollowerOptions, 'intervalMs' | 'keepMs'> {
   readonly destination: DestinationSettings;
+  /** Shows whether the data directory's record is of this destination. */
+  readonly destinationId: number;
   /** The memory of a `SharedProgress`. */
   readonly progress: SharedArrayBuffer;
 }
@@ -34,14 +36,16 @@ export function followInBackground(
   return () => follower.close().finally(() => destination.close());
 }
 
-type HostedOptions = Omit<FollowerOptions, 'store'> & Pick<BackupSettings, 'progress'>;
+type HostedOptions = Omit<FollowerOptions, 'store'> & Pick<BackupSettings, 'progress' | 'destinationId'>;
 
 export class HostedFollower {
   readonly #member: RunningMember;
   readonly #options: FollowerOptions;
   readonly #progress: SharedProgress;
   /** Null without a data directory. */
-  readonly #recordFile: HintFile<BacklogState> | null;
+  readonly #recordFile: HintFile<LocalRecord> | null;
+  readonly #destinationId: number;
+  /** Null until this destination has a record. */
   #record: BacklogState | null;
   /** What an exit takes for uploaded until the destination has been read. In a first run, it waits only for new changes. */
   readonly #assumedRevision: number;
@@ -51,14 +55,16 @@ export class HostedFollower {
   /** The revision up to which `close` has uploaded, or null unless it has succeeded. */
   #closedAtRevision: number | null = null;
 
-  constructor(member: RunningMember, { progress, ...options }: HostedOptions) {
+  constructor(member: RunningMember, { progress, destinationId, ...options }: HostedOptions) {
     const { guard } = member.node;
     this.#member = member;
     this.#options = { ...options, store: followMember(member) };
     this.#progress = new SharedProgress(progress);
     this.#recordFile = guard ? localRecordIn(guard) : null;
-    this.#record = this.#recordFile?.read() ?? null;
-    this.#assumedRevision = this.#record === null ? member.status().revision : 0;
+    this.#destinationId = destinationId;
+    const found = this.#recordFile?.read() ?? null;
+    this.#record = found?.destinationId === destinationId ? found : null;
+    this.#assumedRevision = found === null ? member.status().revision : 0;
     member.backupStatus = () => this.#follower?.status();
   }
 
@@ -114,7 +120,7 @@ export class HostedFollower {
   #save(record: BacklogState): void {
     if (record.revision === this.#record?.revision && record.behindSinceMs === this.#record.behindSinceMs) return;
     this.#record = record;
-    this.#recordFile?.write(record);
+    this.#recordFile?.write({ ...record, destinationId: this.#destinationId });
   }
 
   #followIfLeader(): void {

@@ -1,14 +1,28 @@
-/** What a data directory remembers of its continuous backup. That it has this record shows that it had a follower. */
+/** What a data directory remembers of its continuous backup. */
+import { crc32 } from 'node:zlib';
 import { count, finite, nullable, record } from '../../kernel/data/schema.ts';
 import type { DirectoryGuard } from '../../runtimes/host/directory/guard.ts';
 import { HintFile } from '../../runtimes/host/directory/hint-file.ts';
+import type { DestinationSettings } from './destinations/settings.ts';
 import type { BacklogState } from './follower/backlog.ts';
 
-const localRecordV1 = record<BacklogState>({
+export interface LocalRecord extends BacklogState {
+  /** A result of `destinationIdOf`, or null if the last owner of a shared directory had no backup. */
+  readonly destinationId: number | null;
+}
+
+export const NO_BACKUP: LocalRecord = { destinationId: null, revision: null, behindSinceMs: null };
+
+const localRecordV1 = record<LocalRecord>({
+  destinationId: ['destination', nullable(count)],
   revision: ['revision', nullable(count)],
   behindSinceMs: ['behindSinceMs', nullable(finite)],
 });
 
-export function localRecordIn(guard: DirectoryGuard): HintFile<BacklogState> {
+export function localRecordIn(guard: DirectoryGuard): HintFile<LocalRecord> {
   return new HintFile(guard, 'backup.json', localRecordV1);
+}
+
+export function destinationIdOf(settings: DestinationSettings): number {
+  return crc32(settings.kind === 'bucket' ? `${settings.url}/${settings.prefix}` : settings.path);
 }

@@ -2,7 +2,6 @@ import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs
 import { join } from 'node:path';
 import { assert } from '../../../kernel/assert.ts';
 import type { Schema } from '../../../kernel/data/schema.ts';
-import { tryRemove } from '../disk.ts';
 import { privateMode } from '../file-modes.ts';
 import type { DirectoryGuard } from './guard.ts';
 
@@ -48,9 +47,5 @@ export class HintFile<T> {
     } catch {
       // The earlier value stays.
     }
-  }
-
-  remove(): void {
-    if (this.#guard.isOwn()) tryRemove(this.#path);
   }
 }

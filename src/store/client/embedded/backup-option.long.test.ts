@@ -201,14 +201,14 @@ test('a restart does not reset the lag while the destination is down', async () 
     await using _killed = new Subprocess('program').spawn(process.execPath, ['--input-type=module', '-e', source]);
     await eventually(() => existsSync(record) && /"behindSinceMs":\d/.test(readFileSync(record, 'utf8')));
   }
-  const { behindSinceMs } = JSON.parse(readFileSync(record, 'utf8'));
-  writeFileSync(record, JSON.stringify({ revision: null, behindSinceMs: behindSinceMs - HOUR_MS }));
+  const saved = JSON.parse(readFileSync(record, 'utf8'));
+  writeFileSync(record, JSON.stringify({ ...saved, behindSinceMs: saved.behindSinceMs - HOUR_MS }));
   await using store = await open(directory, { backup: { to } });
   assert.ok((await store.status()).backup.lagMs >= HOUR_MS);
   await rm(to);
   await eventually(async () => (await store.status()).backup.lagMs === 0);
   await store.close();
-  assert.deepEqual(JSON.parse(readFileSync(record, 'utf8')), { revision: 1, behindSinceMs: null });
+  assert.deepEqual(JSON.parse(readFileSync(record, 'utf8')), { ...saved, revision: 1, behindSinceMs: null });
 });
 
 test('only the leader of a cluster follows, and an instance without data joins beside the backup', async (t) => {

@@ -9,6 +9,7 @@ import { openDestination } from '../../backup/destinations/open.ts';
 import { checkPlacement } from '../../backup/destinations/placement.ts';
 import { type DestinationSettings, type OptionSource, resolveDestination } from '../../backup/destinations/settings.ts';
 import type { BackupSettings } from '../../backup/hosted-follower.ts';
+import { destinationIdOf } from '../../backup/local-record.ts';
 import { isInUse } from '../../backup/ownership.ts';
 import { readRetention } from '../../backup/retention.ts';
 import { createProgressMemory } from '../../backup/shared-progress.ts';
@@ -71,7 +72,7 @@ export async function toBackupSettings(given: GivenBackup, directory: DataPath):
   if (mistake !== undefined) warn('backupMistyped', `backup.to ${mistake}`);
   const warning = await checkPlacement(destination, directory, InvalidArgumentError);
   if (warning !== null && mistake === undefined) warnOnce('backupOnSameDisk', warning, warning);
-  return settings;
+  return { ...settings, destinationId: destinationIdOf(destination) };
 }
 
 function toIntervalMs(given: number | undefined): number | undefined {

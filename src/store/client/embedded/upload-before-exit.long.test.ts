@@ -104,6 +104,32 @@ test('a run that only reads uploads what an earlier run has left, and a write th
   assert.equal(await restoredKeys(options.backup.to), 'a');
 });
 
+test('a run that only reads fills a new destination, also after an owner without the option', async () => {
+  const [directory, first, second] = [newPath(), newPath(), newPath()];
+  const read = (to: string) => run(directory, { backup: { to } }, `${WITHOUT_LIMIT} await store.get('a');`);
+  await run(directory, { backup: { to: first } }, `await store.put('a', ''); await store.close();`);
+  await read(second);
+  assert.equal(await restoredKeys(second), 'a');
+  await run(directory, { shared: true }, `await store.put('b', '');`);
+  await read(second);
+  assert.equal(await restoredKeys(second), 'a,b');
+});
+
+test('a client that keeps writing does not keep the owner alive', async () => {
+  const [directory, options] = [newPath(), { shared: true, backup: { to: newPath() } }];
+  const script = `${WITHOUT_LIMIT} await backedUp(); console.log('ready'); process.stdin.resume();`;
+  await using owner = new Subprocess('owner').spawn(process.execPath, argumentsOf(directory, options, script), {
+    stdio: 'pipe',
+  });
+  await owner.line(/ready/);
+  await using client = await open(directory, options);
+  await client.put('first', '');
+  owner.child.stdin.end();
+  while (owner.isRunning) await client.increment('count');
+  assert.equal(await owner.ended, 0);
+  assert.doesNotMatch(owner.complaints, /backupFailing/);
+});
+
 test('the owner of a shared directory uploads what a client has left', async () => {
   const [directory, options] = [newPath(), { shared: true, backup: { to: newPath(), intervalMs: HOUR_MS } }];
   const script = `${WITHOUT_LIMIT} await backedUp(); console.log('ready'); process.stdin.resume();`;

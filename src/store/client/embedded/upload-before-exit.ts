@@ -55,8 +55,8 @@ class LastWrites {
   /** The store's revision after this process's last write, or 0 if there was none. */
   #writtenRevision = 0;
   #writtenAtMs = 0;
-  /** The store's revision, as the last wait saw it. */
-  #storeRevision = 0;
+  /** The store's revision at the start of the last wait, or null. Later changes are those of a process that still runs. */
+  #storeRevision: number | null = null;
   /** Whether a wait has begun since the last write. Node emits `beforeExit` again after each wait. */
   #hasWaited = false;
   #waitMsLeft = WAIT_MS_MAX;
@@ -84,6 +84,7 @@ class LastWrites {
     if (waitMs <= 0) return;
     const releaseProcess = keepProcess();
     const ended = new AbortController();
+    this.#storeRevision = null;
     this.#progress.isAwaited = true;
     const upload = await Promise.race([this.#poll(waitMs, ended.signal), unfakedSleep(waitMs)]);
     this.#hasGivenUp = upload !== 'done';
@@ -96,8 +97,10 @@ class LastWrites {
   /** Writes to the descriptor, because `emitWarning` prints nothing once the process is exiting. */
   warnIfLeftBehind(): void {
     const own = this.#progress.read();
-    if (own === null ? !this.#hasGivenUp : own.revision >= Math.max(this.#writtenRevision, this.#storeRevision)) return;
-    const problem = `this process is exiting, and the backup in ${this.#settings.destination.name} lacks the last changes`;
+    const lacksOwn = own === null ? this.#hasGivenUp : own.revision < this.#writtenRevision;
+    if (!lacksOwn && (own === null || own.revision >= (this.#storeRevision ?? 0))) return;
+    const lacks = lacksOwn ? 'lacks' : 'may lack'; // each start raises a sharded store's revision, without a change
+    const problem = `this process is exiting, and the backup in ${this.#settings.destination.name} ${lacks} the last changes`;
     const why = own?.isFailing ? 'the backup is failing' : 'await close() before an exit';
     const rest = 'They are uploaded when the store next runs, if its history still has them';
     try {
@@ -129,8 +132,8 @@ class LastWrites {
   #ownUpload({ revision }: StoreStatus): Upload | null {
     const own = this.#progress.read();
     if (own === null) return null;
-    this.#storeRevision = revision;
-    if (own.revision >= revision) return 'done';
+    this.#storeRevision ??= revision;
+    if (own.revision >= this.#storeRevision) return 'done';
     return own.isFailing ? 'failing' : 'pending';
   }
 

@@ -4,7 +4,7 @@ import { errorMessage } from '../../../kernel/realms.ts';
 import type { DirectoryGuard } from '../../../runtimes/host/directory/guard.ts';
 import { enterNodeThread } from '../../../runtimes/host/disk-thread/connections.ts';
 import type { HostedFollower } from '../../backup/hosted-follower.ts';
-import { localRecordIn } from '../../backup/local-record.ts';
+import { localRecordIn, NO_BACKUP } from '../../backup/local-record.ts';
 import type { Listener, ServerParts } from '../../server/index.ts';
 import { startSharedServer } from '../../server/shared-server.ts';
 import { serializeError } from '../backends/thread-errors.ts';
@@ -75,8 +75,8 @@ async function follow({ member }: ServerParts): Promise<Listener> {
 function noteMissingBackup(guard: DirectoryGuard | null): Listener {
   if (guard === null || options.occasion === 'command') return NO_LISTENER;
   const record = localRecordIn(guard);
-  if (record.read() === null) return NO_LISTENER;
-  record.remove();
+  if ((record.read() ?? NO_BACKUP).destinationId === null) return NO_LISTENER;
+  record.write(NO_BACKUP);
   if (options.occasion === 'takeover')
     post({ type: 'warning', code: 'backupFailing', message: describeMissingBackup(options.directory) });
   return NO_LISTENER;
