@@ -7,7 +7,7 @@ import { lookup } from 'node:dns/promises';
 import type { LookupFunction } from 'node:net';
 import { unfakedSleep } from '../../../runtimes/host/time.ts';
 
-const PATIENCE_MS = 200;
+const LOOKUP_TIMEOUT_MS = 200;
 
 interface Host {
   known: LookupAddress[] | null;
@@ -29,7 +29,7 @@ export const lookUpOrRecall: LookupFunction = (name, options, callback) => {
       host.running = null;
     });
   const { known, running } = host;
-  const found = known === null ? running : Promise.race([running, unfakedSleep(PATIENCE_MS).then(() => known)]);
+  const found = known === null ? running : Promise.race([running, unfakedSleep(LOOKUP_TIMEOUT_MS).then(() => known)]);
   found.then(
     (addresses) => {
       const [first] = addresses;
