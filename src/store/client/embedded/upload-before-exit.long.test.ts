@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { execute } from '../../../../test/support/command.ts';
 import { freePorts, listen } from '../../../../test/support/ports.ts';
+import { BucketGateway, memoryBucket } from '../../../../test/support/servers/bucket-gateway.ts';
 import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { pathsIn, temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
@@ -39,9 +41,9 @@ function argumentsOf(directory: string, options: object, script: string): string
 const run = (directory: string, options: object, script: string) =>
   execute(process.execPath, argumentsOf(directory, options, script));
 
-async function restoredKeys(to: string): Promise<string> {
+async function restoredKeys(to: string, env = {}): Promise<string> {
   const directory = newPath();
-  const { code, stderr } = await runRecorded(['restore', to, '--data', directory]);
+  const { code, stderr } = await runRecorded(['restore', to, '--data', directory], { env });
   assert.equal(code, 0, stderr);
   await using store = await open(directory);
   return (await Array.fromAsync(store.range({ prefix: '' }), ({ keyText }) => keyText)).join();
@@ -115,9 +117,9 @@ test('a run that only reads fills a new destination, also after an owner without
   assert.equal(await restoredKeys(second), 'a,b');
 });
 
-test('a client that keeps writing does not keep the owner alive', async () => {
+test('a client that keeps writing keeps the owner alive only for the ten seconds, and loses nothing', async () => {
   const [directory, options] = [newPath(), { shared: true, backup: { to: newPath() } }];
-  const script = `${WITHOUT_LIMIT} await backedUp(); console.log('ready'); process.stdin.resume();`;
+  const script = `await backedUp(); console.log('ready'); process.stdin.resume();`;
   await using owner = new Subprocess('owner').spawn(process.execPath, argumentsOf(directory, options, script), {
     stdio: 'pipe',
   });
@@ -127,7 +129,38 @@ test('a client that keeps writing does not keep the owner alive', async () => {
   owner.child.stdin.end();
   while (owner.isRunning) await client.increment('count');
   assert.equal(await owner.ended, 0);
-  assert.doesNotMatch(owner.complaints, /backupFailing/);
+  await client.put('last', '');
+  await client.close();
+  assert.equal(await restoredKeys(options.backup.to), 'count,first,last');
+});
+
+test("a client that writes and closes during the owner's last upload is backed up too", async () => {
+  const bucket = memoryBucket();
+  let beforePut = async () => {};
+  let isOwnerGone = () => false;
+  await using gateway = await BucketGateway.start(async (request) => {
+    if (request.method === 'PUT') await beforePut();
+    return request.method === 'PUT' && isOwnerGone() ? { status: 500 } : bucket(request);
+  });
+  const backup = { to: 's3://shop', endpoint: gateway.endpoint, accessKeyId: 'id', secretAccessKey: 'secret' };
+  const [directory, options] = [newPath(), { shared: true, backup: { ...backup, intervalMs: HOUR_MS } }];
+  const script = `${WITHOUT_LIMIT} await backedUp(); console.log('ready');
+    process.stdin.resume().on('end', () => store.put('a', ''));`;
+  await using owner = new Subprocess('owner').spawn(process.execPath, argumentsOf(directory, options, script), {
+    stdio: 'pipe',
+  });
+  await owner.line(/ready/);
+  await using client = await open(directory, options);
+  isOwnerGone = () => !owner.isRunning;
+  beforePut = async () => {
+    beforePut = () => sleep(300); // an owner that does not wait has exited by then
+    await client.put('b', '');
+    await client.close();
+  };
+  owner.child.stdin.end();
+  assert.equal(await owner.ended, 0);
+  const env = { AWS_ENDPOINT_URL_S3: gateway.endpoint, AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
+  assert.equal(await restoredKeys(backup.to, env), 'a,b');
 });
 
 test('the owner of a shared directory uploads what a client has left', async () => {

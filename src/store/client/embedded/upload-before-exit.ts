@@ -55,8 +55,8 @@ class LastWrites {
   /** The store's revision after this process's last write, or 0 if there was none. */
   #writtenRevision = 0;
   #writtenAtMs = 0;
-  /** The store's revision at the start of the last wait, or null. Later changes are those of a process that still runs. */
-  #storeRevision: number | null = null;
+  /** The store's revision, as the last wait saw it. */
+  #storeRevision = 0;
   /** Whether a wait has begun since the last write. Node emits `beforeExit` again after each wait. */
   #hasWaited = false;
   #waitMsLeft = WAIT_MS_MAX;
@@ -84,7 +84,6 @@ class LastWrites {
     if (waitMs <= 0) return;
     const releaseProcess = keepProcess();
     const ended = new AbortController();
-    this.#storeRevision = null;
     this.#progress.isAwaited = true;
     const upload = await Promise.race([this.#poll(waitMs, ended.signal), unfakedSleep(waitMs)]);
     this.#hasGivenUp = upload !== 'done';
@@ -98,7 +97,7 @@ class LastWrites {
   warnIfLeftBehind(): void {
     const own = this.#progress.read();
     const lacksOwn = own === null ? this.#hasGivenUp : own.revision < this.#writtenRevision;
-    if (!lacksOwn && (own === null || own.revision >= (this.#storeRevision ?? 0))) return;
+    if (!lacksOwn && (own === null || own.revision >= this.#storeRevision)) return;
     const lacks = lacksOwn ? 'lacks' : 'may lack'; // each start raises a sharded store's revision, without a change
     const problem = `this process is exiting, and the backup in ${this.#settings.destination.name} ${lacks} the last changes`;
     const why = own?.isFailing ? 'the backup is failing' : 'await close() before an exit';
@@ -128,12 +127,15 @@ class LastWrites {
     }
   }
 
-  /** Returns null if this process runs no follower. */
+  /**
+   * Returns null if this process runs no follower. Changes made during the wait count too, because a client of a shared
+   * directory may close right after its write.
+   */
   #ownUpload({ revision }: StoreStatus): Upload | null {
     const own = this.#progress.read();
     if (own === null) return null;
-    this.#storeRevision ??= revision;
-    if (own.revision >= this.#storeRevision) return 'done';
+    this.#storeRevision = revision;
+    if (own.revision >= revision) return 'done';
     return own.isFailing ? 'failing' : 'pending';
   }
 
