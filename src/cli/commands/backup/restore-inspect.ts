@@ -24,7 +24,7 @@ const REPAIR =
 /** No store continues a chain without its start, or starts another after it. */
 const TAKE_OVER =
   "If the newest chain has lost its start, its store can back up again only after 'coterie backup' with --take-over. " +
-  'For an older chain, delete its folder and those of all earlier chains, once you no longer need them';
+  'If an older chain has lost its start, delete its folder and those before it, once you no longer need them';
 
 export async function inspectDestination(given: Arguments, terminal: Terminal): Promise<number> {
   const scope = parseScope(given);

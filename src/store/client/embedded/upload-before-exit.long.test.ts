@@ -117,7 +117,7 @@ test('a run that only reads fills a new destination, also after an owner without
   assert.equal(await restoredKeys(second), 'a,b');
 });
 
-test('a client that keeps writing keeps the owner alive only for the ten seconds, and loses nothing', async () => {
+test('a client that keeps writing does not keep the owner alive for ever, and continues the backup', async () => {
   const [directory, options] = [newPath(), { shared: true, backup: { to: newPath() } }];
   const script = `await backedUp(); console.log('ready'); process.stdin.resume();`;
   await using owner = new Subprocess('owner').spawn(process.execPath, argumentsOf(directory, options, script), {
@@ -152,10 +152,10 @@ test("a client that writes and closes during the owner's last upload is backed u
   await owner.line(/ready/);
   await using client = await open(directory, options);
   isOwnerGone = () => !owner.isRunning;
-  beforePut = async () => {
-    beforePut = () => sleep(300); // an owner that does not wait has exited by then
-    await client.put('b', '');
-    await client.close();
+  beforePut = () => {
+    const closed = client.put('b', '').then(() => client.close());
+    beforePut = () => closed.then(() => sleep(300)); // an owner that does not wait has exited by then
+    return closed;
   };
   owner.child.stdin.end();
   assert.equal(await owner.ended, 0);

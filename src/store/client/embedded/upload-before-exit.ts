@@ -9,7 +9,7 @@ import { writeSync } from 'node:fs';
 import { printable } from '../../../kernel/text/printable.ts';
 import { keepProcess, realNow, unfakedSleep } from '../../../runtimes/host/time.ts';
 import type { BackupSettings } from '../../backup/hosted-follower.ts';
-import { SharedProgress } from '../../backup/shared-progress.ts';
+import { type Progress, SharedProgress } from '../../backup/shared-progress.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import type { Backend, StoreStatus } from '../backends/backend.ts';
 
@@ -55,8 +55,6 @@ class LastWrites {
   /** The store's revision after this process's last write, or 0 if there was none. */
   #writtenRevision = 0;
   #writtenAtMs = 0;
-  /** The store's revision, as the last wait saw it. */
-  #storeRevision = 0;
   /** Whether a wait has begun since the last write. Node emits `beforeExit` again after each wait. */
   #hasWaited = false;
   #waitMsLeft = WAIT_MS_MAX;
@@ -97,7 +95,7 @@ class LastWrites {
   warnIfLeftBehind(): void {
     const own = this.#progress.read();
     const lacksOwn = own === null ? this.#hasGivenUp : own.revision < this.#writtenRevision;
-    if (!lacksOwn && (own === null || own.revision >= this.#storeRevision)) return;
+    if (!lacksOwn && !this.#hasGivenUp) return;
     const lacks = lacksOwn ? 'lacks' : 'may lack'; // each start raises a sharded store's revision, without a change
     const problem = `this process is exiting, and the backup in ${this.#settings.destination.name} ${lacks} the last changes`;
     const why = own?.isFailing ? 'the backup is failing' : 'await close() before an exit';
@@ -118,8 +116,9 @@ class LastWrites {
 
   async #poll(waitMs: number, signal: AbortSignal): Promise<Upload> {
     for (;;) {
+      const own = this.#progress.read(); // before the status, which could otherwise be the older of the two
       const upload = await this.#backend.status(signal).then(
-        (status) => this.#ownUpload(status) ?? this.#otherUpload(status, waitMs),
+        (status) => (own === null ? this.#otherUpload(status, waitMs) : this.#ownUpload(status, own)),
         (): Upload => 'failing',
       );
       if (upload !== 'pending' || signal.aborted) return upload;
@@ -127,14 +126,8 @@ class LastWrites {
     }
   }
 
-  /**
-   * Returns null if this process runs no follower. Changes made during the wait count too, because a client of a shared
-   * directory may close right after its write.
-   */
-  #ownUpload({ revision }: StoreStatus): Upload | null {
-    const own = this.#progress.read();
-    if (own === null) return null;
-    this.#storeRevision = revision;
+  /** Changes made during the wait count too, because a client of a shared directory may close right after its write. */
+  #ownUpload({ revision }: StoreStatus, own: Progress): Upload {
     if (own.revision >= revision) return 'done';
     return own.isFailing ? 'failing' : 'pending';
   }
@@ -144,6 +137,7 @@ class LastWrites {
    * But no other process can shorten the owner's interval. A cluster's leader is not waited for.
    */
   #otherUpload({ backup }: StoreStatus, waitMs: number): Upload {
+    if (this.#progress.read() !== null) return 'pending'; // this process has taken over meanwhile
     if (backup === undefined || (backup.revision ?? 0) >= this.#writtenRevision) return 'done';
     if (backup.error !== null) return 'failing';
     return (this.#settings.intervalMs ?? 0) < waitMs ? 'pending' : 'done';
