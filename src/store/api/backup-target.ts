@@ -30,7 +30,7 @@ export interface ContinuousBackupOptions {
   /**
    * Gives credentials that are renewed, in place of fixed keys. The providers of AWS's SDK fit, such as
    * `defaultProvider()`. It is called again shortly before `expiration`, and when the server refuses the credentials.
-   * If it fails or takes over ten seconds, the destination counts as down.
+   * If it fails or takes over ten seconds, the destination counts as down once the old credentials have expired.
    */
   readonly credentials?:
     | (() => Promise<{
