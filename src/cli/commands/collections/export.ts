@@ -1,6 +1,6 @@
 import { assert } from '../../../kernel/assert.ts';
+import { untilAborted } from '../../../store/api/calls/until-aborted.ts';
 import { BackedStore } from '../../../store/client/backed-store.ts';
-import { untilAborted } from '../../../store/client/kv/until-aborted.ts';
 import { type ExportResult, exportEntries } from '../../../store/client/recipes/collection/transfer/export.ts';
 import type { Namespace } from '../../../store/client/store.ts';
 import type { Arguments } from '../../arguments.ts';

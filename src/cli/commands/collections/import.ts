@@ -1,7 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { errorMessage } from '../../../kernel/realms.ts';
+import { untilAborted } from '../../../store/api/calls/until-aborted.ts';
 import { isCoterieError } from '../../../store/client/kv/is-coterie-error.ts';
-import { untilAborted } from '../../../store/client/kv/until-aborted.ts';
 import { metadataPrefix } from '../../../store/client/recipes/collection/indexes/layout.ts';
 import {
   EntryImport,

@@ -23,14 +23,8 @@ export class HintFile<T> {
     this.#schema = schema;
   }
 
-  /** Returns null if the file is missing or damaged. */
   read(): T | null {
-    try {
-      const found: unknown = JSON.parse(readFileSync(this.#path, 'utf8'));
-      return this.#schema.check(found, 'refuse') === null ? this.#schema.load(found) : null;
-    } catch {
-      return null;
-    }
+    return readHintFile(this.#path, this.#schema);
   }
 
   write(value: T): void {
@@ -47,5 +41,15 @@ export class HintFile<T> {
     } catch {
       // The earlier value stays.
     }
+  }
+}
+
+/** Returns null if the file is missing or damaged. */
+export function readHintFile<T>(path: string, schema: Schema<T>): T | null {
+  try {
+    const found: unknown = JSON.parse(readFileSync(path, 'utf8'));
+    return schema.check(found, 'refuse') === null ? schema.load(found) : null;
+  } catch {
+    return null;
   }
 }

@@ -3,7 +3,7 @@
  * So a renewal that is slow or fails delays nothing while the old credentials are valid.
  */
 import { keepProcess, realWallNow } from '../../../runtimes/host/time.ts';
-import { onAbort } from '../../api/calls/abort.ts';
+import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { type Credentials, type CredentialsResult, type CredentialsSource, fetchCredentials } from './credentials.ts';
 
 /** AWS's providers return their cached credentials until this long before the expiry. */
@@ -34,14 +34,10 @@ export class CredentialsCache {
   /** Keeps the process alive, as the rest of a request does. */
   async #await(signal: AbortSignal): Promise<CredentialsResult> {
     signal.throwIfAborted();
-    const { promise, resolve, reject } = Promise.withResolvers<CredentialsResult>();
-    const stopListening = onAbort(signal, () => reject(signal.reason));
     const releaseProcess = keepProcess();
-    void this.#renew().then(resolve);
     try {
-      return await promise;
+      return await untilAborted(this.#renew(), signal);
     } finally {
-      stopListening();
       releaseProcess();
     }
   }

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { copyOwner, isError, isMissing } from '../../../runtimes/host/disk.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
-import { onAbort } from '../../api/calls/abort.ts';
+import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { explainFileError } from '../../server/maintenance/backup-error.ts';
 import type { Destination } from './destination.ts';
 import { type Files, POOLED_FILES } from './files.ts';
@@ -108,14 +108,9 @@ export class DirectoryDestination implements Destination {
   /** A call to a file system cannot be cancelled, so after an abort it continues unobserved. */
   async #request<T>(action: string, signal: AbortSignal, run: () => Promise<T>): Promise<T> {
     signal.throwIfAborted();
-    const aborted = Promise.withResolvers<never>();
-    const stopListening = onAbort(signal, () => aborted.reject(signal.reason));
     const explain = (error: unknown): unknown => explainFileError(error, `cannot ${action} "${this.name}"`, REMEDY);
-    try {
-      return await Promise.race([run().catch((error) => Promise.reject(explain(error))), aborted.promise]);
-    } finally {
-      stopListening();
-    }
+    const work = run().catch((error) => Promise.reject(explain(error)));
+    return await untilAborted(work, signal);
   }
 }
 

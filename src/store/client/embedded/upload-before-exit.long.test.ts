@@ -41,6 +41,9 @@ function argumentsOf(directory: string, options: object, script: string): string
 const run = (directory: string, options: object, script: string) =>
   execute(process.execPath, argumentsOf(directory, options, script));
 
+const startOwner = (directory: string, options: object, script: string) =>
+  new Subprocess('owner').spawn(process.execPath, argumentsOf(directory, options, script), { stdio: 'pipe' });
+
 async function restoredKeys(to: string, env = {}): Promise<string> {
   const directory = newPath();
   const { code, stderr } = await runRecorded(['restore', to, '--data', directory], { env });
@@ -120,9 +123,7 @@ test('a run that only reads fills a new destination, also after an owner without
 test('a client that keeps writing does not keep the owner alive for ever, and continues the backup', async () => {
   const [directory, options] = [newPath(), { shared: true, backup: { to: newPath() } }];
   const script = `await backedUp(); console.log('ready'); process.stdin.resume();`;
-  await using owner = new Subprocess('owner').spawn(process.execPath, argumentsOf(directory, options, script), {
-    stdio: 'pipe',
-  });
+  await using owner = startOwner(directory, options, script);
   await owner.line(/ready/);
   await using client = await open(directory, options);
   await client.put('first', '');
@@ -146,9 +147,7 @@ test("a client that writes and closes during the owner's last upload is backed u
   const [directory, options] = [newPath(), { shared: true, backup: { ...backup, intervalMs: HOUR_MS } }];
   const script = `${WITHOUT_LIMIT} await backedUp(); console.log('ready');
     process.stdin.resume().on('end', () => store.put('a', ''));`;
-  await using owner = new Subprocess('owner').spawn(process.execPath, argumentsOf(directory, options, script), {
-    stdio: 'pipe',
-  });
+  await using owner = startOwner(directory, options, script);
   await owner.line(/ready/);
   await using client = await open(directory, options);
   isOwnerGone = () => !owner.isRunning;
@@ -166,9 +165,7 @@ test("a client that writes and closes during the owner's last upload is backed u
 test('the owner of a shared directory uploads what a client has left', async () => {
   const [directory, options] = [newPath(), { shared: true, backup: { to: newPath(), intervalMs: HOUR_MS } }];
   const script = `${WITHOUT_LIMIT} await backedUp(); console.log('ready'); process.stdin.resume();`;
-  await using owner = new Subprocess('owner').spawn(process.execPath, argumentsOf(directory, options, script), {
-    stdio: 'pipe',
-  });
+  await using owner = startOwner(directory, options, script);
   await owner.line(/ready/);
   await run(directory, options, `await store.put('a', ''); process.exit();`);
   owner.child.stdin.end();

@@ -22,7 +22,7 @@ const STDERR = 2;
 export function uploadingBeforeExit(backend: Backend, settings: BackupSettings): Backend {
   const writes = new LastWrites(backend, settings);
   add(writes);
-  const overrides: Pick<Backend, 'call' | 'close'> = {
+  return {
     call(request, signal) {
       const response = backend.call(request, signal);
       // The caller handles a failure.
@@ -30,9 +30,6 @@ export function uploadingBeforeExit(backend: Backend, settings: BackupSettings):
       return response;
     },
     close: () => backend.close().finally(() => remove(writes)),
-  };
-  return {
-    ...overrides,
     clock: backend.clock,
     isEmbedded: backend.isEmbedded ?? false,
     isStandalone: backend.isStandalone ?? false,

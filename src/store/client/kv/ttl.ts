@@ -17,6 +17,7 @@
 
 import { assert } from '../../../kernel/assert.ts';
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
+import { untilAborted } from '../../api/calls/until-aborted.ts';
 import type { Operation, OperationResponse, PutRequest } from '../../api/kv_pb.ts';
 import { describe } from './bytes.ts';
 import { rejectForCaller } from './caller-stack.ts';
@@ -29,7 +30,6 @@ import {
   UnknownOutcomeError,
 } from './errors.ts';
 import { asOutageOf } from './outage-errors.ts';
-import { untilAborted } from './until-aborted.ts';
 
 /** 100 years. The store rejects leases of over 285 years. */
 export const TTL_MS_MAX: number = 100 * 365 * 24 * 60 * 60 * 1_000;

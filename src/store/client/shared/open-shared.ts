@@ -19,11 +19,11 @@ import {
   type PrivateSocket,
 } from '../../../runtimes/host/directory/private-socket.ts';
 import { requireInstallation } from '../../../runtimes/host/installation.ts';
+import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { openFailure } from '../backends/embedded.ts';
 import { toMemoryBytes } from '../embedded/memory-option.ts';
 import { rejectForCaller } from '../kv/caller-stack.ts';
 import { localClock } from '../kv/clock.ts';
-import { untilAborted } from '../kv/until-aborted.ts';
 import { warn } from '../kv/warnings.ts';
 import { describeMissingBackup, findOtherUser, requireStore } from './directory-checks.ts';
 import type { Occasion } from './owner.ts';

@@ -4,22 +4,12 @@
  * The file stays open and is overwritten in place, within one disk sector. So an update only copies it to the page cache,
  * and needs no descriptor, no free space and no thread. Like a failed update, a torn or damaged file leaves no record.
  */
-import {
-  closeSync,
-  constants,
-  existsSync,
-  fstatSync,
-  ftruncateSync,
-  openSync,
-  readFileSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
+import { closeSync, constants, existsSync, fstatSync, ftruncateSync, openSync, statSync, writeSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import { count, finite, record, text } from '../../../kernel/data/schema.ts';
 import { nameBoot } from '../../../runtimes/host/boot.ts';
 import type { DataDirectory } from '../../../runtimes/host/directory/directory.ts';
-import { HintFile } from '../../../runtimes/host/directory/hint-file.ts';
+import { HintFile, readHintFile } from '../../../runtimes/host/directory/hint-file.ts';
 import { privateMode } from '../../../runtimes/host/file-modes.ts';
 import { now } from '../../../runtimes/host/runtime.ts';
 import { wallNow } from '../../../runtimes/host/time.ts';
@@ -138,14 +128,8 @@ export function encodeRecord(fields: Omit<StoredRecord, 'checksum'>): string {
 }
 
 function readRecord(path: string): StoredRecord | null {
-  try {
-    const found: unknown = JSON.parse(readFileSync(path, 'utf8'));
-    if (storedRecordV1.check(found, 'refuse') !== null) return null;
-    const stored = storedRecordV1.load(found);
-    return stored.checksum === checksumOf(stored) ? stored : null;
-  } catch {
-    return null;
-  }
+  const stored = readHintFile(path, storedRecordV1);
+  return stored !== null && stored.checksum === checksumOf(stored) ? stored : null;
 }
 
 function checksumOf({

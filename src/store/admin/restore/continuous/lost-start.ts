@@ -2,7 +2,7 @@
  * Opens a chain whose start is missing or damaged. Its manifests repeat the chain's id, by which every other object is
  * verified. Nothing repeats whose chain it is or why it began, so only a user can say that it is the right one.
  */
-import { decodeObject, isDamage, type Manifest, manifestV1 } from '../../../backup/format.ts';
+import { decodeObject, isDamage, type Manifest, manifestV1, orDamage } from '../../../backup/format.ts';
 import { Chain, type ChainFolder } from '../../../backup/layout.ts';
 import { readAhead } from './read-ahead.ts';
 
@@ -19,11 +19,7 @@ export async function openWithoutStart(folder: ChainFolder): Promise<Chain | nul
 async function readIfIntact(folder: ChainFolder, name: string): Promise<Manifest | null> {
   const path = folder.manifestPath(name);
   const object = await folder.destination.read(path, folder.signal);
-  try {
-    const manifest = object && (await decodeObject(manifestV1, object, folder.describe(path)));
-    return manifest?.backup === name ? manifest : null;
-  } catch (error) {
-    if (isDamage(error)) return null;
-    throw error;
-  }
+  if (object === null) return null;
+  const manifest = await orDamage(decodeObject(manifestV1, object, folder.describe(path)));
+  return !isDamage(manifest) && manifest.backup === name ? manifest : null;
 }

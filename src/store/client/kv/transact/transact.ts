@@ -5,6 +5,7 @@
  */
 
 import { compareBytes } from '../../../api/byte-string.ts';
+import { untilAborted } from '../../../api/calls/until-aborted.ts';
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { describe } from '../bytes.ts';
 import { withCallerStack } from '../caller-stack.ts';
@@ -13,7 +14,6 @@ import { describeMismatch, requireOwnConditions } from '../handles.ts';
 import type { KeyValueStore } from '../key-value-store.ts';
 import type { OptionNames } from '../options/unknown-options.ts';
 import { describePrefix, isClosedNamespace, prefixOf, rootOf } from '../scope.ts';
-import { untilAborted } from '../until-aborted.ts';
 import { commitIf, isTooLarge, WRITES_MAX } from './commit-if.ts';
 import type { OpenTransaction } from './open-transaction.ts';
 import { asBody, asWrite, isCalledByBody, nestingDepth, warnOfOutsideWrite } from './outside-writes.ts';

@@ -17,11 +17,12 @@
  * which it loses often, by additive increase and multiplicative decrease, under which the clients' windows converge.
  * Only a transaction that has lost a turn uses the wider window, so nothing waits for it once the contention has ended.
  */
+
+import { untilAborted } from '../../../api/calls/until-aborted.ts';
 import { includes, type Span } from '../../../api/span.ts';
 import { afterUnfaked } from '../after-unfaked.ts';
 import type { Clock } from '../clock.ts';
 import { ClosedError } from '../errors.ts';
-import { untilAborted } from '../until-aborted.ts';
 import { warn } from '../warnings.ts';
 
 /** The keys that one run of a transaction used, as byte strings. */

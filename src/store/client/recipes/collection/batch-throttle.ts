@@ -2,11 +2,12 @@
  * Limits the rate of a long task. Other requests wait for a whole batch, so pauses alone would not improve their p99: the
  * batches shrink with the rate.
  */
+
+import { untilAborted } from '../../../api/calls/until-aborted.ts';
 import { afterUnfaked } from '../../kv/after-unfaked.ts';
 import type { Clock } from '../../kv/clock.ts';
 import { positive } from '../../kv/operations.ts';
 import type { CallOptions } from '../../kv/options/call-options.ts';
-import { untilAborted } from '../../kv/until-aborted.ts';
 
 const BATCHES_PER_SECOND = 50;
 

@@ -4,8 +4,9 @@
  *
  * Writes that take the same steps before their request are pipelined. Any other write waits for the earlier results.
  */
+
+import { untilAborted } from '../../../api/calls/until-aborted.ts';
 import { isUnavailableOrUnknown } from '../../kv/errors.ts';
-import { untilAborted } from '../../kv/until-aborted.ts';
 
 export interface OrderedWrite {
   /** Whether the write reads first, and may be retried, as with indexes. */

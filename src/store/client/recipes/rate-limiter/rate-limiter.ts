@@ -1,5 +1,6 @@
 /** Serves the calls of rate limiters. `permits.ts` has the algorithm. */
 
+import { untilAborted } from '../../../api/calls/until-aborted.ts';
 import { describe, toBytes } from '../../kv/bytes.ts';
 import { rejectForCaller } from '../../kv/caller-stack.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
@@ -8,7 +9,6 @@ import { CALL_OPTIONS, type CallOptions } from '../../kv/options/call-options.ts
 import { warnOfUnknownOptions } from '../../kv/options/unknown-options.ts';
 import { refuseFilter } from '../../kv/options/unsafe-options.ts';
 import { keysRead } from '../../kv/results.ts';
-import { untilAborted } from '../../kv/until-aborted.ts';
 import { keyPrefix } from '../names.ts';
 import { Permits, type RateLimit, validRateLimit } from './permits.ts';
 

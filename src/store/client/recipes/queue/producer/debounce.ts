@@ -16,13 +16,14 @@
  * A key has no record of its own. A client that removes a job also deletes or overwrites all that is written here, even if its
  * release knows only groups.
  */
+
+import { untilAborted } from '../../../../api/calls/until-aborted.ts';
 import type { DeleteRequest, PutRequest } from '../../../../api/kv_pb.ts';
 import { rejectForCaller } from '../../../kv/caller-stack.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { op } from '../../../kv/operations.ts';
 import { isTooLarge } from '../../../kv/transact/commit-if.ts';
 import { type OpenTransaction, retryOnConflict } from '../../../kv/transact/transact.ts';
-import { untilAborted } from '../../../kv/until-aborted.ts';
 import { sortableTimestamp } from '../../names.ts';
 import { discarding } from '../admin/remove-job.ts';
 import { firstBlockedKey, keepGroupsChecked } from '../groups.ts';

@@ -8,6 +8,7 @@
  * A watch starts before the first read, and ends with the last call. After a compaction, a call starts over.
  */
 
+import { untilAborted } from '../../../../api/calls/until-aborted.ts';
 import { rejectForCaller } from '../../../kv/caller-stack.ts';
 import { type Change, DELETES_ONLY } from '../../../kv/change.ts';
 import { JobError, RefusedError } from '../../../kv/errors.ts';
@@ -16,7 +17,6 @@ import { op } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
 import type { Selection } from '../../../kv/selection.ts';
 import { inBackground } from '../../../kv/traces.ts';
-import { untilAborted } from '../../../kv/until-aborted.ts';
 import { retryTransient } from '../../retry.ts';
 import { findJobAt } from '../admin/find-job.ts';
 import type { JobKeys } from '../records/job-keys.ts';

@@ -1,4 +1,5 @@
 import { compareBytes } from '../../../../../api/byte-string.ts';
+import { untilAborted } from '../../../../../api/calls/until-aborted.ts';
 import type { Compare, Operation } from '../../../../../api/kv_pb.ts';
 import { toKey } from '../../../../kv/bytes.ts';
 import { rejectForCaller } from '../../../../kv/caller-stack.ts';
@@ -13,7 +14,6 @@ import { guarded, isGuardFailure, isTooLarge } from '../../../../kv/transact/com
 import { asWrite, warnIfInBody } from '../../../../kv/transact/outside-writes.ts';
 import { transact } from '../../../../kv/transact/transact.ts';
 import type { Transaction } from '../../../../kv/transact/transaction.ts';
-import { untilAborted } from '../../../../kv/until-aborted.ts';
 import { retryTransient } from '../../../retry.ts';
 import { toDelayMs } from '../../producer/new-jobs.ts';
 import { chosenGroup, isDebounceGroup } from '../../records/debounce-keys.ts';

@@ -3,8 +3,9 @@
  * claims than the limit. If the response to a claim is late, the permit no longer says when the handler starts, so the
  * job takes a new permit first.
  */
+
+import { untilAborted } from '../../../../../api/calls/until-aborted.ts';
 import type { KeyValueStore } from '../../../../kv/key-value-store.ts';
-import { untilAborted } from '../../../../kv/until-aborted.ts';
 import { Permits, type RateLimit } from '../../../rate-limiter/permits.ts';
 import { isTransient } from '../../../retry.ts';
 import type { JobKeys } from '../../records/job-keys.ts';

@@ -1,4 +1,4 @@
-import { onAbort } from '../../api/calls/abort.ts';
+import { onAbort } from './abort.ts';
 
 /** Waits for work that other callers may share. An abort ends the wait, but not the work. */
 export function untilAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
