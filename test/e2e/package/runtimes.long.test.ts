@@ -95,6 +95,7 @@ for (const { name, command, skip } of RUNTIMES) {
       renameSync(directory, `${directory}.old`);
       cpSync(`${directory}.old`, directory, { recursive: true, filter: (path) => !statSync(path).isSocket() });
       const copied = describeFiles(directory);
+      await assert.rejects(call('increment', 'count'), { message: /was deleted, moved or replaced/ });
       await assert.rejects(call('putMegabytes', MEGABYTES), { message: /was deleted, moved or replaced/ });
       await call('close');
       assert.deepEqual(describeFiles(directory), copied);

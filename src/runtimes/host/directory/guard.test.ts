@@ -1,4 +1,4 @@
-// Needs its own process: one test replaces `statSync`.
+// Needs its own process: some tests replace `statSync`.
 import assert from 'node:assert/strict';
 import fs, {
   chmodSync,
@@ -10,15 +10,16 @@ import fs, {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { skipWithoutPosix } from '../../../../test/support/tools.ts';
+import { pretendTimesOfDeno, pretendUnstableInodes } from '../file-status.fixture.ts';
 import { DirectoryGuard } from './guard.ts';
 import { DirectoryLock } from './lock.ts';
 
+const POSIX = { skip: skipWithoutPosix() };
 /** Longer than a tick of the file system's clock. */
 const TICK_MS = 20;
 
@@ -39,6 +40,20 @@ async function guarded(t) {
   return { path, guard };
 }
 
+async function starting(t) {
+  const path = join(temporaryDirectory(t), 'data');
+  mkdirSync(path);
+  const lock = await DirectoryLock.take(path);
+  t.after(() => lock.release());
+  const guard = DirectoryGuard.create(path, path, structuredClone(lock.claim));
+  guard.check();
+  await sleep(TICK_MS);
+  // A socket cannot be copied.
+  for (const entry of readdirSync(path, { withFileTypes: true })) if (entry.isSocket()) rmSync(join(path, entry.name));
+  guard.check();
+  return { path, guard };
+}
+
 const LOSSES = {
   'is deleted': (path) => rmSync(path, { recursive: true }),
   'is moved': (path) => renameSync(path, `${path}.old`),
@@ -53,7 +68,7 @@ const LOSSES = {
   "is overwritten with another store's files": (path) => createStore(path, 'bbbbbbbbbbbb'),
 };
 for (const [name, lose] of Object.entries(LOSSES)) {
-  test(`a check fails when the directory ${name}`, { skip: skipWithoutPosix() }, async (t) => {
+  test(`a check fails when the directory ${name}`, POSIX, async (t) => {
     const { path, guard } = await guarded(t);
     lose(path);
     assert.throws(() => guard.check(), {
@@ -62,7 +77,7 @@ for (const [name, lose] of Object.entries(LOSSES)) {
     });
   });
 
-  test(`another thread's check fails when the directory ${name}`, { skip: skipWithoutPosix() }, async (t) => {
+  test(`another thread's check fails when the directory ${name}`, POSIX, async (t) => {
     const { path, guard } = await guarded(t);
     const other = new DirectoryGuard(structuredClone(guard.shared));
     other.join();
@@ -72,25 +87,29 @@ for (const [name, lose] of Object.entries(LOSSES)) {
     assert.equal(other.isOwn(), false);
   });
 
+  test(`with Deno's timestamps, a check fails at once when the directory ${name}`, POSIX, async (t) => {
+    pretendTimesOfDeno(t);
+    const { path, guard } = await guarded(t);
+    lose(path);
+    assert.equal(guard.isOwn(), false);
+  });
+
   if (name.includes('overwritten')) continue;
-  test(`the check of a start fails when the directory ${name}`, { skip: skipWithoutPosix() }, async (t) => {
-    const path = join(temporaryDirectory(t), 'data');
-    mkdirSync(path);
-    const lock = await DirectoryLock.take(path);
-    t.after(() => lock.release());
-    const guard = DirectoryGuard.create(path, path, structuredClone(lock.claim));
-    guard.check();
-    await sleep(TICK_MS);
-    // A socket cannot be copied.
-    for (const entry of readdirSync(path, { withFileTypes: true }))
-      if (entry.isSocket()) rmSync(join(path, entry.name));
-    guard.check();
+  test(`the check of a start fails when the directory ${name}`, POSIX, async (t) => {
+    const { path, guard } = await starting(t);
+    lose(path);
+    assert.equal(guard.isOwn(), false);
+  });
+
+  test(`with Deno's timestamps, the check of a start fails at once when the directory ${name}`, POSIX, async (t) => {
+    pretendTimesOfDeno(t);
+    const { path, guard } = await starting(t);
     lose(path);
     assert.equal(guard.isOwn(), false);
   });
 }
 
-test('a check fails when only the storage is deleted', { skip: skipWithoutPosix() }, async (t) => {
+test('a check fails when only the storage is deleted', POSIX, async (t) => {
   const { path, guard } = await guarded(t);
   mkdirSync(join(path, 'storage'));
   guard.hold('storage');
@@ -115,7 +134,7 @@ test('a check passes after a change of mode, and while identity.json is saved ag
   }
 });
 
-test('a deleted file is a loss, which another thread sees too', { skip: skipWithoutPosix() }, async (t) => {
+test('a deleted file is a loss, which another thread sees too', POSIX, async (t) => {
   const { path, guard } = await guarded(t);
   const segment = join(path, 'wal', 'segment');
   const descriptor = fs.openSync(segment, 'r');
@@ -127,21 +146,23 @@ test('a deleted file is a loss, which another thread sees too', { skip: skipWith
   assert.equal(guard.isOwn(), false);
 });
 
+test('where inode numbers are unstable, a check passes until the directory is replaced', POSIX, async (t) => {
+  const { path, guard } = await guarded(t);
+  pretendUnstableInodes(t);
+  assert.equal(guard.isOwn(), true);
+  rmSync(path, { recursive: true });
+  createStore(path, 'aaaaaaaaaaaa');
+  assert.equal(guard.isOwn(), false);
+});
+
 test(
-  'where inode numbers are unstable, a check passes until the directory is replaced',
-  skipWithoutPosix,
+  'where inode numbers are unstable, the check of a start passes until the directory is replaced',
+  POSIX,
   async (t) => {
-    const { path, guard } = await guarded(t);
-    const { statSync } = fs;
-    t.mock.method(fs, 'statSync', (...words) => Object.assign(statSync(...words), { ino: 1n }));
-    syncBuiltinESMExports();
-    t.after(() => {
-      t.mock.restoreAll();
-      syncBuiltinESMExports();
-    });
+    const { path, guard } = await starting(t);
+    pretendUnstableInodes(t);
     assert.equal(guard.isOwn(), true);
-    rmSync(path, { recursive: true });
-    createStore(path, 'aaaaaaaaaaaa');
+    LOSSES['is replaced by a copy of itself'](path);
     assert.equal(guard.isOwn(), false);
   },
 );

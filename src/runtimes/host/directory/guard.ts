@@ -40,8 +40,10 @@ export class DirectoryLostError extends Error {
   }
 }
 
+type Times = Pick<BigIntStats, 'ctimeNs' | 'birthtimeNs'>;
+
 /** Identifies a file for any thread. The file no longer changes, and is held open, so no other gets its inode number. */
-export interface HeldFile extends Pick<BigIntStats, 'dev' | 'ino' | 'ctimeNs'> {
+export interface HeldFile extends Pick<BigIntStats, 'dev' | 'ino'>, Times {
   readonly path: string;
 }
 
@@ -73,8 +75,8 @@ export class DirectoryGuard {
   /** This thread's descriptors of the folders, by path. */
   readonly #held = new Map<string, number>();
   readonly #identityFile: string;
-  /** The change time of identity.json when this thread last found the incarnation in it. */
-  #identityChangedNs: bigint | null = null;
+  /** The status of identity.json when this thread last found the incarnation in it. */
+  #identityStatus: BigIntStats | null = null;
 
   static create(path: string, name: string = path, claim: HeldFile | null = null): DirectoryGuard {
     return new DirectoryGuard({ path, name, claim, memory: new SharedArrayBuffer(MEMORY_BYTES) });
@@ -165,7 +167,7 @@ export class DirectoryGuard {
     if (claim === null) return true;
     try {
       const found = statSync(claim.path, { bigint: true });
-      return hasSameInode(found, claim) || found.ctimeNs === claim.ctimeNs; // as in `isOpenAt`
+      return hasSameInode(found, claim) || hasTimesBetween(found, claim, claim);
     } catch (error) {
       return !isGone(error);
     }
@@ -182,14 +184,16 @@ export class DirectoryGuard {
 
   #hasOtherIdentity(): boolean {
     try {
-      const { ctimeNs } = statSync(this.#identityFile, { bigint: true });
-      if (ctimeNs === this.#identityChangedNs) return false;
+      const found = statSync(this.#identityFile, { bigint: true });
+      // On Deno the change time is in whole seconds, and any program can set the modification time.
+      if (found.ctimeNs === this.#identityStatus?.ctimeNs && found.mtimeNs === this.#identityStatus.mtimeNs)
+        return false;
       const identity = readFileSync(this.#identityFile);
       const incarnation = Buffer.from(this.shared.memory, INCARNATION_AT, Atomics.load(this.#words, INCARNATION_BYTES));
       const at = identity.indexOf(incarnation);
       if (at < 0) return identity.length > 0;
       if (identity.includes(INCARNATION_NAME_FIELD, at)) return true;
-      this.#identityChangedNs = ctimeNs;
+      this.#identityStatus = found;
       return false;
     } catch {
       return false;
@@ -203,8 +207,8 @@ export function isOpenAt(descriptor: number, path: string): boolean {
     const held = fstatSync(descriptor, { bigint: true });
     const found = statSync(path, { bigint: true });
     if (hasSameInode(found, held)) return true;
-    // Inode numbers are unstable on some mounts. No copy has the change time of its original, which may be changing now.
-    return isChangedBetween(found, held, fstatSync(descriptor, { bigint: true }));
+    const heldLater = fstatSync(descriptor, { bigint: true }); // the file may be changing now
+    return heldLater.nlink > 0n && hasTimesBetween(found, held, heldLater);
   } catch (error) {
     return !isGone(error);
   }
@@ -227,6 +231,12 @@ function hasSameInode(found: BigIntStats, held: Pick<BigIntStats, 'dev' | 'ino'>
   return found.ino === held.ino && found.dev === held.dev;
 }
 
-function isChangedBetween({ ctimeNs }: BigIntStats, before: BigIntStats, after: BigIntStats): boolean {
-  return after.nlink > 0n && before.ctimeNs <= ctimeNs && ctimeNs <= after.ctimeNs;
+/**
+ * Recognizes a file on mounts whose inode numbers are unstable, by the two times that a copy cannot take from its
+ * original. Neither is enough alone: on Deno the change time is in whole seconds, and a file system without birth times
+ * reports zero or the change time.
+ */
+function hasTimesBetween(found: Times, before: Times, after: Times): boolean {
+  const isBetween = (time: keyof Times): boolean => before[time] <= found[time] && found[time] <= after[time];
+  return isBetween('ctimeNs') && isBetween('birthtimeNs');
 }

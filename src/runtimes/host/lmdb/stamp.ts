@@ -101,7 +101,8 @@ function fingerprint({ ino, size, mtimeNs, ctimeNs }: BigIntStats): string {
 /**
  * Returns whether the stamp file was written in a later clock tick than the database file. Otherwise the stamp proves
  * nothing, because another write in the same tick would leave the database's ctime unchanged (the "racy Git" problem).
+ * On Deno the ctime is in whole seconds, so only the mtime shows the tick.
  */
 function isLater(stamp: BigIntStats, data: BigIntStats): boolean {
-  return stamp.mtimeNs > data.ctimeNs;
+  return stamp.mtimeNs > data.ctimeNs && stamp.mtimeNs > data.mtimeNs;
 }

@@ -54,7 +54,7 @@ export class Replacement {
     const names = unlessMissing(() => readdirSync(this.#directory, { encoding: 'utf8', recursive: true })) ?? [];
     const describe = (name: string): string => {
       const found = unlessMissing(() => statSync(join(this.#directory, name)));
-      return `${name} ${found?.size} ${found?.ctimeMs}`;
+      return `${name} ${found?.size} ${found?.ctimeMs} ${found?.mtimeMs}`; // on Deno, the ctime is in whole seconds
     };
     return names.map(describe).join('\n');
   }

@@ -1,0 +1,39 @@
+/** Changes what `node:fs` reports of files, as other runtimes and mounts do. A test file that uses it needs its own process. */
+import fs, { type BigIntStats } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import type { TestContext } from 'node:test';
+
+const SECOND_NS = 1_000_000_000n;
+const MILLISECOND_NS = 1_000_000n;
+
+/** Until the test ends, a path has another inode number than the open file that it leads to. */
+export function pretendUnstableInodes(t: TestContext): void {
+  changeStatus(t, 'statSync', () => ({ ino: 1n }));
+}
+
+/** Until the test ends, the change time is in whole seconds, and the other times are in milliseconds. */
+export function pretendTimesOfDeno(t: TestContext): void {
+  for (const method of ['statSync', 'fstatSync'] as const)
+    changeStatus(t, method, ({ ctimeNs, mtimeNs, birthtimeNs }) => ({
+      ctimeNs: ctimeNs - (ctimeNs % SECOND_NS),
+      mtimeNs: mtimeNs - (mtimeNs % MILLISECOND_NS),
+      birthtimeNs: birthtimeNs - (birthtimeNs % MILLISECOND_NS),
+    }));
+}
+
+function changeStatus(
+  t: TestContext,
+  method: 'statSync' | 'fstatSync',
+  change: (status: BigIntStats) => Partial<BigIntStats>,
+): void {
+  const original = fs[method];
+  t.mock.method(fs, method, (...words) => {
+    const status = original(...words);
+    return typeof status?.ino === 'bigint' ? Object.assign(status, change(status)) : status;
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+}
