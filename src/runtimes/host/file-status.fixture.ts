@@ -3,6 +3,8 @@ import fs, { type BigIntStats } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import type { TestContext } from 'node:test';
 
+/** `t.mock` cannot restore a method that a test has replaced twice. */
+const REAL = { statSync: fs.statSync, fstatSync: fs.fstatSync };
 const SECOND_NS = 1_000_000_000n;
 const MILLISECOND_NS = 1_000_000n;
 
@@ -21,19 +23,24 @@ export function pretendTimesOfDeno(t: TestContext): void {
     }));
 }
 
+/** Until the test ends, files have no birth time. */
+export function pretendNoBirthTimes(t: TestContext): void {
+  for (const method of ['statSync', 'fstatSync'] as const) changeStatus(t, method, () => ({ birthtimeNs: 0n }));
+}
+
 function changeStatus(
   t: TestContext,
   method: 'statSync' | 'fstatSync',
   change: (status: BigIntStats) => Partial<BigIntStats>,
 ): void {
-  const original = fs[method];
-  t.mock.method(fs, method, (...words) => {
-    const status = original(...words);
+  const previous = fs[method];
+  fs[method] = (...words) => {
+    const status = previous(...words);
     return typeof status?.ino === 'bigint' ? Object.assign(status, change(status)) : status;
-  });
+  };
   syncBuiltinESMExports();
   t.after(() => {
-    t.mock.restoreAll();
+    Object.assign(fs, REAL);
     syncBuiltinESMExports();
   });
 }

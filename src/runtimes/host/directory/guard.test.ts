@@ -1,5 +1,6 @@
 // Needs its own process: some tests replace `statSync`.
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs, {
   chmodSync,
   cpSync,
@@ -15,11 +16,14 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { skipWithoutPosix } from '../../../../test/support/tools.ts';
-import { pretendTimesOfDeno, pretendUnstableInodes } from '../file-status.fixture.ts';
+import { pretendNoBirthTimes, pretendTimesOfDeno, pretendUnstableInodes } from '../file-status.fixture.ts';
 import { DirectoryGuard } from './guard.ts';
 import { DirectoryLock } from './lock.ts';
 
 const POSIX = { skip: skipWithoutPosix() };
+const BIRTH_TIMES = {
+  skip: POSIX.skip || (fs.statSync(temporaryDirectory()).birthtimeMs === 0 && 'temporary files have no birth time'),
+};
 /** Longer than a tick of the file system's clock. */
 const TICK_MS = 20;
 
@@ -63,7 +67,7 @@ const LOSSES = {
   },
   'is replaced by a copy of itself': (path) => {
     renameSync(path, `${path}.old`);
-    cpSync(`${path}.old`, path, { recursive: true, preserveTimestamps: true });
+    execFileSync('cp', ['-a', `${path}.old`, path]); // unlike `fs.cp`, this keeps the exact times of files and folders
   },
   "is overwritten with another store's files": (path) => createStore(path, 'bbbbbbbbbbbb'),
 };
@@ -87,7 +91,7 @@ for (const [name, lose] of Object.entries(LOSSES)) {
     assert.equal(other.isOwn(), false);
   });
 
-  test(`with Deno's timestamps, a check fails at once when the directory ${name}`, POSIX, async (t) => {
+  test(`with Deno's timestamps, a check fails when the directory ${name}`, BIRTH_TIMES, async (t) => {
     pretendTimesOfDeno(t);
     const { path, guard } = await guarded(t);
     lose(path);
@@ -101,13 +105,29 @@ for (const [name, lose] of Object.entries(LOSSES)) {
     assert.equal(guard.isOwn(), false);
   });
 
-  test(`with Deno's timestamps, the check of a start fails at once when the directory ${name}`, POSIX, async (t) => {
+  test(`with Deno's timestamps, the check of a start fails when the directory ${name}`, BIRTH_TIMES, async (t) => {
     pretendTimesOfDeno(t);
     const { path, guard } = await starting(t);
     lose(path);
     assert.equal(guard.isOwn(), false);
   });
 }
+
+test('without birth times, a check fails for a copy that keeps the modification times', POSIX, async (t) => {
+  pretendNoBirthTimes(t);
+  const { path, guard } = await guarded(t);
+  LOSSES['is replaced by a copy of itself'](path);
+  assert.equal(guard.isOwn(), false);
+});
+
+test("without birth times and with Deno's timestamps, a check fails for a plain copy", POSIX, async (t) => {
+  pretendNoBirthTimes(t);
+  pretendTimesOfDeno(t);
+  const { path, guard } = await guarded(t);
+  renameSync(path, `${path}.old`);
+  cpSync(`${path}.old`, path, { recursive: true });
+  assert.equal(guard.isOwn(), false);
+});
 
 test('a check fails when only the storage is deleted', POSIX, async (t) => {
   const { path, guard } = await guarded(t);

@@ -40,7 +40,8 @@ export class DirectoryLostError extends Error {
   }
 }
 
-type Times = Pick<BigIntStats, 'ctimeNs' | 'birthtimeNs'>;
+const TIMES = ['ctimeNs', 'mtimeNs', 'birthtimeNs'] as const;
+type Times = Pick<BigIntStats, (typeof TIMES)[number]>;
 
 /** Identifies a file for any thread. The file no longer changes, and is held open, so no other gets its inode number. */
 export interface HeldFile extends Pick<BigIntStats, 'dev' | 'ino'>, Times {
@@ -75,8 +76,8 @@ export class DirectoryGuard {
   /** This thread's descriptors of the folders, by path. */
   readonly #held = new Map<string, number>();
   readonly #identityFile: string;
-  /** The status of identity.json when this thread last found the incarnation in it. */
-  #identityStatus: BigIntStats | null = null;
+  /** The times of identity.json when this thread last found the incarnation in it. */
+  #identityTimes: Times | null = null;
 
   static create(path: string, name: string = path, claim: HeldFile | null = null): DirectoryGuard {
     return new DirectoryGuard({ path, name, claim, memory: new SharedArrayBuffer(MEMORY_BYTES) });
@@ -167,7 +168,7 @@ export class DirectoryGuard {
     if (claim === null) return true;
     try {
       const found = statSync(claim.path, { bigint: true });
-      return hasSameInode(found, claim) || hasTimesBetween(found, claim, claim);
+      return hasSameInode(found, claim) || hasSameTimes(found, claim); // as in `isOpenAt`
     } catch (error) {
       return !isGone(error);
     }
@@ -185,15 +186,13 @@ export class DirectoryGuard {
   #hasOtherIdentity(): boolean {
     try {
       const found = statSync(this.#identityFile, { bigint: true });
-      // On Deno the change time is in whole seconds, and any program can set the modification time.
-      if (found.ctimeNs === this.#identityStatus?.ctimeNs && found.mtimeNs === this.#identityStatus.mtimeNs)
-        return false;
+      if (this.#identityTimes !== null && hasSameTimes(found, this.#identityTimes)) return false;
       const identity = readFileSync(this.#identityFile);
       const incarnation = Buffer.from(this.shared.memory, INCARNATION_AT, Atomics.load(this.#words, INCARNATION_BYTES));
       const at = identity.indexOf(incarnation);
       if (at < 0) return identity.length > 0;
       if (identity.includes(INCARNATION_NAME_FIELD, at)) return true;
-      this.#identityStatus = found;
+      this.#identityTimes = found;
       return false;
     } catch {
       return false;
@@ -207,7 +206,8 @@ export function isOpenAt(descriptor: number, path: string): boolean {
     const held = fstatSync(descriptor, { bigint: true });
     const found = statSync(path, { bigint: true });
     if (hasSameInode(found, held)) return true;
-    const heldLater = fstatSync(descriptor, { bigint: true }); // the file may be changing now
+    // Inode numbers are unstable on some mounts, so compare the times. The file may be changing now.
+    const heldLater = fstatSync(descriptor, { bigint: true });
     return heldLater.nlink > 0n && hasTimesBetween(found, held, heldLater);
   } catch (error) {
     return !isGone(error);
@@ -232,11 +232,14 @@ function hasSameInode(found: BigIntStats, held: Pick<BigIntStats, 'dev' | 'ino'>
 }
 
 /**
- * Recognizes a file on mounts whose inode numbers are unstable, by the two times that a copy cannot take from its
- * original. Neither is enough alone: on Deno the change time is in whole seconds, and a file system without birth times
- * reports zero or the change time.
+ * Compares all times, because no single one always distinguishes a copy from its original: a copy can keep the
+ * modification time, Deno reports the change time in whole seconds, and some file systems have no birth time. Only where
+ * all three apply can a copy pass, if it is made in the same second as the original's last change.
  */
 function hasTimesBetween(found: Times, before: Times, after: Times): boolean {
-  const isBetween = (time: keyof Times): boolean => before[time] <= found[time] && found[time] <= after[time];
-  return isBetween('ctimeNs') && isBetween('birthtimeNs');
+  return TIMES.every((time) => before[time] <= found[time] && found[time] <= after[time]);
+}
+
+function hasSameTimes(found: Times, known: Times): boolean {
+  return hasTimesBetween(found, known, known);
 }

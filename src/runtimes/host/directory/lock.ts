@@ -192,8 +192,8 @@ export class DirectoryLock {
   /** The claim file, which stays open until the lock is released. */
   get claim(): HeldFile {
     assert(this.#claim !== null, 'a lock that is held has a claim file');
-    const { dev, ino, ctimeNs, birthtimeNs } = fstatSync(this.#claim, { bigint: true });
-    return { path: this.#claimPath, dev, ino, ctimeNs, birthtimeNs };
+    const { dev, ino, ctimeNs, mtimeNs, birthtimeNs } = fstatSync(this.#claim, { bigint: true });
+    return { path: this.#claimPath, dev, ino, ctimeNs, mtimeNs, birthtimeNs };
   }
 
   /**

@@ -92,7 +92,7 @@ function matches(directory: string, { name, suffix }: Stamp, dataFile: string): 
 
 /**
  * Returns text that changes whenever the file is modified. It includes the ctime, which every write updates and no
- * program can set back.
+ * program can set back. On Deno, a program that restores the mtime within the same second goes unnoticed.
  */
 function fingerprint({ ino, size, mtimeNs, ctimeNs }: BigIntStats): string {
   return `inode ${ino}, size ${size}, mtime ${mtimeNs}, ctime ${ctimeNs}\n`;
