@@ -4,6 +4,8 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CHECKED_MS } from '../../../src/store/client/embedded/lost-directory.fixture.ts';
 import { execute } from '../../support/command.ts';
 import { ROOT } from '../../support/paths.ts';
 import { eventually } from '../../support/until.ts';
@@ -95,6 +97,7 @@ for (const { name, command, skip } of RUNTIMES) {
       renameSync(directory, `${directory}.old`);
       cpSync(`${directory}.old`, directory, { recursive: true, filter: (path) => !statSync(path).isSocket() });
       const copied = describeFiles(directory);
+      await sleep(2 * CHECKED_MS); // the log checks half as often as the node
       await assert.rejects(call('increment', 'count'), { message: /was deleted, moved or replaced/ });
       await assert.rejects(call('putMegabytes', MEGABYTES), { message: /was deleted, moved or replaced/ });
       await call('close');

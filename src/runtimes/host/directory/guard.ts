@@ -233,8 +233,9 @@ function hasSameInode(found: BigIntStats, held: Pick<BigIntStats, 'dev' | 'ino'>
 
 /**
  * Compares all times, because no single one always distinguishes a copy from its original: a copy can keep the
- * modification time, Deno reports the change time in whole seconds, and some file systems have no birth time. Only where
- * all three apply can a copy pass, if it is made in the same second as the original's last change.
+ * modification time, Deno reports the change time in whole seconds, and some file systems have no birth time. A copy
+ * passes only on Deno without birth times, if it keeps the modification time and is made in the same second as the
+ * original's last change.
  */
 function hasTimesBetween(found: Times, before: Times, after: Times): boolean {
   return TIMES.every((time) => before[time] <= found[time] && found[time] <= after[time]);

@@ -16,7 +16,7 @@ test("with Deno's timestamps, a stamp counts only if it was written in a later t
   assert.equal(consumeStamp(directory, CLEAN_CLOSE, file), true);
 
   assert.ok(writeStamp(directory, CLEAN_CLOSE, file));
-  const written = new Date(Math.floor(statSync(file).mtimeMs));
+  const written = new Date(Number(statSync(file, { bigint: true }).mtimeMs));
   utimesSync(join(directory, CLEAN_CLOSE.name), written, written);
   assert.equal(consumeStamp(directory, CLEAN_CLOSE, file), false);
 });
