@@ -374,6 +374,7 @@ describe('a wrong clock', () => {
       const setClock = controlClock(t);
       setClock(first);
       const store = await open(directory);
+      await store.get('long'); // open() may resolve before the election, and without a leader there is no time to record
       setClock(last);
       await store.close();
       setClock(2);
