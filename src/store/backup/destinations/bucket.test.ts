@@ -1,5 +1,6 @@
 /** Servers that misbehave. bucket.long.test.ts has a real one. */
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
@@ -102,12 +103,16 @@ test('the first timeout allows for the size of an upload, and does not cut a slo
   const requests: string[] = [];
   const respond = async (request, response) => {
     if (request.url.endsWith('check')) return void response.writeHead(412).end();
-    requests.push(request.method);
-    if (request.method === 'GET') response.write('x');
+    if (request.method === 'PUT') requests.push('PUT');
+    else response.write('x');
     await buffer(request);
     await setTimeout(1_500);
     response.end();
   };
+  // A GET counts once the client has its headers. Until then, a busy machine may rightly cause a retry.
+  const onHeaders = ({ request }) => request.method === 'GET' && requests.push('GET');
+  subscribe('http.client.response.finish', onHeaders);
+  t.after(() => unsubscribe('http.client.response.finish', onHeaders));
   const open = () => bucketOf(t, respond, { ...PATIENT, responseMs: [1_000] });
   await Promise.all([(await open()).create('one', Buffer.alloc(4e6), signal), (await open()).read('one', signal)]);
   assert.deepEqual(requests.sort(), ['GET', 'PUT']);
@@ -115,9 +120,14 @@ test('the first timeout allows for the size of an upload, and does not cut a slo
 
 test('a server that is always slow gets more time', async (t) => {
   const paths: unknown[] = [];
+  // The first read appears to take ten minutes, so that no stall exceeds the timeout of the second.
+  let skippedSeconds = 0;
+  const { uptime } = process;
+  t.mock.method(process, 'uptime', () => uptime() + skippedSeconds);
   const respond = ({ url }, response) => {
     paths.push(url);
-    void setTimeout(url.endsWith('one') ? 800 : 100).then(() => response.end());
+    if (url.endsWith('one')) skippedSeconds += 600;
+    void setTimeout(100).then(() => response.end());
   };
   const bucket = await bucketOf(t, respond, { ...PATIENT, responseMs: [20] });
   await bucket.read('one', signal);

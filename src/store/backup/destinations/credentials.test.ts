@@ -12,6 +12,8 @@ import { BucketDestination } from './bucket.ts';
 
 const { signal } = new AbortController();
 const HOUR_MS = 3_600_000;
+/** A retry after a timeout could use later credentials than the test expects. */
+const PATIENT = { responseMs: [], silenceMs: HOUR_MS };
 const keys = (id: string, lifetimeMs?: number) => ({
   accessKeyId: id,
   secretAccessKey: 'hunter2',
@@ -27,7 +29,8 @@ async function bucketOf(t: TestContext, provide: (call: number) => unknown, Dest
   });
   const endpoint = `http://127.0.0.1:${await listen(server, 0)}`;
   let calls = 0;
-  const bucket = new Destination(bucketSettings({ to: 's3://shop', endpoint, credentials: () => provide(++calls) }));
+  const settings = bucketSettings({ to: 's3://shop', endpoint, credentials: () => provide(++calls) });
+  const bucket = new Destination(settings, PATIENT);
   t.after(() => {
     bucket.close?.();
     server.closeAllConnections();
@@ -90,7 +93,7 @@ test('expired credentials are not used again', async (t) => {
 test('credentials are renewed before they expire, and outlast a renewal that fails or hangs', async (t) => {
   const renewals = [() => Promise.reject(new Error('down')), () => new Promise(() => {})];
   const outlast = async (renew) => {
-    const bucket = await bucketOf(t, (call) => (call === 1 ? keys('one', 8_000) : renew()));
+    const bucket = await bucketOf(t, (call) => (call === 1 ? keys('one', 20_000) : renew()));
     await eventually(async () => {
       assert.equal(await bucket.read(), 'one');
       return bucket.calls() > 1;

@@ -9,6 +9,7 @@ import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../../test/support/until.ts';
 import { connect } from '../connect.ts';
+import { localClock } from '../kv/clock.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 import { open } from '../open.ts';
 import { listing, seed } from './directory.fixture.ts';
@@ -56,6 +57,9 @@ test('no client writes into a directory that is half deleted, or creates it agai
   const directory = join(temporaryDirectory(t), 'data');
   await using _owner = await open(directory, SHARED);
   await using client = await open(directory, SHARED);
+  // A stall between two steps of the deletion would otherwise look like its end.
+  const frozenMs = localClock.now();
+  const frozen = t.mock.method(localClock, 'now', () => frozenMs);
   remove(join(directory, 'wal'));
   const failed = sleep(CHECKED_MS).then(() => assert.rejects(client.get('seed'), isLoss));
   await eventually(() => !readdirSync(directory).some((name) => name.startsWith('claim-')));
@@ -66,6 +70,7 @@ test('no client writes into a directory that is half deleted, or creates it agai
     assert.deepEqual(readdirSync(directory), names);
   }
   remove(directory);
+  frozen.mock.restore();
   await failed;
   assert.equal(existsSync(directory), false);
   await seed(directory, 'new');

@@ -174,7 +174,9 @@ test('the owner of a shared directory uploads what a client has left', async () 
 });
 
 test('a timer that keeps writing, but does not keep the process alive, ends with the ten seconds', async () => {
-  const script = `await backedUp(); setInterval(() => store.put('beat', ''), 1).unref(); await store.put('a', '');
+  // A pending put keeps the process alive, so the next one must not start before it has ended.
+  const script = `const beat = () => setTimeout(() => store.put('beat', '').then(beat), 1).unref();
+    await backedUp(); beat(); await store.put('a', '');
     process.on('beforeExit', () => (process.exitCode = 5));`;
   assert.equal((await run(newPath(), { backup: { to: newPath() } }, script)).code, 5);
 });
