@@ -12,6 +12,7 @@ import { connect } from '../connect.ts';
 import { localClock } from '../kv/clock.ts';
 import { collectWarnings } from '../kv/warnings.fixture.ts';
 import { open } from '../open.ts';
+import { Replacement } from '../shared/replacement.ts';
 import { listing, seed } from './directory.fixture.ts';
 import {
   assertSeed,
@@ -23,6 +24,20 @@ import {
   remove,
   SHARED,
 } from './lost-directory.fixture.ts';
+
+/** Stops the clock only for that wait. The client's retries and backoff go on in real time. */
+function freezeWaitForQuiet(t) {
+  const frozenMs = localClock.now();
+  const { hasFinished } = Replacement.prototype;
+  return t.mock.method(Replacement.prototype, 'hasFinished', function (this: Replacement) {
+    const clock = t.mock.method(localClock, 'now', () => frozenMs);
+    try {
+      return hasFinished.call(this);
+    } finally {
+      clock.mock.restore();
+    }
+  });
+}
 
 test('an idle owner gives way to a new owner', POSIX, async (t) => {
   const warnings = collectWarnings(t);
@@ -58,8 +73,7 @@ test('no client writes into a directory that is half deleted, or creates it agai
   await using _owner = await open(directory, SHARED);
   await using client = await open(directory, SHARED);
   // A stall between two steps of the deletion would otherwise look like its end.
-  const frozenMs = localClock.now();
-  const frozen = t.mock.method(localClock, 'now', () => frozenMs);
+  const frozen = freezeWaitForQuiet(t);
   remove(join(directory, 'wal'));
   const failed = sleep(CHECKED_MS).then(() => assert.rejects(client.get('seed'), isLoss));
   await eventually(() => !readdirSync(directory).some((name) => name.startsWith('claim-')));
