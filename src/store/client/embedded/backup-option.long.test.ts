@@ -213,7 +213,9 @@ test('a restart does not reset the lag while the destination is down', async () 
 
 test('only the leader of a cluster follows, and an instance without data joins beside the backup', async (t) => {
   const [cluster, to] = [await clusterOf('a', 'b', 'c'), newPath()];
-  const start = (name: string) => open(newPath(), { name, cluster, backup: { to, intervalMs: 20 } });
+  // With the default timeout, a short stall would move the leadership before the test does.
+  const options = { cluster, electionTimeoutMs: 10_000, backup: { to, intervalMs: 20 } };
+  const start = (name: string) => open(newPath(), { name, ...options });
   const stores = new Map(await Promise.all(['a', 'b', 'c'].map(async (name) => [name, await start(name)] as const)));
   t.after(() => Promise.all([...stores.values()].map((store) => store.close())));
   const findFollower = () =>

@@ -25,12 +25,11 @@ import {
   SHARED,
 } from './lost-directory.fixture.ts';
 
-/** Stops the clock only for that wait. The client's retries and backoff go on in real time. */
-function freezeWaitForQuiet(t) {
-  const frozenMs = localClock.now();
+/** Replaces the clock of the wait for a quiet directory. The client's retries and backoff go on in real time. */
+function mockQuietClock(t, now: () => number) {
   const { hasFinished } = Replacement.prototype;
   return t.mock.method(Replacement.prototype, 'hasFinished', function (this: Replacement) {
-    const clock = t.mock.method(localClock, 'now', () => frozenMs);
+    const clock = t.mock.method(localClock, 'now', now);
     try {
       return hasFinished.call(this);
     } finally {
@@ -73,18 +72,21 @@ test('no client writes into a directory that is half deleted, or creates it agai
   await using _owner = await open(directory, SHARED);
   await using client = await open(directory, SHARED);
   // A stall between two steps of the deletion would otherwise look like its end.
-  const frozen = freezeWaitForQuiet(t);
+  let nowMs = localClock.now();
+  const quietClock = mockQuietClock(t, () => nowMs);
   remove(join(directory, 'wal'));
   const failed = sleep(CHECKED_MS).then(() => assert.rejects(client.get('seed'), isLoss));
   await eventually(() => !readdirSync(directory).some((name) => name.startsWith('claim-')));
   const names = readdirSync(directory);
   for (let step = 0; step < 10; step += 1) {
-    await sleep(50);
+    await sleep(100);
+    nowMs += 500;
+    await sleep(100);
     mkdirSync(join(directory, 'storage', String(step)));
     assert.deepEqual(readdirSync(directory), names);
   }
   remove(directory);
-  frozen.mock.restore();
+  quietClock.mock.restore();
   await failed;
   assert.equal(existsSync(directory), false);
   await seed(directory, 'new');
@@ -102,6 +104,7 @@ for (const how of Object.keys(REPLACEMENTS)) {
     await eventually(() => client.put('seed', 'old').catch(() => null));
     await REPLACEMENTS[how](directory);
     const before = listing(directory);
+    await sleep(2 * CHECKED_MS);
     await assert.rejects(client.put('late', 'lost'), { code: /unavailable|unknownOutcome/ });
     assert.equal(await server.ended, 1);
     isLoss({ message: server.complaints });

@@ -178,7 +178,8 @@ test('a timer that keeps writing, but does not keep the process alive, ends with
   const script = `const beat = () => setTimeout(() => store.put('beat', '').then(beat), 1).unref();
     await backedUp(); beat(); await store.put('a', '');
     process.on('beforeExit', () => (process.exitCode = 5));`;
-  assert.equal((await run(newPath(), { backup: { to: newPath() } }, script)).code, 5);
+  const { code, stderr } = await run(newPath(), { backup: { to: newPath() } }, script);
+  assert.equal(code, 5, stderr);
 });
 
 test('a destination that fails does not keep the process alive', async () => {
