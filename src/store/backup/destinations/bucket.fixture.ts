@@ -2,6 +2,9 @@ import assert from 'node:assert/strict';
 import type { DestinationOptions } from '../../api/backup-target.ts';
 import { type BucketSettings, resolveDestination } from './settings.ts';
 
+/** Timeouts that outlast a test, so that a busy machine causes no retry. */
+export const PATIENT = { responseMs: [600_000, 600_000], silenceMs: 600_000 };
+
 /** Ignores this machine's variables, and requires an endpoint, so that no test reaches a real bucket. */
 export function bucketSettings(options: DestinationOptions & { readonly endpoint: string }): BucketSettings {
   assert.match(options.endpoint, /^https?:\/\/127\.0\.0\.1:/);

@@ -7,13 +7,12 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { listen } from '../../../../test/support/ports.ts';
-import { bucketSettings } from './bucket.fixture.ts';
+import { bucketSettings, PATIENT } from './bucket.fixture.ts';
 import { BucketDestination } from './bucket.ts';
 
 const { signal } = new AbortController();
 const BODY = Buffer.of(1);
 const CREDENTIALS = { accessKeyId: 'hunter2-id', secretAccessKey: 'hunter2-secret', sessionToken: 'hunter2-token' };
-const PATIENT = { responseMs: [600_000, 600_000], silenceMs: 600_000 };
 const IMPATIENT = { responseMs: [10, 20], silenceMs: 30 };
 
 async function bucketOf(t: TestContext, respond: RequestListener, timeouts = PATIENT, changes = {}) {

@@ -7,13 +7,11 @@ import { inspect } from 'node:util';
 import { listen } from '../../../../test/support/ports.ts';
 import { eventually } from '../../../../test/support/until.ts';
 import { BackgroundDestination } from './background.ts';
-import { bucketSettings } from './bucket.fixture.ts';
+import { bucketSettings, PATIENT } from './bucket.fixture.ts';
 import { BucketDestination } from './bucket.ts';
 
 const { signal } = new AbortController();
 const HOUR_MS = 3_600_000;
-/** A retry after a timeout could use later credentials than the test expects. */
-const PATIENT = { responseMs: [], silenceMs: HOUR_MS };
 const keys = (id: string, lifetimeMs?: number) => ({
   accessKeyId: id,
   secretAccessKey: 'hunter2',
