@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../kernel/address.ts';
-import type { GroupId } from '../../api/shard.ts';
+import { type GroupId, LEASES } from '../../api/shard.ts';
 import { isQuarantined } from '../core/corrupt-alarms.ts';
 import { DiskBudget, type Margins } from './disk-budget.ts';
 import type { GroupView, NodeView, Overview } from './messages.ts';
@@ -14,6 +14,20 @@ export type ClusterView = Pick<Overview, 'settings' | 'nodes' | 'groups' | 'spli
  */
 const LOST_NODES_MAX = 2;
 const LOST_SHARE_MAX = 0.3;
+
+/**
+ * A replica or leadership moves only if the weights of the old and the new node differ by more than `MARGIN` times the
+ * weight being moved. Any factor above 1 prevents it from moving straight back.
+ */
+export const MARGIN = 1.5;
+
+/**
+ * Weight of a group's replica or leader, apart from its size and load. An idle lease group only breaks ties: it weighs
+ * less than `2 - MARGIN`, so it never takes the place of a shard.
+ */
+export function idleWeight(group: GroupId): number {
+  return group === LEASES.group ? 1 / 8 : 1;
+}
 
 /**
  * Tracks each node's weight (a score for the number, size and load of its replicas) as it will be once all running and
@@ -54,9 +68,9 @@ export class Layout {
     return lightest === undefined ? 0 : this.nodeWeight(lightest);
   }
 
-  /** Weight of one replica: 1, plus its size and its load as fractions of the split thresholds. */
-  weight({ bytes, load }: GroupView): number {
-    return 1 + bytes / this.settings.splitBytes + load / this.settings.splitLoad;
+  /** Weight of one replica: its idle weight, plus its size and its load as fractions of the split thresholds. */
+  weight({ group, bytes, load }: GroupView): number {
+    return idleWeight(group) + bytes / this.settings.splitBytes + load / this.settings.splitLoad;
   }
 
   nodeWeight(node: NodeId): number {
@@ -71,10 +85,10 @@ export class Layout {
   }
 
   /** Chooses the nodes of a new group, and adds its weight and its expected size to them. */
-  placeNewGroup(bytes = 0): readonly NodeId[] {
+  placeNewGroup(bytes = 0, weight = 1): readonly NodeId[] {
     const initialVoters = this.fillUp([], this.settings.replicas, bytes);
     this.disks.addMove([], initialVoters, bytes);
-    this.addWeight(initialVoters, 1);
+    this.addWeight(initialVoters, weight);
     return initialVoters;
   }
 

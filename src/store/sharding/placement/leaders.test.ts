@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { without } from '../../../replication/membership/membership.ts';
 import { LEASES } from '../../api/shard.ts';
+import { planLeaderTransfers } from './leaders.ts';
 import { PlacedCluster } from './placed.fixture.ts';
-import { planLeaderTransfers, planMoves } from './policy.ts';
+import { planMoves } from './policy.ts';
 
 test('a leader that has learned of its own removal hands over to a voter, and the move goes on', () => {
   const cluster = new PlacedCluster([...'abc'], [...'de'], { paranoid: false }).growBy({ movesMax: 0 });

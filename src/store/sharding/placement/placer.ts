@@ -8,7 +8,7 @@ import {
   membershipOf,
 } from '../../../replication/membership/membership.ts';
 import { leavingPredecessors, pairsIn } from '../../../replication/membership/succession.ts';
-import type { GroupId, Shard } from '../../api/shard.ts';
+import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import { type CorruptAlarm, quarantinedGroups } from '../core/corrupt-alarms.ts';
 import {
@@ -23,7 +23,8 @@ import { MergePlanner } from '../merge/planner.ts';
 import type { MapChange, QueryReplies } from '../messages.ts';
 import { decideAdminRequest, hasEnoughVoters, LATER, markCancelable } from './admin-requests.ts';
 import { BlockedTransfers } from './blocked-transfers.ts';
-import { type ClusterView, Layout } from './layout.ts';
+import { type ClusterView, idleWeight, Layout } from './layout.ts';
+import { planLeaderTransfers } from './leaders.ts';
 import type {
   Instruction,
   MovePlan,
@@ -33,7 +34,7 @@ import type {
   ReplicaStatus,
   WhyNotSplit,
 } from './messages.ts';
-import { describeObstacles, type Moves, planCoreChange, planLeaderTransfers, planMoves } from './policy.ts';
+import { describeObstacles, type Moves, planCoreChange, planMoves } from './policy.ts';
 import { firstBounds } from './split-points.ts';
 import { describeBlocked } from './transfers.ts';
 
@@ -416,7 +417,7 @@ export function drainingNodes(map: StoreMap, membership: Membership): NodeId[] {
 function planInitialShards(view: ClusterView, versions: Versions): MapChange[] {
   const { partitions, bounds: given, splitBytes } = view.settings;
   const layout = new Layout(view);
-  const leaseReplicas = layout.placeNewGroup();
+  const leaseReplicas = layout.placeNewGroup(0, idleWeight(LEASES.group));
   if (!hasEnoughVoters(leaseReplicas, view)) return [];
   const bounds = partitions > 0 ? 'hashed' : given.length > 0 ? given : firstBounds(versions, splitBytes);
   const length = partitions || bounds.length + 1;

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { type ClusterView, Layout } from './layout.ts';
+import { planLeaderTransfers } from './leaders.ts';
 import type { GroupView, NodeView } from './messages.ts';
-import { describeObstacles, planCoreChange, planLeaderTransfers, planMoves } from './policy.ts';
+import { describeObstacles, planCoreChange, planMoves } from './policy.ts';
 import { checkSettings, DEFAULT_SETTINGS } from './settings.ts';
 
 const NONE = new Set<number>();

@@ -1,33 +1,20 @@
 /**
- * The placement policy: decides where replicas, leaders and the core's voters should be. These are pure functions of a
+ * The placement policy: decides where replicas and the core's voters should be. These are pure functions of a
  * cluster view, so a new leader of the core continues where the last one stopped. A bad decision costs time but never
- * safety; see `mover.ts`.
+ * safety; see `mover.ts`. `leaders.ts` places the leaders.
  */
 
 import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { formatBytes } from '../../../kernel/size.ts';
 import { type MembershipChange, without } from '../../../replication/membership/membership.ts';
-import { isInLeaderDomain, isPreferredBy } from '../../api/domains.ts';
 import { type GroupId, LEASES } from '../../api/shard.ts';
 import { CORE, groupsInMerge, type Move } from '../map.ts';
 import { diskBytesFor, findFullGroups, findFullVoters } from './disk-budget.ts';
-import { type ClusterView, Layout, targetReplicas } from './layout.ts';
+import { type ClusterView, Layout, MARGIN, targetReplicas } from './layout.ts';
 import type { GroupView } from './messages.ts';
 import { describeQuarantined } from './quarantined.ts';
 import { AUTOMATIC_MOVES_OFF, describeSkippedRepairs } from './under-replication.ts';
-
-/**
- * A replica or leadership moves only if the weights of the old and the new node differ by more than `MARGIN` times the
- * weight being moved. Any factor above 1 prevents it from moving straight back.
- */
-const MARGIN = 1.5;
-
-/**
- * The sequencer works for every group, so it weighs this share of all leaders together. From about ten nodes on,
- * that is more than a node's even share. It is rounded down to whole leaders, so that a few shards stay evenly spread.
- */
-const SEQUENCER_SHARE = 0.1;
 
 export type Moves = Map<GroupId, Omit<Move, 'from'>>;
 
@@ -97,7 +84,10 @@ export function planMoves(view: ClusterView, recent: ReadonlySet<GroupId>, layou
       !recent.has(one.group),
   );
   while (!layout.isOutage) {
-    const rebalance = findRebalanceMove(stable.filter(isFree), layout);
+    const free = stable.filter(isFree);
+    const shards = free.filter(({ group }) => group !== LEASES.group);
+    const leases = free.filter(({ group }) => group === LEASES.group);
+    const rebalance = findRebalanceMove(shards, layout) ?? findRebalanceMove(leases, layout);
     if (rebalance === null) break;
     begin(rebalance.group, 'balance', rebalance.to);
   }
@@ -236,8 +226,9 @@ function findRebalanceMove(
   layout: Layout,
 ): { group: GroupView; to: readonly NodeId[] } | null {
   const { lowestWeight: lightest } = layout;
+  // The lease group gets at least a shard's margin, or it would follow every small change in the shards' load.
   const isWorth = (group: GroupView, node: NodeId, targetWeight: number) =>
-    layout.nodeWeight(node) - targetWeight > MARGIN * layout.weight(group);
+    layout.nodeWeight(node) - targetWeight - layout.weight(group) > (MARGIN - 1) * Math.max(1, layout.weight(group));
   const heavy = groups.flatMap((group) =>
     group.replicas.filter((node) => isWorth(group, node, lightest)).map((node) => ({ group, node })),
   );
@@ -251,52 +242,6 @@ function findRebalanceMove(
       return { group, to: [...others, next] };
   }
   return null;
-}
-
-/**
- * Chooses leadership transfers, as a map from group to transferee. A leader's weight depends mostly on its group's
- * load. The sequencer counts here and not in `planMoves`, so that an election in the core never copies a replica.
- *
- * @param receiving  nodes whose links a copy may fill, which would delay the requests of any group that they lead
- */
-export function planLeaderTransfers(
-  view: ClusterView,
-  recent: ReadonlySet<GroupId>,
-  layout: Layout = new Layout(view),
-  receiving: ReadonlySet<NodeId> = new Set(),
-): Map<GroupId, NodeId> {
-  const { groups, nodes, settings } = view;
-  const weight = ({ load }: GroupView) => 1 + (10 * load) / settings.splitLoad;
-  const nodeWeights = new Map<NodeId | null, number>();
-  const nodeWeight = (node: NodeId | null) => nodeWeights.get(node) ?? 0;
-  const sequencerWeight = Math.floor(SEQUENCER_SHARE * groups.reduce((sum, group) => sum + weight(group), 0));
-  for (const { node, core } of nodes) if (core === 'leader') nodeWeights.set(node, sequencerWeight);
-  for (const group of groups) nodeWeights.set(group.leader, nodeWeight(group.leader) + weight(group));
-  const transferees = new Map<GroupId, NodeId>();
-  for (const group of groups.toSorted((a, b) => nodeWeight(b.leader) - nodeWeight(a.leader))) {
-    const { leader, move, replicas } = group;
-    if (leader === null || move !== null || recent.has(group.group) || transferees.size >= settings.movesMax) continue;
-    if (group.group === LEASES.group) continue; // never rebalanced: a leader change can extend the leases' TTLs
-    const [transferee = leader] = balancingTargets(leader, replicas, layout)
-      .filter((node) => !receiving.has(node))
-      .sort((a, b) => nodeWeight(a) - nodeWeight(b));
-    if (nodeWeight(leader) - nodeWeight(transferee) <= MARGIN * weight(group)) continue;
-    transferees.set(group.group, transferee);
-    nodeWeights.set(leader, nodeWeight(leader) - weight(group)).set(transferee, nodeWeight(transferee) + weight(group));
-  }
-  return transferees;
-}
-
-/**
- * Returns the replicas that may get a group's leadership for balance. It never leaves the leader domain, and only the
- * group's `LeaderPreference` moves it there.
- */
-function balancingTargets(leader: NodeId, replicas: readonly NodeId[], layout: Layout): NodeId[] {
-  const settingsOf = (node: NodeId) => layout.nodes.get(node) ?? {};
-  const open = replicas.filter((node) => layout.acceptsReplicas(node));
-  const preferred = open.filter((node) => isPreferredBy(settingsOf(leader), settingsOf(node)));
-  if (isInLeaderDomain(settingsOf(leader))) return preferred;
-  return preferred.length === 0 ? open : [];
 }
 
 /**
