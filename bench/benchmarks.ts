@@ -47,7 +47,7 @@ export const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map(
     sharded: { question: 'What do a sharded put and a two-shard transaction cost?' },
     groups: { question: 'What do a thousand idle shards cost?' },
     'bulk-load': { question: 'Do writes go on while a growing store splits and moves its ranges?' },
-    scale: { question: 'How many checkouts a second do 3 to 48 simulated nodes serve, compared with one group?' },
+    scale: { question: 'What do shards on 3 to 12 real members serve, compared with one group?' },
     'request-reply': { question: 'How fast is request-reply, compared with grpc-js?' },
     sim: { question: 'How many events and seeds does the simulator run per second?' },
     check: { question: 'How much time and memory does the model checker need per state?' },

@@ -1,128 +1,158 @@
 /**
- * Throughput against the number of nodes: real members, clients and workers in the simulator, with CPU costs that are
- * calibrated against real processes.
+ * Throughput and latency against the number of nodes, on real members. Needs Linux.
  *
- * - Load. Each node adds a shard, a namespace with two workers, and a client with 16 callers that uses only that node.
- *   One group has one namespace, and the callers of 12 nodes.
- * - Measurement. An order counts when its job has run. After a warm-up, a point measures six orders for each caller,
- *   and at least 1,500. The run fails unless stock, orders and payments add up.
- * - Model. See `test/support/simulated-cpu.ts`. A link takes 0.1 ms, and a disk sync 0.5 ms.
- * - Calibration. Three real members run as one group and then with four shards, under 48 callers. After 10,000 orders
- *   of warm-up, their CPU time is measured for 5,000. See `scale/calibration.ts`. The result varies between runs. The
- *   manual's curve, which `--factor 0.824,2.07` repeats, is of the run in which shards were more expensive, so they may
- *   overtake one group a few nodes earlier.
+ * - Emulation. Each member gets the same fraction of a core, and a clock that is slower by the same factor; see
+ *   `scale/slow-machine.ts`. Rates and latencies are by that clock, which the clients share.
+ * - Load. Each node adds a shard, a namespace, and clients that use only that node. Every caller picks its keys from all
+ *   namespaces, each of which has 1,000 values of 256 bytes. A checkout counts when its job has run. The run fails if
+ *   a request fails, or if stock, orders and payments do not add up.
+ * - Callers. Those that grow with the nodes show the capacity. A fixed number shows what one application gains.
+ * - Measurement. After a warm-up, a point lasts `--seconds`. With writes, it goes on until the members have flushed
+ *   about as many bytes as they wrote meanwhile.
+ * - Simulation. The capacity for puts is continued beyond the real sizes; see `scale/calibration.ts`, and
+ *   `test/support/simulated-cpu.ts` for the model.
  *
- * The model leaves out:
- * - Uneven load, transactions across namespaces, splits, moves and faults. One hot namespace gains nothing from nodes.
- * - Bandwidth, the size of values, data that outgrows the cache, and pauses for garbage collection.
- * - The CPU of clients, and of a member's other threads.
- * - Costs of a step that grow with the cluster: only three nodes are calibrated. Those share one machine, so their
- *   batches differ from those of three machines.
+ * The emulation differs from separate machines:
+ * - The network, the disk, the clients and a member's other threads are not slowed, so they seem very fast.
+ * - The members evict each other from the CPU's caches, which makes large clusters seem slower.
+ * - A member pays for up to a millisecond of CPU time afterwards. Measure a lone caller with `--slowdown 1`.
  *
- * `--across` also simulates puts and two-shard transactions, with the costs that were calibrated for checkouts.
  * `--only-checkouts` counts the commands for an order in 64 namespaces: see `scale/checkouts.ts`.
  */
+import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
-import { scaledCosts } from '../test/support/simulated-cpu.ts';
-import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
-import { type Calibration, calibrate, type Factors, factorsOf } from './scale/calibration.ts';
+import { extractCommit, WORKING_TREE } from './cost/sources.ts';
+import { MEMBERS_MAX } from './etcd/cluster.ts';
+import { parseFlags, positiveInteger, positiveNumber, someOf, usageError } from './flags.ts';
+import { figure } from './markdown.ts';
+import { type Extrapolation, extrapolate } from './scale/calibration.ts';
 import { chartOf } from './scale/chart.ts';
 import { measureCheckoutRows, NAMESPACES, printCheckoutRows } from './scale/checkout-rows.ts';
-import type { Load, Point } from './scale/load.ts';
-import { type Curve, printCalibration, printCurve } from './scale/report.ts';
-import { simulate } from './scale/simulated.ts';
+import {
+  CHECKOUT_CALLERS_DIVISOR,
+  type Concurrency,
+  describeLayout,
+  describeSeries,
+  type Layout,
+  LOADS,
+  type Point,
+} from './scale/load.ts';
+import { measureReal, type Plan } from './scale/real.ts';
+import { printExtrapolation, printResults, type Result } from './scale/report.ts';
 
+const LOAD_NAMES = LOADS.map(({ name }) => name);
 const USAGE = `scale [flags]
-  --nodes NODES,...             the sizes of the store; by default nine, from 3 to 48
-  --callers 16                  requests in flight per node
-  --rounds 6                    measured orders per caller; a point has at least 1,500
-  --factor ONE_GROUP[,SHARDS]   skips the calibration, and multiplies the estimated CPU costs by these
-  --svg FILE                    draws the curve of checkouts
-  --across PERCENT,...          also measures puts, of which these percentages are two-shard transactions
+  --nodes group,3,6,9,12        the sizes of the sharded store; "group" is one group of three nodes
+  --loads NAME,...              some of ${LOAD_NAMES.join(', ')}
+  --callers 864/node,648        callers for each node, or in all; checkouts get 1/${CHECKOUT_CALLERS_DIVISOR} of them
+  --seconds 1                   shortest measurement, by the members' clock
+  --slowdown FACTOR             by default, the largest cluster's main threads get half of this machine
+  --against COMMIT              also runs that commit's members, at the same time, and prints the ratios
+  --simulated-nodes 18,24|none  larger sizes at which to simulate puts, under the first of --callers
+  --svg FILE                    draws the curves of puts
   --checkout-nodes NODES,...    also counts the commands for an order in ${NAMESPACES} namespaces, at these sizes
   --only-checkouts              only counts those commands, by default at 3 and 16 nodes
-  --json`;
+  --json
 
-const MEMBERS = 3;
-const CALIBRATION_SHARDS = 4;
-const OPERATIONS_MIN = 1_500;
-const WARM_UP_ROUNDS = 3;
-/** One group batches better with more callers, so it gets those of this many nodes, which is near the crossover. */
-const ONE_GROUP_CALLER_NODES = 12;
+All loads and sizes take about half an hour on two cores.`;
+
+const ONE_GROUP: Layout = { nodes: 3, isSharded: false };
+const SIMULATED_NODES_MAX = 999;
+/** The rest is for the members' other threads, and for the clients. */
+const MAIN_THREADS_SHARE = 0.5;
 
 const flags = parseFlags({
   usage: USAGE,
-  quick: '--nodes 2 --across 10 --callers 1 --rounds 1',
+  quick: '--nodes group,2 --callers 6/node --seconds 0.05 --simulated-nodes 3',
   options: {
-    nodes: { type: 'string', default: '3,4,6,8,10,12,16,24,48' },
-    callers: { type: 'string', default: '16' },
-    rounds: { type: 'string', default: '6' },
-    factor: { type: 'string' },
+    nodes: { type: 'string', default: 'group,3,6,9,12' },
+    loads: { type: 'string' },
+    callers: { type: 'string', default: '864/node,648' },
+    seconds: { type: 'string', default: '1' },
+    slowdown: { type: 'string' },
+    against: { type: 'string' },
+    'simulated-nodes': { type: 'string', default: '18,24' },
     svg: { type: 'string' },
-    across: { type: 'string' },
     'checkout-nodes': { type: 'string' },
     'only-checkouts': { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
   },
 });
-const sizes = numbersOf('nodes', 1, 999) ?? [];
-const shares = numbersOf('across', 0, 100) ?? [];
-const countedSizes = numbersOf('checkout-nodes', 1, NAMESPACES) ?? (flags['only-checkouts'] ? [3, 16] : []);
-const callersPerNode = positiveInteger('--callers', flags.callers);
-const rounds = positiveInteger('--rounds', flags.rounds);
-const givenFactors = flags.factor?.split(',').map((text) => positiveNumber('--factor', text)) ?? [];
-if (givenFactors.length > 2) usageError(`--factor takes one or two numbers (got "${flags.factor}")`);
-if (flags.svg !== undefined && flags['only-checkouts']) usageError('--svg cannot be combined with --only-checkouts');
+const layouts = parseLayouts(flags.nodes.split(','));
+const nodesMax = Math.max(...layouts.map(({ nodes }) => nodes));
+const plan = parsePlan();
+const simulatedWords = flags['simulated-nodes'] === 'none' ? [] : flags['simulated-nodes'].split(',');
+const simulatedSizes = parseSizes('--simulated-nodes', simulatedWords, 2, SIMULATED_NODES_MAX);
+const countedWords = flags['checkout-nodes']?.split(',') ?? (flags['only-checkouts'] ? ['3', '16'] : []);
+const countedSizes = parseSizes('--checkout-nodes', countedWords, 1, NAMESPACES);
+if (flags.svg !== undefined && (flags['only-checkouts'] || !plan.loads.some(({ name }) => name === 'put')))
+  usageError('--svg needs the load "put", and cannot be combined with --only-checkouts');
 if (flags.svg !== undefined && !existsSync(dirname(flags.svg)))
   usageError(`--svg must name a file in an existing directory (got "${flags.svg}")`);
-/** Factor for the length of every measurement. */
-const effort = flags.quick ? 0.01 : 1;
 
-const throughput = flags['only-checkouts'] ? {} : await measureThroughput();
-const checkouts = await measureCheckoutRows(countedSizes, effort);
-if (flags.json) console.log(JSON.stringify({ ...throughput, checkouts }, null, 2));
+const results = flags['only-checkouts'] ? [] : await measureLayouts();
+if (!flags.json) printResults(results, flags.against);
+const puts = results.map(({ point }) => point).filter(({ load }) => load.name === 'put');
+const extrapolation = await simulateBeyond(puts);
+if (!flags.json && extrapolation !== null) printExtrapolation(extrapolation);
+if (flags.svg !== undefined) await writeFile(flags.svg, chartOf(puts, extrapolation?.points ?? []));
+const checkouts = await measureCheckoutRows(countedSizes, flags.quick ? 0.01 : 1);
+if (flags.json) console.log(JSON.stringify({ slowdown: plan.slowdown, results, extrapolation, checkouts }, null, 2));
 else if (checkouts.length > 0) printCheckoutRows(checkouts);
 
-async function measureThroughput(): Promise<Calibration & { readonly curves: readonly Curve[] }> {
-  const loads = flags.quick
-    ? [loadOf(1, null, null)]
-    : [null, CALIBRATION_SHARDS].map((shards) => loadOf(MEMBERS, shards, null));
-  const calibration =
-    givenFactors.length === 0 ? await calibrate(loads, effort) : { factors: factorsOf(givenFactors), comparisons: [] };
-  if (!flags.json) printCalibration(calibration);
-  const curves: Curve[] = [];
-  for (const across of [null, ...shares]) {
-    const curve = await measureCurve(across, calibration.factors);
-    curves.push(curve);
-    if (!flags.json) printCurve(curve);
-    if (across === null && flags.svg !== undefined) await writeFile(flags.svg, chartOf(curve));
+async function measureLayouts(): Promise<Result[]> {
+  if (process.platform !== 'linux') usageError('measuring real members needs Linux');
+  console.error(`each member gets 1/${plan.slowdown} of a core`);
+  const measured: Result[] = [];
+  for (const layout of layouts) {
+    for await (const [point, baseline = null] of measureReal(layout, plan)) {
+      assert(point !== undefined, 'the working tree must be measured');
+      const outcome = `${figure(point.perSecond)} a second, median ${figure(point.p50Ms)} ms`;
+      console.error(`${describeLayout(layout)}: ${describeSeries(point)}: ${outcome}`);
+      measured.push({ point, baseline });
+    }
   }
-  return { ...calibration, curves };
+  return measured;
 }
 
-async function measureCurve(across: number | null, factors: Factors): Promise<Curve> {
-  const oneGroup = await simulate(
-    loadOf(MEMBERS, null, across, ONE_GROUP_CALLER_NODES * callersPerNode),
-    scaledCosts(factors.oneGroup),
-  );
-  const costs = scaledCosts(factors.sharded);
-  const sharded: Point[] = [];
-  for (const nodes of sizes) sharded.push(await simulate(loadOf(nodes, Math.max(2, nodes), across), costs));
-  return { oneGroup, sharded };
+/** Returns null if there is no curve to continue, or no larger size. */
+async function simulateBeyond(measured: readonly Point[]): Promise<Extrapolation | null> {
+  const curve = measured.filter(({ layout, concurrency }) => layout.isSharded && concurrency === plan.concurrencies[0]);
+  const sizes = simulatedSizes.filter((nodes) => curve.every(({ layout }) => layout.nodes < nodes));
+  return curve.length === 0 || sizes.length === 0 ? null : await extrapolate(curve, sizes);
 }
 
-function loadOf(nodes: number, shards: number | null, across: number | null, callers = nodes * callersPerNode): Load {
-  const operations = Math.max(Math.ceil(effort * OPERATIONS_MIN), rounds * callers);
-  return { nodes, shards, callers, across, warmUpOperations: WARM_UP_ROUNDS * callers, operations };
+function parsePlan(): Plan {
+  const names = someOf('--loads', flags.loads, LOAD_NAMES);
+  const trees = flags.against === undefined ? [WORKING_TREE] : [WORKING_TREE, extractCommit(flags.against)];
+  const fitting = Math.ceil((trees.length * nodesMax) / (MAIN_THREADS_SHARE * availableParallelism()));
+  return {
+    trees,
+    loads: LOADS.filter(({ name }) => names.includes(name)),
+    concurrencies: Array.from(new Set(flags.callers.split(',')), parseConcurrency),
+    slowdown: flags.slowdown === undefined ? fitting : positiveInteger('--slowdown', flags.slowdown),
+    secondsMin: positiveNumber('--seconds', flags.seconds),
+    isQuick: flags.quick,
+  };
 }
 
-/** Returns the numbers in ascending order, or null if the flag is absent. */
-function numbersOf(flag: 'nodes' | 'across' | 'checkout-nodes', least: number, most: number): number[] | null {
-  const numbers = flags[flag]?.split(',').map(Number);
-  if (numbers === undefined) return null;
-  if (numbers.every((each) => Number.isInteger(each) && each >= least && each <= most))
-    return numbers.sort((a, b) => a - b);
-  return usageError(`--${flag} takes whole numbers from ${least} to ${most} (got "${flags[flag]}")`);
+function parseConcurrency(word: string): Concurrency {
+  const count = word.replace(/\/node$/, '');
+  return { count: positiveInteger('each of --callers', count), isPerNode: count !== word };
+}
+
+function parseLayouts(words: readonly string[]): Layout[] {
+  const numbers = words.filter((word) => word !== 'group');
+  const sharded = parseSizes('--nodes', numbers, 2, MEMBERS_MAX).map((nodes) => ({ nodes, isSharded: true }));
+  return words.includes('group') ? [ONE_GROUP, ...sharded] : sharded;
+}
+
+/** Returns the distinct numbers in ascending order. */
+function parseSizes(flag: string, words: readonly string[], least: number, most: number): number[] {
+  const wrong = words.find((word) => !/^\d+$/.test(word) || Number(word) < least || Number(word) > most);
+  if (wrong !== undefined) usageError(`${flag} takes whole numbers from ${least} to ${most} (got "${wrong}")`);
+  return [...new Set(words.map(Number))].sort((a, b) => a - b);
 }

@@ -89,6 +89,6 @@ export function boundsBetweenNamespaces(namespaces: number, shards: number): str
     .map((shard) => namespacePrefix(Math.floor((shard * namespaces) / shards)));
 }
 
-function namespacePrefix(index: number): string {
+export function namespacePrefix(index: number): string {
   return `shops/${String(index).padStart(4, '0')}/`;
 }

@@ -13,7 +13,8 @@ import { usageError } from '../flags.ts';
 
 /** The environment variable `ETCD` names another binary than the one on the path. */
 const ETCD_PROGRAM = process.env['ETCD'] || 'etcd';
-const NAMES = ['a', 'b', 'c', 'd', 'e'];
+const NAMES = [...'abcdefghijklmnopqrstuvwxyz'];
+export const MEMBERS_MAX: number = NAMES.length;
 const MOVE_ATTEMPTS_MAX = 5;
 const READY_MS_MAX = 180_000; // etcd reads all its keys when it starts
 const STOP_MS_MAX = 10_000;

@@ -1,46 +1,83 @@
-import { numbersBelow } from '../checkout/shop.ts';
+import { inTurn, numbersBelow } from '../checkout/shop.ts';
 import { figure } from '../markdown.ts';
-import type { Curve } from './report.ts';
+import { describeCallers, type Point } from './load.ts';
 
 const [LEFT, TOP, WIDTH, HEIGHT] = [70, 76, 630, 300];
-const [BLUE, ORANGE, GREY, BLACK] = ['#0b62a4', '#a3540a', '#595959', '#111'];
-const TITLE = 'Checkouts per second, simulated';
+const [GREY, BLACK] = ['#595959', '#111'];
+const COLOURS = ['#0b62a4', '#a3540a', '#2b7a3d'];
+const TITLE = 'Puts per second';
 const GRID_LINES_MAX = 7;
-const TICK_DISTANCE_MIN = 12;
+const LEGEND_LINE_HEIGHT = 20;
 
-/** Draws the curve on linear axes, so that a bend shows. The picture has its own background, to suit dark pages too. */
-export function chartOf({ oneGroup, sharded }: Curve): string {
-  const largest = sharded.at(-1) ?? oneGroup;
-  const highest = Math.max(...[oneGroup, ...sharded].map(({ perSecond }) => perSecond));
+interface Line {
+  readonly label: string;
+  readonly colour: string;
+  /** The value of `stroke-dasharray`. */
+  readonly dashes: string;
+  readonly corners: readonly (readonly [nodes: number, perSecond: number])[];
+  /** Whether each corner is a measurement, and gets a dot. */
+  readonly hasDots: boolean;
+}
+
+/**
+ * Draws the curves on linear axes, so that a bend shows. The picture has its own background, to suit dark pages too.
+ * @param simulated  continues the first of the measured curves
+ */
+export function chartOf(measured: readonly Point[], simulated: readonly Point[]): string {
+  const points = [...measured, ...simulated];
+  const sizes = new Set(points.map(({ layout }) => layout.nodes));
+  const nodesMax = Math.max(...sizes);
+  const highest = Math.max(...points.map(({ perSecond }) => perSecond));
   const step = roundUp(highest / GRID_LINES_MAX);
   const levels = Math.ceil(highest / step);
-  const x = (nodes: number) => Math.round(LEFT + (WIDTH * nodes) / largest.nodes);
+  const x = (nodes: number) => Math.round(LEFT + (WIDTH * nodes) / nodesMax);
   const y = (perSecond: number) => Math.round(TOP + HEIGHT * (1 - perSecond / (levels * step)));
   const grid = numbersBelow(levels + 1).map((level) => {
     const at = y(level * step);
     return `<path d="M${LEFT} ${at}h${WIDTH}" stroke="#ddd"/>${text(LEFT - 8, at, figure(level * step), 'end')}`;
   });
-  const ticks = sharded
-    .filter(({ nodes }, index) => x(nodes) - x(sharded[index - 1]?.nodes ?? 0) >= TICK_DISTANCE_MIN)
-    .map(({ nodes }) => text(x(nodes), y(0) + 14, String(nodes), 'middle'));
-  const corners = sharded.map(({ nodes, perSecond }) => `${x(nodes)},${y(perSecond)}`);
-  const dots = sharded.map(
-    ({ nodes, perSecond }) => `<circle cx="${x(nodes)}" cy="${y(perSecond)}" r="3.5" fill="${BLUE}"/>`,
-  );
+  const ticks = Array.from(sizes, (nodes) => text(x(nodes), y(0) + 14, String(nodes), 'middle'));
+  const lines = linesOf(measured, simulated, nodesMax);
+  const shapes = lines.flatMap(({ label, colour, dashes, corners, hasDots }, index) => {
+    const stroke = `stroke="${colour}" stroke-width="2" stroke-dasharray="${dashes}" fill="none"`;
+    const pixels = corners.map(([nodes, perSecond]) => [x(nodes), y(perSecond)]);
+    const legendY = TOP + LEGEND_LINE_HEIGHT * (index + 1);
+    return [
+      `<polyline points="${pixels.join(' ')}" ${stroke}/>`,
+      ...(hasDots ? pixels : []).map(([cx, cy]) => `<circle cx="${cx}" cy="${cy}" r="3.5" fill="${colour}"/>`),
+      `<path d="M${LEFT + 10} ${legendY}h26" ${stroke}/>${text(LEFT + 44, legendY, label, 'start', colour)}`,
+    ];
+  });
   return `<svg xmlns="http://www.w3.org/2000/svg" width="740" height="430" viewBox="0 0 740 430" font-family="sans-serif" font-size="13" role="img">
 <title>${TITLE}</title>
 <rect width="740" height="430" rx="6" fill="#fff"/>
 <g font-size="16" font-weight="bold">${text(LEFT, 22, TITLE, 'start', BLACK)}</g>
-${text(LEFT, 43, "Coterie's code on one simulated CPU for each node. Not measured on real machines.", 'start')}
+${text(LEFT, 43, 'Real processes on one machine, each slowed to emulate a machine of its own.', 'start')}
 ${[...grid, ...ticks].join('\n')}
-${text(LEFT + WIDTH / 2, y(0) + 36, 'Nodes', 'middle')}
-<path d="M${LEFT} ${y(oneGroup.perSecond)}h${WIDTH}" stroke="${ORANGE}" stroke-width="2" stroke-dasharray="6 4"/>
-${text(LEFT + WIDTH, y(oneGroup.perSecond) - 12, `One group of ${oneGroup.nodes} nodes`, 'end', ORANGE)}
-<polyline points="${corners.join(' ')}" stroke="${BLUE}" stroke-width="2" fill="none"/>
-${dots.join('\n')}
-${text(LEFT + WIDTH, y(largest.perSecond) - 14, 'A shard and a namespace for each node', 'end', BLUE)}
+${text(LEFT + WIDTH / 2, y(0) + 36, 'Nodes, with a shard for each', 'middle')}
+<rect x="${LEFT}" y="${TOP + LEGEND_LINE_HEIGHT / 2}" width="290" height="${LEGEND_LINE_HEIGHT * lines.length}" fill="#fff"/>
+${shapes.join('\n')}
 </svg>
 `;
+}
+
+function linesOf(measured: readonly Point[], simulated: readonly Point[], nodesMax: number): Line[] {
+  const cornerOf = ({ layout, perSecond }: Point) => [layout.nodes, perSecond] as const;
+  const sharded = measured.filter(({ layout }) => layout.isSharded);
+  const lines = Array.from(Map.groupBy(sharded, describeCallers), ([label, points], index): Line => {
+    return { label, colour: inTurn(COLOURS, index), dashes: 'none', corners: points.map(cornerOf), hasDots: true };
+  });
+  const [first] = lines;
+  if (first !== undefined && simulated.length > 0) {
+    const corners = [...first.corners.slice(-1), ...simulated.map(cornerOf)];
+    lines.splice(1, 0, { ...first, label: 'The same, simulated', dashes: '2 4', corners, hasDots: false });
+  }
+  const oneGroup = measured.filter(({ layout }) => !layout.isSharded).map(({ perSecond }) => perSecond);
+  if (oneGroup.length > 0) {
+    const corners = [0, nodesMax].map((nodes) => [nodes, Math.max(...oneGroup)] as const);
+    lines.push({ label: 'One group of 3 nodes, at its best', colour: GREY, dashes: '6 4', corners, hasDots: false });
+  }
+  return lines;
 }
 
 /** Rounds up to 1, 2 or 5 times a power of ten. */

@@ -2,7 +2,7 @@
 import { boundsBetweenNamespaces } from '../checkout/coterie-shop.ts';
 import { figure, printTable } from '../markdown.ts';
 import { type CheckoutLoad, simulateCheckouts } from './checkouts.ts';
-import { WORKERS_PER_NAMESPACE } from './load.ts';
+import { WORKERS_PER_NAMESPACE } from './workloads.ts';
 
 export const NAMESPACES = 64;
 const ORDERS_PER_SECOND = 300;

@@ -13,7 +13,7 @@ import type { SimulatedStore } from '../../test/support/simulated-store.ts';
 import { shopInNamespaces } from '../checkout/coterie-shop.ts';
 import { inTurn, newOrder, numbersBelow, requireTotals } from '../checkout/shop.ts';
 import { addClient, createStore } from './cluster-settings.ts';
-import { PRODUCTS_PER_NAMESPACE, WORKERS_PER_NAMESPACE } from './load.ts';
+import { PRODUCTS_PER_NAMESPACE, WORKERS_PER_NAMESPACE } from './workloads.ts';
 
 export interface CheckoutLoad {
   readonly nodes: number;

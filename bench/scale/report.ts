@@ -1,59 +1,69 @@
 import { figure, printTable } from '../markdown.ts';
-import type { Calibration } from './calibration.ts';
-import { nameOf, type Point } from './load.ts';
+import type { Extrapolation } from './calibration.ts';
+import { describeLayout, describeSeries } from './load.ts';
+import type { RealPoint } from './real.ts';
 
-/** The throughput of one workload. */
-export interface Curve {
-  readonly oneGroup: Point;
-  /** In ascending order of nodes. */
-  readonly sharded: readonly Point[];
+/** A point of the working tree, and with `--against` that of the other commit. */
+export interface Result {
+  readonly point: RealPoint;
+  readonly baseline: RealPoint | null;
 }
 
-const MEASURES = [
-  ['cpuUs', 'CPU µs of the main threads'],
-  ['busiestCpuUs', 'CPU µs of the busiest one'],
-  ['peerMessages', 'peer messages'],
-] as const;
-const CPU_RATIO_TARGET = 2;
+type Measure = { [Name in keyof RealPoint]: RealPoint[Name] extends number ? Name : never }[keyof RealPoint];
 
-export function printCalibration({ factors, comparisons }: Calibration): void {
+const TABLES: readonly (readonly [title: string, first: Measure, second: Measure])[] = [
+  ['Per second (median ms)', 'perSecond', 'p50Ms'],
+  ['99th percentile ms (seconds measured)', 'p99Ms', 'seconds'],
+  ['CPU µs of all main threads (of the busiest)', 'cpuUs', 'busiestCpuUs'],
+  ['Peer messages (MiB of a member)', 'peerMessages', 'mebibytes'],
+];
+/** A member makes up for short waits. Beyond this share of its time, it no longer gets its fraction of a core. */
+const RUN_QUEUE_SHARE_MAX = 0.25;
+
+export function printResults(results: readonly Result[], against: string | undefined): void {
+  for (const [title, ...measures] of TABLES) {
+    printGrid(title, results, ({ point }) => measures.map((measure) => point[measure]));
+    if (against === undefined) continue;
+    printGrid(`The same, divided by ${against}`, results, ({ point, baseline }) =>
+      measures.map((measure) => point[measure] / (baseline?.[measure] ?? Number.NaN)),
+    );
+  }
+  const starved = results.filter(({ point }) => point.runQueueShare > RUN_QUEUE_SHARE_MAX);
+  if (starved.length === 0) return;
+  console.log(
+    'The members often waited for a core, so these rates may be too low. Use an idle machine, or raise --slowdown.',
+  );
+  for (const { point } of starved) console.log(`- ${describeLayout(point.layout)}: ${describeSeries(point)}`);
+  console.log();
+}
+
+/** Prints a row for each load and number of callers, and a column for each layout. */
+function printGrid(title: string, results: readonly Result[], figuresOf: (result: Result) => number[]): void {
+  const layouts = new Set(results.map(({ point }) => describeLayout(point.layout)));
+  const rows = Map.groupBy(results, ({ point }) => describeSeries(point));
+  const cellOf = (result: Result): string => {
+    const [first, second] = figuresOf(result).map(figure);
+    return `${first} (${second})`;
+  };
+  printTable(
+    [title, ...layouts],
+    Array.from(rows, ([series, row]) => [series, ...row.map(cellOf)]),
+  );
+}
+
+export function printExtrapolation({ costFactor, comparisons, points }: Extrapolation): void {
   const signed = new Intl.NumberFormat('en', { style: 'percent', signDisplay: 'exceptZero' });
   printTable(
-    ['For an order', 'Real', 'Simulated', 'Error'],
-    comparisons.flatMap(({ real, simulated }) =>
-      MEASURES.filter(([measure]) => real[measure] > 0).map(([measure, title]) => [
-        `${nameOf(real)}: ${title}`,
-        figure(real[measure]),
-        figure(simulated[measure]),
-        signed.format(simulated[measure] / real[measure] - 1),
+    ['Puts per second', 'Simulated', 'Measured', 'Error'],
+    [
+      ...comparisons.map(({ real, simulated }) => [
+        describeLayout(real.layout),
+        figure(simulated.perSecond),
+        figure(real.perSecond),
+        signed.format(simulated.perSecond / real.perSecond - 1),
       ]),
-    ),
+      ...points.map(({ layout, perSecond }) => [describeLayout(layout), figure(perSecond), '-', '-']),
+    ],
   );
-  console.log(
-    `The simulated costs are ${factors.oneGroup} times the estimates for one group, and ${factors.sharded} times for shards.\n`,
-  );
-  const [oneGroup, sharded] = comparisons.map(({ real }) => real);
-  if (oneGroup === undefined || sharded === undefined) return;
-  const ratio = (measure: 'allThreadsCpuUs' | 'cpuUs' | 'peerMessages') => figure(sharded[measure] / oneGroup[measure]);
-  console.log(`In real processes, an order on shards takes ${ratio('allThreadsCpuUs')} times the CPU of one group (target: at most ${CPU_RATIO_TARGET}),
-${ratio('cpuUs')} times on the main threads alone, and ${ratio('peerMessages')} times the peer messages.\n`);
-}
-
-export function printCurve({ oneGroup, sharded }: Curve): void {
-  const title = oneGroup.across === null ? 'checkouts' : `puts, ${oneGroup.across}% of them two-shard transactions`;
-  const utilization = (usPerSecond: number): string => `${Math.round((100 * usPerSecond) / 1e6)}%`;
-  printTable(
-    [`Simulated ${title}`, 'Callers', 'Per second', 'Relative to one group', 'Mean CPU use', 'Busiest CPU'],
-    [oneGroup, ...sharded].map((point) => [
-      nameOf(point),
-      String(point.callers),
-      figure(point.perSecond),
-      figure(point.perSecond / oneGroup.perSecond),
-      utilization((point.cpuUs * point.perSecond) / point.nodes),
-      utilization(point.busiestCpuUs * point.perSecond),
-    ]),
-  );
-  const crossover = sharded[sharded.findLastIndex(({ perSecond }) => perSecond <= oneGroup.perSecond) + 1];
-  if (crossover === undefined) console.log('One group is faster than the largest of these sizes.\n');
-  else console.log(`Of these sizes, shards are faster than one group from ${crossover.nodes} nodes.\n`);
+  console.log(`The simulated CPU costs are ${figure(costFactor)} times the estimates.\n`);
 }

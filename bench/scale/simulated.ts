@@ -1,29 +1,40 @@
-import type { CpuCosts } from '../../test/support/simulated-cpu.ts';
+import { scaledCosts } from '../../test/support/simulated-cpu.ts';
 import { boundsBetweenNamespaces } from '../checkout/coterie-shop.ts';
+import { numbersBelow } from '../checkout/shop.ts';
+import { Callers } from './callers.ts';
 import { addClient, createStore } from './cluster-settings.ts';
-import { type Load, nameOf, type Point, pointBetween, runLoad } from './load.ts';
+import { callersOf, describeSeries, type Point } from './load.ts';
+import { keyWorkload } from './workloads.ts';
 
 /** Assumed for a data centre with local SSDs. */
 const DELAYS = { latencyMs: 0.1, syncMs: 0.5 };
 /** Time for elections, and for placement to spread the leaders. */
 const SETTLE_MS = 2_000;
+/** Operations of each caller. */
+const ROUNDS = { warmUp: 3, measured: 5 };
 
-/** Measures a load on members with one simulated CPU each. */
-export function simulate(load: Load, costs: CpuCosts): Promise<Point> {
-  console.error(`simulating ${nameOf(load)}, ${load.callers} callers`);
-  const { nodes, shards } = load;
+/**
+ * Runs the puts of a measured point on a sharded store whose members have one simulated CPU each.
+ * @param costFactor  multiplies the estimated CPU costs
+ */
+export function simulate(measured: Point, nodes: number, costFactor: number): Promise<Point> {
+  console.error(`simulating ${nodes} nodes: ${describeSeries(measured)}`);
+  const { load, concurrency } = measured;
+  const count = callersOf(load, concurrency, nodes);
   const store = createStore({ nodes, seed: 1, ...DELAYS });
   return store.run(async () => {
-    if (shards !== null)
-      await store.grow({ bounds: boundsBetweenNamespaces(shards, shards), splitLoad: Number.MAX_SAFE_INTEGER });
+    await store.grow({ bounds: boundsBetweenNamespaces(nodes, nodes), splitLoad: Number.MAX_SAFE_INTEGER });
     await store.sleep(SETTLE_MS);
-    // Pinned clients load the routers evenly. The clients of one group find its leader.
-    const clients = store.initialMembers.map((_, index) => addClient(store, index, shards !== null));
-    store.cpus.costs = costs;
-    const [from, to] = await runLoad(load, clients, async () => ({
-      atMs: store.simulation.nowMs,
-      members: store.initialMembers.map((name) => ({ ...store.cpus.usageOf(name) })),
-    }));
-    return pointBetween(load, from, to);
+    const clients = numbersBelow(nodes).map((index) => addClient(store, index, true));
+    const workload = await keyWorkload('put', clients, numbersBelow(nodes));
+    store.cpus.costs = scaledCosts(costFactor);
+    const callers = new Callers(workload, count, () => store.simulation.nowMs);
+    const readAfter = async (rounds: number) => {
+      await callers.complete(rounds * count);
+      return callers.read(store.initialMembers.map((name) => ({ ...store.cpus.usageOf(name) })));
+    };
+    const measurement = callers.measureBetween(await readAfter(ROUNDS.warmUp), await readAfter(ROUNDS.measured));
+    await callers.stop();
+    return { load, layout: { nodes, isSharded: true }, concurrency, ...measurement };
   });
 }

@@ -34,7 +34,7 @@ function rowsOf(output) {
 // This file runs as nodes that are killed before they write the cache.
 if (IS_WIDE) before(() => fillCompileCache([join(ROOT, 'bench/groups.ts')]));
 
-for (const [name, { peer }] of sample(BENCHMARKS, ([each]) => each === 'sqlite')) {
+for (const [name, { peer }] of sample(BENCHMARKS, ([each]) => each === 'sqlite' || each === 'scale')) {
   const skip = process.platform !== 'linux' ? 'needs Linux' : peer !== undefined && skipWithout(peer);
   test(`the benchmark "${name}" prints figures`, { skip }, async (t) => {
     const { stdout } = await bench(t, name, '--quick');
