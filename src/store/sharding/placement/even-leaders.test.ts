@@ -66,3 +66,16 @@ test('shards are even again after a join and a split, in either order', () => {
     assertBecomesEven(cluster, nodes);
   }
 });
+
+test('a node that restarts is given one shard, even if the placer decides again before that is reported', () => {
+  for (let seed = 1; seed <= 10; seed += 1) {
+    const cluster = new PlacedCluster([...'abc'], [], { paranoid: false, seed });
+    cluster.growBy({ partitions: 3, reportMs: 1_000, deadMs: 60_000 }).wait(20_000);
+    const led = () => cluster.map.shards.filter(({ group }) => cluster.replica('b', group)?.isLeader).length;
+    cluster.simulation.crash('b');
+    cluster.wait(2_000);
+    cluster.simulation.restart('b');
+    cluster.assertNever(() => led() > 1, 10_000);
+    assert.equal(led(), 1);
+  }
+});

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import fc from 'fast-check';
 import { without } from '../../../replication/membership/membership.ts';
 import { LEASES } from '../../api/shard.ts';
 import { planLeaderTransfers } from './leaders.ts';
@@ -56,4 +57,63 @@ test("in a large cluster, the sequencer's node gives up its leaderships and keep
 
 test("in a small cluster, the sequencer's node leads a shard too", () => {
   assert.equal(planLeaderTransfers(evenView(5), new Set()).size, 0);
+});
+
+/** Returns a view of nodes with one-letter names. The first group holds the leases, and each one's first replica leads. */
+function viewOf(replicaSets, loads = []) {
+  const { nodes, groups, ...rest } = evenView(3);
+  return {
+    ...rest,
+    nodes: [...new Set(replicaSets.join(''))].map((node) => ({ ...nodes[1], node, domain: node })),
+    groups: replicaSets.map((names, at) => ({
+      ...groups[0],
+      group: LEASES.group + at,
+      leader: names[0],
+      replicas: [...names],
+      load: loads[at] ?? 0,
+    })),
+  };
+}
+
+const transfersIn = (view, recent = []) => Object.fromEntries(planLeaderTransfers(view, new Set(recent)));
+
+test("the lease group takes a shard's place only if it is busy", () => {
+  const groups = ['abc', 'bac', 'bac', 'cab'];
+  assert.deepEqual(transfersIn(viewOf(groups)), { 2: 'a' });
+  assert.deepEqual(transfersIn(viewOf(groups, [100, 1_000, 1_000, 1_000])), { 2: 'a' });
+  assert.deepEqual(transfersIn(viewOf(groups, [1_000, 1_000, 1_000, 1_000])), {});
+});
+
+test("the lease group's replicas do not follow a small difference in load", () => {
+  assert.equal(planMoves(viewOf(['abc', 'abc', 'def'], [0, 1_000, 0]), new Set()).size, 0);
+});
+
+const CHAIN = ['abc', 'abc', 'abc', 'bcd', 'cab'];
+
+test('a chain of transfers reaches a node that shares no shard with the heavy node, and is planned whole or not at all', () => {
+  const view = viewOf(CHAIN);
+  assert.deepEqual(transfersIn(view), { 2: 'b', 4: 'd' });
+  assert.deepEqual(transfersIn(viewOf(CHAIN, [0, 1_000, 1_050, 950, 1_000])), { 2: 'b', 4: 'd' });
+  assert.deepEqual(transfersIn(view, [4]), {});
+  assert.deepEqual(transfersIn({ ...view, settings: { ...view.settings, movesMax: 1 } }), {});
+});
+
+test('a chain does not leave the leader domain', () => {
+  const view = viewOf(CHAIN);
+  const nodes = view.nodes.map((one) => ({ ...one, domain: one.node === 'd' ? 'west' : 'east', leaderDomain: 'east' }));
+  assert.deepEqual(transfersIn({ ...view, nodes }), {});
+});
+
+test('from any layout transfers come to an end, and loads that waver a little keep none going', () => {
+  const group = fc.tuple(fc.shuffledSubarray([...'abcdefgh'], { minLength: 3, maxLength: 3 }), fc.nat(3_000));
+  const holds = fc.property(fc.array(group, { maxLength: 16, size: 'max' }), (groups) => {
+    const view = viewOf(groups.map(([replicas]) => replicas.join('')));
+    for (let round = 0; round < 20; round += 1) {
+      for (const [at, one] of view.groups.entries()) one.load = groups[at][1] + 20 * ((at + round) % 2);
+      const transfers = transfersIn(view);
+      for (const one of view.groups) one.leader = transfers[one.group] ?? one.leader;
+      if (round >= 10) assert.deepEqual(transfers, {});
+    }
+  });
+  fc.assert(holds, { seed: 1, numRuns: 40 });
 });

@@ -96,6 +96,11 @@ export class Placer {
   clockOffsetMs = 0;
   readonly mergePlanner: MergePlanner = new MergePlanner();
   leaderTransfers: Map<GroupId, NodeId> = new Map();
+  /**
+   * The transferees of the groups in `changedAtMs`, which count as their leaders. The reports lag behind a transfer, so
+   * the next decision would otherwise give the same node a second group.
+   */
+  readonly expectedLeaders: Map<GroupId, NodeId> = new Map();
   /** Start of the period, ending at `untilMs`, during which this leader has been running without a pause. */
   sinceMs = 0;
   untilMs: number = Number.NEGATIVE_INFINITY;
@@ -181,6 +186,7 @@ export class Placer {
         return [[group, isOptionalMove(placement?.move, this.format) ? { ...plan, isOptional: true } : plan]];
       if (lead === null || transferee === undefined) return [];
       this.leaderTransfers.delete(group);
+      this.expectedLeaders.set(group, transferee);
       this.changedAtMs.set(group, atMs);
       return [[group, { type: 'abdicate', heir: transferee }]];
     });
@@ -364,7 +370,9 @@ export class Placer {
       const { to = [] } = moves.get(group) ?? postponed.get(group) ?? move ?? {};
       return to.filter((node) => !(move?.from ?? replicas).includes(node));
     });
-    this.leaderTransfers = planLeaderTransfers(averaged, recent, layout, new Set(receiving));
+    for (const group of this.expectedLeaders.keys()) if (!recent.has(group)) this.expectedLeaders.delete(group);
+    const expected = groups.map((one) => ({ ...one, leader: this.expectedLeaders.get(one.group) ?? one.leader }));
+    this.leaderTransfers = planLeaderTransfers({ ...averaged, groups: expected }, recent, layout, new Set(receiving));
     const busy = new Set([...excluded, ...moves.keys(), ...splits.map(({ shard }) => shard.group)]);
     const merges = this.mergePlanner.plan(map, clusterView, layout, busy, nowMs, this.transfers.count('merge'));
     const changes = [...splits, ...merges];
