@@ -88,7 +88,7 @@ test("the lease group's replicas do not follow a small difference in load", () =
   assert.equal(planMoves(viewOf(['abc', 'abc', 'def'], [0, 1_000, 0]), new Set()).size, 0);
 });
 
-const CHAIN = ['abc', 'abc', 'abc', 'bcd', 'cab'];
+const CHAIN = ['dbc', 'abc', 'abc', 'bcd', 'cab'];
 
 test('a chain of transfers reaches a node that shares no shard with the heavy node, and is planned whole or not at all', () => {
   const view = viewOf(CHAIN);

@@ -14,6 +14,12 @@ const SEQUENCER_SHARE = 0.1;
  */
 const SEQUENCER_NODES_MIN = 2 / SEQUENCER_SHARE;
 
+/**
+ * The lease group's node gives up a leadership at a difference that is smaller by this, so that it gets the smaller
+ * share if the shards do not divide evenly. The way back needs the whole margin.
+ */
+const LEASE_NODE_DISCOUNT = MARGIN - 1;
+
 interface LeaderTransfer {
   readonly group: GroupId;
   readonly weight: number;
@@ -51,9 +57,10 @@ export function planLeaderTransfers(
       .filter((to) => to !== leader && !receiving.has(to))
       .map((to) => ({ group, weight: weightOf(one), from: leader, to }));
   });
+  const leaseNode = groups.find(({ group }) => group === LEASES.group)?.leader ?? null;
   const transferees = new Map<GroupId, NodeId>();
   while (transferees.size < settings.movesMax) {
-    const chain = findChain(allowed, nodeWeight, settings.movesMax - transferees.size);
+    const chain = findChain(allowed, nodeWeight, leaseNode, settings.movesMax - transferees.size);
     if (chain === null) break;
     for (const { group, weight, from, to } of chain) {
       transferees.set(group, to);
@@ -72,6 +79,7 @@ export function planLeaderTransfers(
 function findChain(
   allowed: readonly LeaderTransfer[],
   nodeWeight: (node: NodeId) => number,
+  leaseNode: NodeId | null,
   lengthMax: number,
 ): readonly LeaderTransfer[] | null {
   const sorted = allowed.toSorted(
@@ -80,14 +88,15 @@ function findChain(
   const byLeader = Map.groupBy(sorted, ({ from }) => from);
   const lightest = allowed.reduce((least, { to }) => Math.min(least, nodeWeight(to)), Number.POSITIVE_INFINITY);
   for (const source of byLeader.keys()) {
+    const discount = source === leaseNode ? LEASE_NODE_DISCOUNT : 0;
     // Also the search's queue, because iteration visits the entries that are added meanwhile.
     const chains = new Map<NodeId, readonly LeaderTransfer[]>([[source, []]]);
     for (const [node, before] of chains) {
       for (const transfer of byLeader.get(node) ?? []) {
-        if (nodeWeight(source) - lightest <= MARGIN * transfer.weight) continue;
+        if (nodeWeight(source) - lightest <= MARGIN * transfer.weight - discount) continue;
         if (before.some(({ from }) => from === transfer.to)) continue;
         const chain = [...before, transfer];
-        if (isWorthTransferring(chain, nodeWeight)) return chain;
+        if (isWorthTransferring(chain, nodeWeight, discount)) return chain;
         if (chain.length < lengthMax && !chains.has(transfer.to)) chains.set(transfer.to, chain);
       }
     }
@@ -99,14 +108,18 @@ function findChain(
  * For one transfer, this is the rule of `MARGIN`. A chain must gain as much as that rule asks of its heaviest group.
  * The gain is half the decrease in the sum of the nodes' squared weights, so transfers cannot go round in a circle.
  */
-function isWorthTransferring(chain: readonly LeaderTransfer[], nodeWeight: (node: NodeId) => number): boolean {
+function isWorthTransferring(
+  chain: readonly LeaderTransfer[],
+  nodeWeight: (node: NodeId) => number,
+  discount: number,
+): boolean {
   let [gain, received, heaviest] = [0, 0, 0];
   for (const { weight, from, to } of chain) {
     gain += weight * (nodeWeight(from) + received - nodeWeight(to) - weight);
     received = weight;
     heaviest = Math.max(heaviest, weight);
   }
-  return gain > (MARGIN - 1) * heaviest ** 2;
+  return gain > heaviest * ((MARGIN - 1) * heaviest - discount);
 }
 
 /**

@@ -138,9 +138,9 @@ test('a short burst of load moves no replica', () => {
 });
 
 test('leaders spread, and then the groups stay quiescent through all reports; a replica manager forwards a leadership transfer and low disk space', () => {
-  const cluster = new PlacedCluster(ABC).growBy({ partitions: 6 });
+  const cluster = new PlacedCluster(ABC).growBy({ partitions: 5 });
   const replicasAt = (node: string) => [...cluster.map.groups.keys()].map((group) => cluster.replica(node, group));
-  const led = (node: string) => cluster.map.shards.filter(({ group }) => cluster.replica(node, group)?.isLeader).length;
+  const led = (node: string) => replicasAt(node).filter((replica) => replica?.isLeader).length;
   const allRest = () => ABC.flatMap(replicasAt).every((replica) => replica?.quiescence?.isQuiescent);
   cluster.until(() => ABC.every((node) => led(node) === 2) && allRest());
   const { simulation } = cluster;
@@ -150,7 +150,6 @@ test('leaders spread, and then the groups stay quiescent through all reports; a 
   simulation.deliver('c', REPLICA_MANAGER, { type: 'abdicate' });
   cluster.wait(1_500);
   assert.deepEqual(ABC.map(led), [3, 3, 0]);
-  assert(replicasAt('c').every((replica) => replica?.isLeader === false));
   for (const node of ABC) simulation.deliver(node, REPLICA_MANAGER, simulatedDiskSpace(false));
   cluster.wait(200);
   assert.partialDeepStrictEqual(cluster.call(put(fromByteString('k'), fromByteString('v'))), { code: 'noSpace' });
