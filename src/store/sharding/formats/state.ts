@@ -99,7 +99,7 @@ const refusedV6 = record<ValueOf<Participant['refused']>>({
   sinceMs: ['sinceMs', number],
 });
 
-const participantV6 = record<StateOf<Participant, 'lowestPrepared' | 'isIdle' | 'hasVotes'>>({
+const participantV6 = record<StateOf<Participant, 'lowestPrepared' | 'isIdle' | 'hasVotes' | 'sharedCounts'>>({
   prepared: ['prepared', map(text, preparedV6)],
   lockCounts: ['taken', map(text, number)],
   bytes: ['bytes', number],
@@ -172,6 +172,7 @@ export function reloadGroup(storage: Storage, group: GroupParts): void {
   restoreSplitState(group.splitState, splitState);
   group.participant.prepared = participant.prepared;
   group.participant.lockCounts = participant.lockCounts;
+  group.participant.rebuildSharedCounts();
   group.participant.bytes = participant.bytes;
   group.participant.waiting = participant.waiting;
   group.participant.committed = participant.committed;

@@ -48,6 +48,11 @@ export class Participant {
    * (`ANY_RANGE`) for all range locks. With these, most requests can skip the search for conflicts.
    */
   lockCounts: Map<string, number> = new Map();
+  /**
+   * The part of each count in `lockCounts` that stands for shared locks. It is not stored; see `rebuildSharedCounts`.
+   * A recording of 0.8 lacks it, so its replay starts with counts that are too low, which only costs a search.
+   */
+  sharedCounts: Map<string, number> = new Map();
   /** Total size of the request bodies in `prepared`. */
   bytes = 0;
   /**
@@ -121,6 +126,7 @@ export class Participant {
     const { id } = prepared.prepare.attempt;
     assert(!this.prepared.has(id), () => `attempt "${id}" must be prepared only once`);
     const { number } = prepared.vote;
+    this.sharedCounts = renewed(this.sharedCounts, number);
     this.prepared = renewed(this.prepared, number).set(id, prepared);
     this.committed = renewed(this.committed, number);
     this.lockCounts = renewed(this.lockCounts, number);
@@ -136,25 +142,43 @@ export class Participant {
 
   private updateLockCounts({ holder, locks, prepare }: PreparedAttempt, by: 1 | -1): void {
     this.bytes += by * prepare.body.length;
-    this.updateLockCount(holder, by);
-    for (const { span } of locks) this.updateLockCount(span.single ? span.from : ANY_RANGE, by);
+    updateCount(this.lockCounts, holder, by);
+    for (const lock of locks) updateCount(this.lockCounts, countName(lock), by);
+    this.updateSharedCounts(locks, by);
   }
 
-  private updateLockCount(name: string, by: 1 | -1): void {
-    const count = (this.lockCounts.get(name) ?? 0) + by;
-    assert(count >= 0, 'a request must hold a lock to release it');
-    if (count === 0) this.lockCounts.delete(name);
-    else this.lockCounts.set(name, count);
+  private updateSharedCounts(locks: readonly Lock[], by: 1 | -1): void {
+    for (const lock of locks) {
+      if (lock.isExclusive) continue;
+      const name = countName(lock);
+      if (by === 1 || this.sharedCounts.has(name)) updateCount(this.sharedCounts, name, by);
+    }
   }
 
-  private areFree(locks: readonly Lock[]): boolean {
-    return !this.lockCounts.has(ANY_RANGE) && locks.every(({ span }) => span.single && !this.lockCounts.has(span.from));
+  /** Must be called after `prepared` has been loaded from storage. */
+  rebuildSharedCounts(): void {
+    this.sharedCounts = new Map();
+    for (const { locks } of this.prepared.values()) this.updateSharedCounts(locks, 1);
+  }
+
+  /** False if the counts prove that no prepared attempt conflicts with the lock. They prove nothing about a range. */
+  private mayConflict({ span, isExclusive }: Lock): boolean {
+    return !span.single || this.isHeldAgainst(span.from, isExclusive) || this.isHeldAgainst(ANY_RANGE, isExclusive);
+  }
+
+  /** Whether a lock that is counted under `name` may be incompatible with a lock of the given mode. */
+  private isHeldAgainst(name: string, isExclusive: boolean): boolean {
+    const count = this.lockCounts.get(name);
+    return count !== undefined && (isExclusive || count !== this.sharedCounts.get(name));
   }
 
   /** Returns the prepared attempts that hold a conflicting lock. Two attempts of the same request always conflict. */
   conflictingHolders({ holder, locks }: LockRequest): LockRequest[] {
-    if (!this.lockCounts.has(holder) && this.areFree(locks)) return [];
-    return [...this.prepared.values()].filter((other) => other.holder === holder || locksConflict(locks, other.locks));
+    const contended = locks.filter((lock) => this.mayConflict(lock));
+    if (contended.length === 0 && !this.lockCounts.has(holder)) return [];
+    return [...this.prepared.values()].filter(
+      (other) => other.holder === holder || locksConflict(contended, other.locks),
+    );
   }
 
   /**
@@ -180,10 +204,11 @@ export class Participant {
 
   /** Returns the lowest revision, up to `revisionMax`, at which a prepared attempt that conflicts with `locks` may commit. */
   firstConflict(locks: readonly Lock[], revisionMax: number): number | null {
-    if (this.areFree(locks)) return null;
+    const contended = locks.filter((lock) => this.mayConflict(lock));
+    if (contended.length === 0) return null;
     for (const other of this.prepared.values()) {
       if (other.vote.number > revisionMax) return null;
-      if (locksConflict(locks, other.locks)) return other.vote.number;
+      if (locksConflict(contended, other.locks)) return other.vote.number;
     }
     return null;
   }
@@ -230,6 +255,17 @@ export class Participant {
       };
     });
   }
+}
+
+function countName({ span }: Lock): string {
+  return span.single ? span.from : ANY_RANGE;
+}
+
+function updateCount(counts: Map<string, number>, name: string, by: 1 | -1): void {
+  const count = (counts.get(name) ?? 0) + by;
+  assert(count >= 0, 'a request must hold a lock to release it');
+  if (count === 0) counts.delete(name);
+  else counts.set(name, count);
 }
 
 export function lockHolderName({ requestId }: Pick<RoutedRequest, 'requestId'>): string {
