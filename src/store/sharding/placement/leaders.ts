@@ -82,18 +82,16 @@ function findChain(
   leaseNode: NodeId | null,
   lengthMax: number,
 ): readonly LeaderTransfer[] | null {
-  const sorted = allowed.toSorted(
-    (a, b) => nodeWeight(b.from) - nodeWeight(a.from) || nodeWeight(a.to) - nodeWeight(b.to),
-  );
-  const byLeader = Map.groupBy(sorted, ({ from }) => from);
+  const byLeader = Map.groupBy(allowed, ({ from }) => from);
   const lightest = allowed.reduce((least, { to }) => Math.min(least, nodeWeight(to)), Number.POSITIVE_INFINITY);
-  for (const source of byLeader.keys()) {
+  for (const source of [...byLeader.keys()].sort((a, b) => nodeWeight(b) - nodeWeight(a))) {
     const discount = source === leaseNode ? LEASE_NODE_DISCOUNT : 0;
+    const weightMax = (nodeWeight(source) + discount - lightest) / MARGIN;
     // Also the search's queue, because iteration visits the entries that are added meanwhile.
     const chains = new Map<NodeId, readonly LeaderTransfer[]>([[source, []]]);
     for (const [node, before] of chains) {
-      for (const transfer of byLeader.get(node) ?? []) {
-        if (nodeWeight(source) - lightest <= MARGIN * transfer.weight - discount) continue;
+      const candidates = (byLeader.get(node) ?? []).filter(({ weight }) => weight < weightMax);
+      for (const transfer of candidates.sort((a, b) => nodeWeight(a.to) - nodeWeight(b.to))) {
         if (before.some(({ from }) => from === transfer.to)) continue;
         const chain = [...before, transfer];
         if (isWorthTransferring(chain, nodeWeight, discount)) return chain;
