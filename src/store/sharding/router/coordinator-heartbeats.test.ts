@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeOf, processOf } from '../../../exports/kernel.ts';
+import { address, nodeOf, processOf } from '../../../exports/kernel.ts';
 import { membershipOf } from '../../../exports/protocols.ts';
 import { FORMAT } from '../../../kernel/version.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
@@ -8,6 +8,7 @@ import { put, txn } from '../../machine/requests.ts';
 import { ByHand, typeOf } from '../by-hand.fixture.ts';
 import { NODES } from '../cluster.fixture.ts';
 import { isMemberMessage } from '../formats/peer-messages.ts';
+import { ROUTER } from '../map.ts';
 
 const RIGHT = 3;
 
@@ -39,6 +40,16 @@ test('a commit that never arrives is recovered, although its router lives', () =
   const { store, node } = delay('commit');
   const other = NODES.find((name) => name !== node);
   assert.equal(store.call(put(bytes('x1'), bytes('')), other).type, 'put');
+});
+
+test('a commit gets more time while its group answers everything slowly, but is recovered in the end', () => {
+  const { store, node, ofType } = delay('commit');
+  const { links } = store.simulation.process(address(node, ROUTER));
+  links.queueTimeoutMs = (group) => (group === RIGHT ? 3_000 : 0);
+  store.wait(4_000);
+  assert.equal(ofType('inquire').length, 0);
+  store.wait(4_000);
+  assert(ofType('inquire').length > 0);
 });
 
 test('a slow commit is recovered once its router has crashed', () => {
