@@ -4,6 +4,9 @@
  *
  * A read takes its turn before it starts. A write does so just before its first command, when it has its credit and its
  * latches. The writes that a copy has held back (`write-credits.ts`) are therefore paced too when the copy ends.
+ *
+ * A write leaves the window with the first result that is not a vote. For a cross-shard transaction that commits, that is
+ * the first reply to a `commit`, which usually comes after the client has its answer.
  */
 import { assert } from '../../../kernel/assert.ts';
 import { SortedMap } from '../../../kernel/data/sorted-map.ts';
@@ -30,6 +33,8 @@ export interface BacklogPlace {
   readonly request: QueuedRequest;
   /** Size of the replies to its queries, as far as `GroupLinks` has measured them. */
   replyBytes: number;
+  /** A task can outlive its queue. In a new queue for the same groups, its number belongs to another request. */
+  isReleased: boolean;
 }
 
 export class Backlog extends Part<never, 'admit'> {
@@ -51,7 +56,7 @@ export class Backlog extends Part<never, 'admit'> {
       { id: effectId, access, bytes: body.length, deadlineMs, timeoutMs: deadlineMs - sinceMs, client, isExempt },
       this.now(),
     );
-    root.place = { queueName, request, replyBytes: 0 };
+    root.place = { queueName, request, replyBytes: 0, isReleased: false };
     if (request.heldAs === null) return router.settle(effectId, null);
     this.holding.set(queueName, groups);
     this.setTimer('admit', 0);
@@ -64,12 +69,14 @@ export class Backlog extends Part<never, 'admit'> {
   }
 
   onAnswered(place: BacklogPlace | null): void {
-    if (place !== null) this.queues.get(place.queueName)?.onReply(place.request, place.replyBytes, this.now());
+    if (place === null || place.isReleased) return;
+    this.queues.get(place.queueName)?.onReply(place.request, place.replyBytes, this.now());
     this.release(place);
   }
 
   release(place: BacklogPlace | null): void {
-    if (place === null) return;
+    if (place === null || place.isReleased) return;
+    place.isReleased = true;
     this.queues.get(place.queueName)?.remove(place.request, this.now());
     if (this.holding.has(place.queueName)) this.setTimer('admit', 0);
   }
@@ -100,7 +107,7 @@ function resume(queueName: string, request: QueuedRequest, router: Router): void
   const root = router.scheduler.findWaiter(request.id)?.frame.root;
   assert(root !== undefined, 'a task must leave its queue when it ends');
   if (request.flight === null) return router.roots.failAsOverloaded(root, router);
-  router.roots.get(root).place = { queueName, request, replyBytes: 0 };
+  router.roots.get(root).place = { queueName, request, replyBytes: 0, isReleased: false };
   router.settle(request.id, null);
 }
 

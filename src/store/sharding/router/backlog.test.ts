@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { address, processOf } from '../../../kernel/address.ts';
+import { MEMORY_MS, SMALL_BYTES } from '../../../replication/flow-control/send-window.ts';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
+import { TRUSTED } from '../../machine/auth/principal.ts';
+import { put, range, txn } from '../../machine/requests.ts';
+import { ByHand, typeOf } from '../by-hand.fixture.ts';
+import { ROUTER, replicaName } from '../map.ts';
+
+const [LOW, HIGH] = [2, 3];
+const set = (key) => put(bytes(key), bytes('v'));
+const BOTH = txn([], [set('b'), set('x')]);
+/** Far less than the recovery timeout. */
+const SOON_MS = 100;
+
+const holdCommits = (store) => store.holdAll(({ message }) => typeOf(message) === 'commit');
+
+/** Waits briefly, and counts the writes in all send windows of a router. */
+function countPlaces(store) {
+  store.wait(SOON_MS);
+  const { queues } = store.simulation.process(address('a', ROUTER)).backlog;
+  return queues.values().reduce((count, { writeBytes }) => count + writeBytes / SMALL_BYTES, 0);
+}
+
+test('an answered transaction stays in the send window until a commit is answered', () => {
+  const store = new ByHand({});
+  const commits = holdCommits(store);
+  store.call(BOTH);
+  assert.equal(countPlaces(store), 1);
+  commits.release();
+  assert.equal(countPlaces(store), 0);
+});
+
+test('a transaction whose caller has gone stays in the send window until a commit is answered', () => {
+  const store = new ByHand({});
+  const [prepares, commits] = [store.hold(HIGH, 'prepare'), holdCommits(store)];
+  const id = store.begin({ type: 'request', request: BOTH, principal: TRUSTED }, 'a');
+  store.wait(SOON_MS);
+  store.simulation.deliver('a', ROUTER, { type: 'cancel', id });
+  prepares.release();
+  assert.equal(countPlaces(store), 1);
+  commits.release();
+  assert.equal(countPlaces(store), 0);
+});
+
+test('a committed transaction stays in the send window while it reads its response, and no longer', () => {
+  const store = new ByHand({});
+  store.call(set('c'));
+  const prepares = store.hold(HIGH, 'prepare');
+  store.hold(HIGH, 'commit');
+  const response = store.ask(txn([], [set('b'), set('x'), range(bytes('c'))]));
+  const queries = store.holdAll(({ to, message }) => processOf(to) === replicaName(LOW) && message.type === 'consult');
+  prepares.release();
+  assert.equal(countPlaces(store), 1);
+  queries.release();
+  assert.equal(response().type, 'txn');
+  assert.equal(countPlaces(store), 0);
+});
+
+test('a participant that does not answer its commit holds no place', () => {
+  const store = new ByHand({});
+  store.hold(HIGH, 'commit');
+  store.call(BOTH);
+  assert.equal(countPlaces(store), 0);
+});
+
+test('an aborted attempt holds no place while its request waits for a lock, nor after the next attempt', () => {
+  const store = new ByHand({});
+  const commits = store.hold(LOW, 'commit');
+  store.call(BOTH, 'b');
+  store.call(set('z')); // makes the next transaction younger, so that it is refused
+  const drops = store.hold(HIGH, 'drop', 'a');
+  const response = store.ask(txn([], [set('b'), set('y')]));
+  assert(drops.held.length > 0);
+  assert.equal(countPlaces(store), 0);
+  for (const hold of [drops, commits]) hold.release();
+  assert.equal(response().type, 'txn');
+  assert.equal(countPlaces(store), 0);
+});
+
+test("a commit that outlives its queue does not free another transaction's place", () => {
+  const store = new ByHand({});
+  const commits = store.hold(HIGH, 'commit', 'a');
+  store.call(BOTH);
+  store.wait(MEMORY_MS + 1_000);
+  store.hold(LOW, 'prepare');
+  store.ask(txn([], [set('c'), set('y')]));
+  commits.release();
+  assert.equal(countPlaces(store), 1);
+});
