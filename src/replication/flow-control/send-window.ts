@@ -181,13 +181,22 @@ export class SendWindow {
     this.bytes -= this.flights.remove(number)?.bytes ?? 0;
   }
 
-  /** If a sample that includes this sender's own queue replaced the old one, the target would grow each time. */
-  private updateFastest({ bytes }: Flight, size: Size, ms: number, nowMs: number): void {
+  /**
+   * If a sample that includes this sender's own queue replaced the old one, the target would grow each time. A sample
+   * can also include the queues of other senders, which would then raise each other's targets up to the timeout. So
+   * during a congestion, the shortest response time rises to at most the time that a request may spend in queues.
+   */
+  private updateFastest({ bytes, timeoutMs }: Flight, size: Size, ms: number, nowMs: number): void {
     const fastest = this.fastest[size];
-    const hasOwnQueue =
-      nowMs - this.congestedAtMs < MEMORY_MS && this.limitBytes(untimed(bytes)) > Math.max(this.leastBytes, bytes);
-    const isOutdated = !hasOwnQueue && nowMs - fastest.atMs >= this.options.rebaseMs;
-    if (ms < fastest.ms || fastest.ms === 0 || isOutdated) this.fastest[size] = { ms, atMs: nowMs };
+    if (ms < fastest.ms || fastest.ms === 0) {
+      this.fastest[size] = { ms, atMs: nowMs };
+      return;
+    }
+    const isCongested = nowMs - this.congestedAtMs < MEMORY_MS;
+    const hasOwnQueue = isCongested && this.limitBytes(untimed(bytes)) > Math.max(this.leastBytes, bytes);
+    if (hasOwnQueue || nowMs - fastest.atMs < this.options.rebaseMs) return;
+    const msMax = isCongested ? Math.max(fastest.ms, QUEUEING_SHARE * timeoutMs) : Number.POSITIVE_INFINITY;
+    this.fastest[size] = { ms: Math.min(ms, msMax), atMs: nowMs };
   }
 
   private updateAverage(ms: number, nowMs: number): void {
