@@ -89,3 +89,12 @@ test("a commit that outlives its queue does not free another transaction's place
   commits.release();
   assert.equal(countPlaces(store), 1);
 });
+
+test('the retry of an executed transaction frees its place, and does not count as a quick commit', () => {
+  const store = new ByHand({});
+  const requestId = { client: '7', sequence: 1, acknowledged: 0 };
+  for (const node of ['b', 'a']) store.ask(BOTH, node, requestId)();
+  assert.equal(countPlaces(store), 0);
+  const { queues } = store.simulation.process(address('a', ROUTER)).backlog;
+  assert.equal(queues.get(`${LOW},${HIGH}`).lanes.write.window.responseMs, null);
+});
