@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { decode } from '../../../kernel/data/decode.ts';
 import { encodeParts } from '../../../kernel/data/encode.ts';
 import { asError, isBytes } from '../../../kernel/realms.ts';
+import { defer } from '../time.ts';
 import { FRAME_HEAD_BYTES, FrameReader, sealFrame } from './frame.ts';
 import { writeParts } from './write.ts';
 
@@ -22,6 +23,8 @@ export interface ChannelOptions {
   readonly onMessages: (messages: readonly unknown[]) => void;
   /** Backpressure: called before each frame. If it returns false, reading pauses until `resumeReading`. */
   readonly mayRead?: () => boolean;
+  /** Whether a frame waits for the messages of a whole turn of the event loop, instead of one tick. Default: false. */
+  readonly batchesWholeTurn?: () => boolean;
   /** Reports the memory held in the channel's receive and send buffers. */
   readonly onBufferedBytes?: (bytes: number) => void;
   /** Called once, with the error, or with null after a normal close by either side. */
@@ -70,9 +73,14 @@ export class Channel<Sent extends readonly unknown[]> {
 
   /** Queues a message, which is a tuple. Only its byte arrays are counted when deciding whether the frame is full. */
   send(message: Sent): void {
-    if (this.#queue.push(message) === 1) process.nextTick(() => this.flush());
+    if (this.#queue.push(message) === 1) this.#scheduleFlush();
     for (const part of message) if (typeof part === 'object' && isBytes(part)) this.#queuedBytes += part.length;
     if (this.#queue.length >= FRAME_MESSAGES_MAX || this.#queuedBytes >= FRAME_BYTES) this.flush();
+  }
+
+  #scheduleFlush(): void {
+    if (this.#options.batchesWholeTurn?.()) defer(() => this.flush());
+    else process.nextTick(() => this.flush());
   }
 
   flush(): void {

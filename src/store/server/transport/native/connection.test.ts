@@ -11,12 +11,13 @@ const MEBIBYTE = new Uint8Array(2 ** 20);
 const read = (id: number, bytes = new Uint8Array(0)): ToMember => ['read', id, bytes];
 const refused = (why: RefusalReason): number => refusalCounts().find(({ reason }) => reason === why)?.count ?? 0;
 
-function serve(queuedMax = Number.POSITIVE_INFINITY) {
+function serve(queuedMax = Number.POSITIVE_INFINITY, isSharded = false) {
   const limits = new NativeLimits(512 * 2 ** 20);
   const queue: ToMember[] = [];
   const connections: NativeConnection[] = [];
   const listener = {
     isMemberBusy: () => queue.length >= queuedMax,
+    isSharded: () => isSharded,
     onMessage: (one: ToMember) => queue.push(one),
     onClosed: () => {},
   };
@@ -29,6 +30,21 @@ function headOf(length: number): Buffer {
   head.writeUInt32LE(length);
   return head;
 }
+
+test('the replies of one turn share a frame in a sharded store, and leave at once in one group', async () => {
+  const frameLengths = async (isSharded) => {
+    const { connections, dial } = serve(1, isSharded);
+    const client = dial();
+    for (const id of [1, 2, 3]) {
+      connections[0].send(['readReply', id, 0]);
+      await new Promise(process.nextTick);
+    }
+    await client.first('readReply');
+    return client.batches.map(({ length }) => length);
+  };
+  assert.deepEqual(await frameLengths(true), [3]);
+  assert.deepEqual(await frameLengths(false), [1, 1, 1]);
+});
 
 test('a busy member reads from no client, and then from each in rotation', async () => {
   const { queue, dial } = serve(1);

@@ -96,12 +96,13 @@ export class NativeConnection implements NativeLink {
   #hasTurn = false;
   #turnWork = 0;
 
-  constructor(socket: Socket, limits: NativeLimits, { isMemberBusy, onMessage, onClosed }: NativeHandler) {
+  constructor(socket: Socket, limits: NativeLimits, { isMemberBusy, isSharded, onMessage, onClosed }: NativeHandler) {
     this.#isMemberBusy = isMemberBusy;
     this.#limits = limits;
     this.#account = limits.budget.open(this);
     this.#channel = new Channel(socket, {
       frameBytesMax: limits.frameBytesMax,
+      batchesWholeTurn: isSharded,
       mayRead: () => this.#mayRead(),
       onBufferedBytes: (bytes) => this.#account.hold(bytes - this.#account.heldBytes),
       onMessages: (messages) => {

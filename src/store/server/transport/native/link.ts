@@ -19,6 +19,11 @@ export interface NativeLink {
 export interface NativeHandler {
   /** Backpressure: while this returns true, the transport delivers no messages. */
   readonly isMemberBusy: () => boolean;
+  /**
+   * A client's replies then come from many leaders, each in a socket read of its own. The transport sends those of one
+   * turn together, so that the client's next requests also arrive together, and share the router's batches.
+   */
+  readonly isSharded: () => boolean;
   /** If this throws, the transport closes the connection. */
   readonly onMessage: (message: ToMember) => void;
   readonly onClosed: () => void;

@@ -36,7 +36,12 @@ export class RawClient extends RawCaller {
   }
 
   get messages(): ToClient[] {
+    return this.batches.flat();
+  }
+
+  /** The messages of each frame. */
+  get batches(): ToClient[][] {
     const payloads = new FrameReader().read(this.received.subarray(PREFACE.length), () => Number.POSITIVE_INFINITY);
-    return [...payloads].flatMap((payload) => decode(payload) as ToClient[]);
+    return [...payloads].map((payload) => decode(payload) as ToClient[]);
   }
 }
