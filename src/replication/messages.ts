@@ -279,7 +279,13 @@ export type Consult = {
   /** The sender does not trust the leader lease; see `ReadMode`. Leaders before format 8 ignore this. */
   readonly needsQuorum?: boolean;
 };
-export type ReadReply = { readonly type: 'readReply'; readonly id: number; readonly reply: unknown };
+export type ReadReply = {
+  readonly type: 'readReply';
+  readonly id: number;
+  readonly reply: unknown;
+  /** Announces that the sender also answers several such queries in one. Members up to 0.8 omit and ignore this. @internal */
+  readonly acceptsBatches?: boolean;
+};
 /** Read index request: a follower asks which slot it must execute before it may answer its pending reads. */
 export type ReadIndex = {
   readonly type: 'readIndex';

@@ -236,7 +236,7 @@ const messageV4 = union<PeerMessage>({
     question: ['question', bytes],
     needsQuorum: ['needsQuorum', optional(flag)],
   },
-  readReply: { id: ['id', count], reply: ['reply', anything] },
+  readReply: { id: ['id', count], reply: ['reply', anything], acceptsBatches: ['acceptsBatches', optional(flag)] },
   readIndex: {
     id: ['id', count],
     needsQuorum: ['needsQuorum', optional(flag)],

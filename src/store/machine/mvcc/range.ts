@@ -15,7 +15,7 @@ export function readRange(request: RangeRequest, reader: HistoryReader, revision
 }
 
 /** Returns whether a request reads one key with its value. No limit or order can then change the response. */
-function isGet(request: RangeRequest): boolean {
+export function isGet(request: RangeRequest): boolean {
   return request.end.length === 0 && !request.countOnly && !request.keysOnly && !isFiltered(request);
 }
 

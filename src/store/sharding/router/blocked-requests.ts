@@ -141,14 +141,18 @@ class CauseSearch {
   addSlowCalls(): void {
     const { router } = this;
     for (const [id, call] of router.links.calls) {
-      const { group } = call;
-      if (group === CORE || this.checked.get(group) === null) continue;
-      const frame = router.scheduler.findWaiter(id)?.frame;
-      if (frame === undefined || !this.needsCause(frame.root) || !this.isSlowOrDown(group, frame.sinceMs)) continue;
-      const cause = this.check(group);
-      const goesOnWithoutReply = frame.timeoutAtMs !== null && group !== LEASES.group;
-      if (cause !== null && !goesOnWithoutReply && isBlockedBy(call, cause)) this.causes.set(frame.root, cause);
+      if (call.group === CORE || this.checked.get(call.group) === null) continue;
+      for (const effectId of router.gets.sent.get(id) ?? [id]) this.addIfSlow(effectId, call);
     }
+  }
+
+  private addIfSlow(effectId: number, call: PendingCall): void {
+    const { group } = call;
+    const frame = this.router.scheduler.findWaiter(effectId)?.frame;
+    if (frame === undefined || !this.needsCause(frame.root) || !this.isSlowOrDown(group, frame.sinceMs)) return;
+    const cause = this.check(group);
+    const goesOnWithoutReply = frame.timeoutAtMs !== null && group !== LEASES.group;
+    if (cause !== null && !goesOnWithoutReply && isBlockedBy(call, cause)) this.causes.set(frame.root, cause);
   }
 
   private addWaiter(effectId: number, group: GroupId): void {
@@ -187,8 +191,8 @@ function groupsNeededForHandoff(map: StoreMap, source: GroupId): GroupId[] {
 }
 
 function isBlockedBy({ replyType, isStale, sendCount }: PendingCall, cause: Cause): boolean {
-  // Only queries wait for locks. A command that meets a lock is answered with `waiting`.
-  if (cause.isBehindLock) return replyType !== 'verdict' && replyType !== 'credit';
+  // Only queries wait for locks. A command that meets a lock is answered with `waiting`, and a batch omits the key.
+  if (cause.isBehindLock) return replyType !== 'verdict' && replyType !== 'credit' && replyType !== 'gets';
   return !isStale || sendCount > STALE_SENDS_MAX;
 }
 

@@ -1,0 +1,43 @@
+/**
+ * Answers a batch of gets (`router/get-batches.ts`) in one step. It leaves out every key that would hold up the others: one
+ * that is locked, large, damaged, or beyond one page. That key's own query then waits for the lock, or starts the repair.
+ */
+import { DamagedRowError } from '../../../kernel/storage/storage.ts';
+import { toByteString } from '../../api/byte-string.ts';
+import { NO_BYTES } from '../../api/wire.ts';
+import type { GetsQuery, QueryReplies } from '../messages.ts';
+import { singleKeySpan } from '../txn/read-write-set.ts';
+import type { GroupMachine } from './machine.ts';
+
+export function readGets({ keys, revision, bytesMax }: GetsQuery, machine: GroupMachine): QueryReplies['gets'] {
+  if (revision < machine.compaction.revision) return 'compacted';
+  const { pageRowsMax, rangePageBytesMax } = machine.shardingLimits;
+  let bytesLeft = rangePageBytesMax;
+  return keys.map((key, index) => {
+    if (index >= pageRowsMax || bytesLeft <= 0) return null;
+    const rowBytesMax = Math.min(bytesMax, bytesLeft);
+    const row = tryReadRow(toByteString(key), revision, rowBytesMax, machine);
+    if (row === null) return null;
+    bytesLeft -= row.length; // also for a row that was read in vain, because the index did not know its size
+    return row.length > rowBytesMax ? null : row;
+  });
+}
+
+/** Returns no bytes for an absent key, and null if the key is locked, damaged, or known to exceed `bytesMax`. */
+function tryReadRow(
+  key: string,
+  revision: number,
+  bytesMax: number,
+  { participant, versions }: GroupMachine,
+): Uint8Array | null {
+  const hasLocks = participant.lowestPrepared <= revision;
+  if (hasLocks && participant.mayChange([{ span: singleKeySpan(key), isExclusive: false }], revision)) return null;
+  try {
+    const version = versions.index.find(key, revision);
+    if (version === undefined) return NO_BYTES;
+    return (version.rowBytes ?? 0) > bytesMax ? null : versions.readEncoded(version);
+  } catch (error) {
+    if (error instanceof DamagedRowError) return null;
+    throw error;
+  }
+}
