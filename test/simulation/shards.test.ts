@@ -4,7 +4,7 @@ import { replayTrace } from '../../src/exports/kernel.ts';
 import type { Moment } from '../../src/exports/protocols.ts';
 import { nodesInTrace } from '../../src/lab/scenarios/index.ts';
 import { FORMAT } from '../../src/runtimes/host/directory/format.ts';
-import { readWriteSetOf } from '../../src/store/api/read-write-set.ts';
+import { type Lock, readWriteSetOf } from '../../src/store/api/read-write-set.ts';
 import {
   decodeRequest,
   type GroupQuery,
@@ -131,6 +131,29 @@ const READ_MUTANTS = {
       return super.isBlocked(query);
     }
   },
+  'a batch of gets that is answered in any epoch': class extends GroupReplica {
+    protected override isBlocked(query: GroupQuery) {
+      if (query.type === 'gets') Object.assign(query, { epoch: this.machine.shard.epoch });
+      return super.isBlocked(query);
+    }
+  },
+};
+
+const GETS_IGNORE_LOCKS = {
+  groupReplica: class extends GroupReplica {
+    protected override isBlocked(query: GroupQuery) {
+      Object.assign(this.machine.participant, { ignoresLocks: query.type === 'gets' });
+      return super.isBlocked(query);
+    }
+  },
+  groupMachine: class extends InstrumentedGroup {
+    override readonly participant = new (class extends Participant {
+      ignoresLocks = false;
+      override mayChange(locks: readonly Lock[], revision: number) {
+        return !this.ignoresLocks && super.mayChange(locks, revision);
+      }
+    })();
+  },
 };
 
 /** Lost messages delay commits and shard maps, so that reads overtake them. */
@@ -160,3 +183,4 @@ function testCatches(property: string, name: string, mutant: Partial<ShardableNo
 for (const [property, name, groupMachine] of MUTANTS) testCatches(property, name, { groupMachine });
 for (const [name, groupReplica] of Object.entries(READ_MUTANTS))
   testCatches('serializable', name, { groupReplica }, RACING);
+testCatches('serializable', 'a batch of gets that ignores locks', GETS_IGNORE_LOCKS, RACING);

@@ -182,7 +182,7 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | ClientReques
     this.call(node, clientRequest, client, input, toRequest(input, this.options.valueBytes));
   }
 
-  private call(
+  protected call(
     node: NodeId,
     clientRequest: ClientRequest | null,
     client: string,

@@ -90,6 +90,7 @@ const SHARD_COVERAGE_GOALS = [
   'dead shard',
   'transaction in doubt',
   'transfer while in doubt',
+  'batch of gets',
 ] as const;
 export type ShardCoverageGoal = (typeof SHARD_COVERAGE_GOALS)[number];
 

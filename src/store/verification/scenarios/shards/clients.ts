@@ -4,10 +4,12 @@ import { print } from '../../../../kernel/data/print.ts';
 import { Part } from '../../../../kernel/process.ts';
 import type { Call, CallOutcome, Query, Question } from '../../../../replication/sessions/session-messages.ts';
 import { StoreRequest } from '../../../api/command_pb.ts';
+import { rangesOf } from '../../../api/read-write-set.ts';
 import { TRUSTED } from '../../../machine/auth/principal.ts';
 import { toGatewayMessage } from '../../../machine/node.ts';
 import type { StoreResult, Unfinished } from '../../../machine/outcome.ts';
 import { GATEWAY } from '../../../machine/process-names.ts';
+import { range } from '../../../machine/requests.ts';
 import { isLeaseQuery, isReadOnly } from '../../../machine/validate.ts';
 import { ROUTER } from '../../../sharding/map.ts';
 import type { Job } from '../../../sharding/router/jobs.ts';
@@ -104,6 +106,16 @@ export class ShardClients extends StoreClients {
     if (message.type === 'refused') throw new Error(`the workload generated an invalid request: ${message.message}`);
     if (this.moved.has(node)) this.sendToRouter(id, node, request);
     else this.caller.request(this.gatewayOf(node), { ...message, id, timeoutMs: this.options.timeoutMs });
+    if (this.moved.has(node) && request.type === 'txn' && isReadOnly(request)) this.getEachKey(node, request);
+  }
+
+  /**
+   * Also reads the keys of a read-only transaction with concurrent gets, which the router batches. The first get to arrive
+   * usually has a read revision to itself, so one more is sent ahead.
+   */
+  private getEachKey(node: NodeId, request: StoreRequest): void {
+    const ranges = rangesOf(request);
+    for (const { key } of [...ranges.slice(0, 1), ...ranges]) this.call(node, null, 'gets', null, range(key));
   }
 
   private sendToRouter(id: number, node: NodeId, request: StoreRequest): void {

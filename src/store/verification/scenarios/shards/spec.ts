@@ -190,6 +190,12 @@ export const GOALS: Readonly<Record<Exclude<ShardCoverageGoal, OutsideGoal>, Goa
     )(world);
   },
   'wait for a lock': some(({ machine }) => machine.participant.waiting.size > 0),
+  'batch of gets': (world) =>
+    world
+      .all(Router)
+      .some(([, { links }]) =>
+        links.calls.values().some(({ replyType, sendCount }) => replyType === 'gets' && sendCount > 0),
+      ),
   'attempt refused': some(({ machine }) => machine.participant.refused.size > 0),
   recovery: (world) =>
     world
