@@ -22,6 +22,7 @@ import { TestCluster, type TestNode } from '../../support/servers/cluster.ts';
 import { Load } from '../../support/servers/load.ts';
 import { starting } from '../../support/servers/pace.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
+import { ConcurrentGets, writeAndGetAll } from './concurrent-gets.ts';
 import { formatAfterUpgrade, verifyCursors, type Writer } from './released-data.ts';
 
 const AS_ROOT = { ...ROOT, timeoutMs: PATIENCE_MS };
@@ -84,6 +85,7 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
 
   await using oldLoad = new Load(endpoints, 4, release.connect(endpoints, AS_ROOT));
   await using newLoad = new Load(endpoints, 4, connect(endpoints, AS_ROOT));
+  await using gets = new ConcurrentGets(newClient);
   const operator = operatorOf(endpoints);
   let round = 0;
   const writeAndReadAt = async (node: TestNode): Promise<void> => {
@@ -97,6 +99,7 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
     }
     await newClient.transact((tx) => tx.add('rounds/added', 1, { max: round }));
     assert.equal((await local.get('rounds/added'))?.valueText, String(round));
+    await writeAndGetAll(local, 'local', round);
   };
   const restart = async (node: TestNode, program: string, how: 'stop' | 'kill' = 'stop'): Promise<void> => {
     round += 1;
@@ -135,7 +138,8 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
       for (const node of nodes) await node.complaint(new RegExp(`^group ${group} has format ${FORMAT}$`));
   }
 
-  await Promise.all([oldLoad.stop(), newLoad.stop()]);
+  await Promise.all([oldLoad.stop(), newLoad.stop(), gets.stop()]);
+  if (isSharded) assert.match(nodes.map(({ complaints }) => complaints).join('\n'), /^a batch of gets was answered$/m);
   for (const load of [oldLoad, newLoad]) {
     assert.equal(load.unknown, 0, 'native clients retry every write until it is answered');
     for (const endpoint of endpoints) await load.verify([endpoint], AS_ROOT);
@@ -159,4 +163,8 @@ async function upgrade(t: TestContext, old: Writer, { isSharded, isLong }: Varia
   if (format < finalFormat) return assert.rejects(a.start(), /a later version of coterie wrote/);
   await a.start();
   await newLoad.verify([a.client], AS_ROOT);
+  for (const node of nodes) {
+    await using local = connect(node.client, { ...AS_ROOT, discover: false });
+    await writeAndGetAll(local, node.client, round);
+  }
 }
