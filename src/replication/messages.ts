@@ -283,7 +283,7 @@ export type ReadReply = {
   readonly type: 'readReply';
   readonly id: number;
   readonly reply: unknown;
-  /** Announces that the sender also answers several such queries in one. Members up to 0.8 omit and ignore this. @internal */
+  /** Announces that the sender also answers several such queries in one. Members up to 0.8 omit and ignore this. */
   readonly acceptsBatches?: boolean;
 };
 /** Read index request: a follower asks which slot it must execute before it may answer its pending reads. */
