@@ -111,11 +111,11 @@ export class ShardClients extends StoreClients {
 
   /**
    * Also reads the keys of a read-only transaction with concurrent gets, which the router batches. The first get to arrive
-   * usually has a read revision to itself, so one more is sent ahead.
+   * usually has a read revision to itself, so each is sent twice.
    */
   private getEachKey(node: NodeId, request: StoreRequest): void {
     const ranges = rangesOf(request);
-    for (const { key } of [...ranges.slice(0, 1), ...ranges]) this.call(node, null, 'gets', null, range(key));
+    for (const { key } of [...ranges, ...ranges]) this.call(node, null, 'gets', null, range(key));
   }
 
   private sendToRouter(id: number, node: NodeId, request: StoreRequest): void {
