@@ -117,3 +117,14 @@ test('from any layout transfers come to an end, and loads that waver a little ke
   });
   fc.assert(holds, { seed: 1, numRuns: 40 });
 });
+
+test('a search for light nodes that no chain reaches does not visit every node again from each other node', (t) => {
+  const names = [...'abcdefghijklmnop'];
+  const ring = names.map((name, at) => `${name}${names.at(at - 1)}${names.at(at - 5)}`);
+  const view = viewOf(['yxz', 'xyz', ...ring, ...ring, ...ring]);
+  const { mock: lookups } = t.mock.method(Map.prototype, 'get');
+  planLeaderTransfers(view, new Set());
+  // A visit looks up the list of the node's transfers.
+  const count = lookups.calls.filter(({ result }) => Array.isArray(result)).length;
+  assert(count <= 3 * names.length, `${count} visits`);
+});

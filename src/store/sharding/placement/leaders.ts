@@ -74,7 +74,8 @@ export function planLeaderTransfers(
 /**
  * Finds transfers that relieve a node, the heaviest one if possible. Usually one transfer does. If no light node has a
  * replica of the heavy node's groups, each node in between takes one leadership and passes another on. That is an
- * augmenting path, as in bipartite matching, and a breadth-first search finds it.
+ * augmenting path, as in bipartite matching, and a breadth-first search finds it. A node through which a heavier node
+ * found no chain is not tried again, so the time is linear in the number of transfers.
  */
 function findChain(
   allowed: readonly LeaderTransfer[],
@@ -84,6 +85,7 @@ function findChain(
 ): readonly LeaderTransfer[] | null {
   const byLeader = Map.groupBy(allowed, ({ from }) => from);
   const lightest = allowed.reduce((least, { to }) => Math.min(least, nodeWeight(to)), Number.POSITIVE_INFINITY);
+  const reached = new Set<NodeId>();
   for (const source of [...byLeader.keys()].sort((a, b) => nodeWeight(b) - nodeWeight(a))) {
     const discount = source === leaseNode ? LEASE_NODE_DISCOUNT : 0;
     const weightMax = (nodeWeight(source) + discount - lightest) / MARGIN;
@@ -95,7 +97,9 @@ function findChain(
         if (before.some(({ from }) => from === transfer.to)) continue;
         const chain = [...before, transfer];
         if (isWorthTransferring(chain, nodeWeight, discount)) return chain;
-        if (chain.length < lengthMax && !chains.has(transfer.to)) chains.set(transfer.to, chain);
+        if (chain.length === lengthMax || reached.has(transfer.to)) continue;
+        reached.add(transfer.to);
+        chains.set(transfer.to, chain);
       }
     }
   }
