@@ -23,22 +23,41 @@ function countPlaces(store) {
   return queues.values().reduce((count, { writeBytes }) => count + writeBytes / SMALL_BYTES, 0);
 }
 
-test('an answered transaction stays in the send window until a commit is answered', () => {
+function releaseLate(store, prepares) {
+  store.wait(store.simulation.process(address('a', ROUTER)).limits.recoveryTimeoutMs);
+  prepares.release();
+}
+
+function callSlowly(store, request) {
+  const prepares = store.hold(HIGH, 'prepare');
+  const response = store.ask(request);
+  releaseLate(store, prepares);
+  assert.equal(response().type, 'txn');
+}
+
+test('a quick transaction leaves the send window with its answer', () => {
+  const store = new ByHand({});
+  holdCommits(store);
+  store.call(BOTH);
+  assert.equal(countPlaces(store), 0);
+});
+
+test('a slow transaction stays in the send window until a commit is answered', () => {
   const store = new ByHand({});
   const commits = holdCommits(store);
-  store.call(BOTH);
+  callSlowly(store, BOTH);
   assert.equal(countPlaces(store), 1);
   commits.release();
   assert.equal(countPlaces(store), 0);
 });
 
-test('a transaction whose caller has gone stays in the send window until a commit is answered', () => {
+test('a slow transaction whose caller has gone stays in the send window until a commit is answered', () => {
   const store = new ByHand({});
   const [prepares, commits] = [store.hold(HIGH, 'prepare'), holdCommits(store)];
   const id = store.begin({ type: 'request', request: BOTH, principal: TRUSTED }, 'a');
   store.wait(SOON_MS);
   store.simulation.deliver('a', ROUTER, { type: 'cancel', id });
-  prepares.release();
+  releaseLate(store, prepares);
   assert.equal(countPlaces(store), 1);
   commits.release();
   assert.equal(countPlaces(store), 0);
@@ -51,7 +70,7 @@ test('a committed transaction stays in the send window while it reads its respon
   store.hold(HIGH, 'commit');
   const response = store.ask(txn([], [set('b'), set('x'), range(bytes('c'))]));
   const queries = store.holdAll(({ to, message }) => processOf(to) === replicaName(LOW) && message.type === 'consult');
-  prepares.release();
+  releaseLate(store, prepares);
   assert.equal(countPlaces(store), 1);
   queries.release();
   assert.equal(response().type, 'txn');
@@ -61,7 +80,7 @@ test('a committed transaction stays in the send window while it reads its respon
 test('a participant that does not answer its commit holds no place', () => {
   const store = new ByHand({});
   store.hold(HIGH, 'commit');
-  store.call(BOTH);
+  callSlowly(store, BOTH);
   assert.equal(countPlaces(store), 0);
 });
 
@@ -82,7 +101,7 @@ test('an aborted attempt holds no place while its request waits for a lock, nor 
 test("a commit that outlives its queue does not free another transaction's place", () => {
   const store = new ByHand({});
   const commits = store.hold(HIGH, 'commit', 'a');
-  store.call(BOTH);
+  callSlowly(store, BOTH);
   store.wait(MEMORY_MS + 1_000);
   store.hold(LOW, 'prepare');
   store.ask(txn([], [set('c'), set('y')]));

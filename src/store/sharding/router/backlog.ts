@@ -5,8 +5,8 @@
  * A read takes its turn before it starts. A write does so just before its first command, when it has its credit and its
  * latches. The writes that a copy has held back (`write-credits.ts`) are therefore paced too when the copy ends.
  *
- * A write leaves the window with the first result that is not a vote. For a cross-shard transaction that commits, that is
- * the first reply to a `commit`, which usually comes after the client has its answer.
+ * A write leaves the window with its answer, or with the first result that is not a vote. A slow cross-shard transaction
+ * stays beyond its answer, until the first reply to a `commit`; see `RootTasks.handOverPlace`.
  */
 import { assert } from '../../../kernel/assert.ts';
 import { SortedMap } from '../../../kernel/data/sorted-map.ts';
