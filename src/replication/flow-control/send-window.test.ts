@@ -32,3 +32,7 @@ test('in an overload, the window still adapts to a path that has become moderate
 test('without an overload, the window adapts to a path that takes most of the timeout', () => {
   assert(sendRounds(SLOW_MS, { isShedding: false }) > 4 * LEAST_REQUESTS);
 });
+
+test('a window that sheds because its path now takes half of the timeout widens again', () => {
+  assert(sendRounds(TIMEOUT_MS / 2, { isShedding: true }) > 4 * LEAST_REQUESTS);
+});
