@@ -1,7 +1,7 @@
 /**
  * Throughput and latency against the number of nodes, on real members. Needs Linux.
  *
- * - Emulation. Each member gets the same fraction of a core, and a clock that is slower by the same factor; see
+ * - Emulation. A cluster's members get equal fractions of a core, and a clock that is slower by the same factor; see
  *   `scale/slow-machine.ts`. Rates and latencies are by that clock, which the clients share.
  * - Load. Each node adds a shard, a namespace, and clients that use only that node. Every caller picks its keys from all
  *   namespaces, each of which has 1,000 values of 256 bytes. A checkout counts when its job has run. The run fails if
@@ -14,7 +14,8 @@
  *
  * The emulation differs from separate machines:
  * - The network, the disk, the clients and a member's other threads are not slowed, so they seem very fast.
- * - The members evict each other from the CPU's caches, which makes large clusters seem slower.
+ * - The members evict each other from the CPU's caches, which makes large clusters and small batches seem slower.
+ * - Splits and placement by load are off, so a hot shard stays as it is.
  * - A member pays for up to a millisecond of CPU time afterwards. Measure a lone caller with `--slowdown 1`.
  *
  * `--only-checkouts` counts the commands for an order in 64 namespaces: see `scale/checkouts.ts`.
@@ -22,7 +23,6 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
 import { extractCommit, WORKING_TREE } from './cost/sources.ts';
 import { MEMBERS_MAX } from './etcd/cluster.ts';
@@ -49,20 +49,18 @@ const USAGE = `scale [flags]
   --loads NAME,...              some of ${LOAD_NAMES.join(', ')}
   --callers 864/node,648        callers for each node, or in all; checkouts get 1/${CHECKOUT_CALLERS_DIVISOR} of them
   --seconds 1                   shortest measurement, by the members' clock
-  --slowdown FACTOR             by default, the largest cluster's main threads get half of this machine
-  --against COMMIT              also runs that commit's members, at the same time, and prints the ratios
+  --slowdown FACTOR             each member gets 1/FACTOR of a core; by default, a cluster's main threads share 3/4 of one
+  --against COMMIT              also runs that commit's members, at the same time and with the same clients
   --simulated-nodes 18,24|none  larger sizes at which to simulate puts, under the first of --callers
   --svg FILE                    draws the curves of puts
   --checkout-nodes NODES,...    also counts the commands for an order in ${NAMESPACES} namespaces, at these sizes
   --only-checkouts              only counts those commands, by default at 3 and 16 nodes
   --json
 
-All loads and sizes take about half an hour on two cores.`;
+All loads and sizes take about half an hour, and need two idle cores.`;
 
 const ONE_GROUP: Layout = { nodes: 3, isSharded: false };
 const SIMULATED_NODES_MAX = 999;
-/** The rest is for the members' other threads, and for the clients. */
-const MAIN_THREADS_SHARE = 0.5;
 
 const flags = parseFlags({
   usage: USAGE,
@@ -82,7 +80,6 @@ const flags = parseFlags({
   },
 });
 const layouts = parseLayouts(flags.nodes.split(','));
-const nodesMax = Math.max(...layouts.map(({ nodes }) => nodes));
 const plan = parsePlan();
 const simulatedWords = flags['simulated-nodes'] === 'none' ? [] : flags['simulated-nodes'].split(',');
 const simulatedSizes = parseSizes('--simulated-nodes', simulatedWords, 2, SIMULATED_NODES_MAX);
@@ -100,12 +97,11 @@ const extrapolation = await simulateBeyond(puts);
 if (!flags.json && extrapolation !== null) printExtrapolation(extrapolation);
 if (flags.svg !== undefined) await writeFile(flags.svg, chartOf(puts, extrapolation?.points ?? []));
 const checkouts = await measureCheckoutRows(countedSizes, flags.quick ? 0.01 : 1);
-if (flags.json) console.log(JSON.stringify({ slowdown: plan.slowdown, results, extrapolation, checkouts }, null, 2));
+if (flags.json) console.log(JSON.stringify({ results, extrapolation, checkouts }, null, 2));
 else if (checkouts.length > 0) printCheckoutRows(checkouts);
 
 async function measureLayouts(): Promise<Result[]> {
   if (process.platform !== 'linux') usageError('measuring real members needs Linux');
-  console.error(`each member gets 1/${plan.slowdown} of a core`);
   const measured: Result[] = [];
   for (const layout of layouts) {
     for await (const [point, baseline = null] of measureReal(layout, plan)) {
@@ -128,12 +124,11 @@ async function simulateBeyond(measured: readonly Point[]): Promise<Extrapolation
 function parsePlan(): Plan {
   const names = someOf('--loads', flags.loads, LOAD_NAMES);
   const trees = flags.against === undefined ? [WORKING_TREE] : [WORKING_TREE, extractCommit(flags.against)];
-  const fitting = Math.ceil((trees.length * nodesMax) / (MAIN_THREADS_SHARE * availableParallelism()));
   return {
     trees,
     loads: LOADS.filter(({ name }) => names.includes(name)),
     concurrencies: Array.from(new Set(flags.callers.split(',')), parseConcurrency),
-    slowdown: flags.slowdown === undefined ? fitting : positiveInteger('--slowdown', flags.slowdown),
+    slowdown: flags.slowdown === undefined ? null : positiveInteger('--slowdown', flags.slowdown),
     secondsMin: positiveNumber('--seconds', flags.seconds),
     isQuick: flags.quick,
   };

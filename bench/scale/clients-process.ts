@@ -12,7 +12,7 @@ import { Connection } from '../etcd/connection.ts';
 import { Callers, type Reading, totalIncrease } from './callers.ts';
 import type { Layout, Load, Measurement } from './load.ts';
 import type { Counters } from './probe.ts';
-import { type Phase, SlowMachine } from './slow-machine.ts';
+import { type Phase, SlowMachine, threadCpuMs } from './slow-machine.ts';
 import { checkoutWorkload, type KeyClient, keyWorkload, type Workload } from './workloads.ts';
 
 export interface Target {
@@ -25,6 +25,8 @@ export interface Target {
 export interface RealMeasurement extends Measurement {
   /** The share of the time for which a member waited for a real core. If it is high, the machine limited the rate. */
   readonly runQueueShare: number;
+  /** The share of a real core that the clients used. If it is high, they limited the rate. */
+  readonly clientCpuShare: number;
 }
 
 /** The steps of one load, in order. Those from `start` to `stop` can be repeated. */
@@ -71,11 +73,16 @@ serveParent<ClientCalls>({
   },
   async measure(secondsMin, awaitsFlushes) {
     const from = await read();
+    const cpuBeforeMs = threadCpuMs();
     await Promise.all([sleep(1_000 * secondsMin), callers.complete(RAMP_ROUNDS * callers.count)]);
     let to = await read();
     while (awaitsFlushes && !hasFlushed(from, to)) to = await sleep(POLL_MS).then(read);
-    const memberMs = (to.atMs - from.atMs) * target.slowdown * target.members.length;
-    return { ...callers.measureBetween(from, to), runQueueShare: totalIncrease(from, to, 'runQueueMs') / memberMs };
+    const realMs = (to.atMs - from.atMs) * target.slowdown;
+    return {
+      ...callers.measureBetween(from, to),
+      runQueueShare: totalIncrease(from, to, 'runQueueMs') / target.members.length / realMs,
+      clientCpuShare: (threadCpuMs() - cpuBeforeMs) / realMs,
+    };
   },
   async stop() {
     await Promise.all([callers.stop(), enter('warmUp')]);

@@ -9,7 +9,6 @@ export interface Load {
   readonly isHot: boolean;
 }
 
-/** The hot shard comes last, because placement may move leaders for it. */
 export const LOADS: readonly Load[] = [
   { name: 'put', title: 'Puts', operation: 'put', protocol: 'native', isHot: false },
   { name: 'get', title: 'Gets', operation: 'get', protocol: 'native', isHot: false },

@@ -9,7 +9,7 @@ import { Child } from '../child.ts';
 import { Cluster, COTERIE, type System } from '../etcd/cluster.ts';
 import { growAt } from '../grow.ts';
 import type { ClientCalls, RealMeasurement, Target } from './clients-process.ts';
-import { type Concurrency, callersOf, type Layout, type Load, type Point } from './load.ts';
+import { type Concurrency, callersOf, describeLayout, type Layout, type Load, type Point } from './load.ts';
 
 export interface RealPoint extends Point, RealMeasurement {
   /** Mean memory of a member at the end. */
@@ -21,7 +21,8 @@ export interface Plan {
   readonly trees: readonly string[];
   readonly loads: readonly Load[];
   readonly concurrencies: readonly Concurrency[];
-  readonly slowdown: number;
+  /** Null to give the main threads `MAIN_THREAD_CORES` in all, so that every size keeps the machine equally busy. */
+  readonly slowdown: number | null;
   readonly secondsMin: number;
   /** Skips most of the warm-up, and the waits for placement and for flushes. */
   readonly isQuick: boolean;
@@ -32,6 +33,10 @@ interface SlowCluster {
   readonly target: Target;
 }
 
+/** The members' other threads and the clients need about as much again. */
+const MAIN_THREAD_CORES = 0.75;
+/** By the members' clock. A step that takes this much longer than planned is stuck, for example on a lost job. */
+const STEP_TIMEOUT_SECONDS = 120;
 /** For each node. V8 has compiled the hot code after about this many. */
 const WARM_UP_OPERATIONS = { put: 15_000, get: 20_000, checkout: 1_000 };
 const WARM_UP_CONCURRENCY = { count: 216, isPerNode: true };
@@ -48,8 +53,10 @@ const SERVE_FLAGS = [
 /** Yields a point of each tree, for each load and concurrency. */
 export async function* measureReal(layout: Layout, plan: Plan): AsyncGenerator<RealPoint[]> {
   await using started = new AsyncDisposableStack();
+  const slowdown = plan.slowdown ?? Math.ceil((plan.trees.length * layout.nodes) / MAIN_THREAD_CORES);
+  console.error(`${describeLayout(layout)}: starting, with 1/${slowdown} of a core for each member`);
   const clusters: SlowCluster[] = [];
-  for (const tree of plan.trees) clusters.push(await startCluster(tree, layout, plan.slowdown, started));
+  for (const tree of plan.trees) clusters.push(await startCluster(tree, layout, slowdown, started));
   if (layout.isSharded && !plan.isQuick) await sleep(SETTLE_MS);
   for (const load of plan.loads) yield* measureLoad(load, layout, clusters, plan);
 }
@@ -63,7 +70,12 @@ async function* measureLoad(
   await using started = new AsyncDisposableStack();
   const program = join(import.meta.dirname, 'clients-process.ts');
   const sides = clusters.map((each) => ({ ...each, clients: started.use(new Child<ClientCalls>(program)) }));
-  const onEachSide = <Result>(step: (side: (typeof sides)[number]) => Promise<Result>) => Promise.all(sides.map(step));
+  const onEachSide = <Result>(step: (side: (typeof sides)[number]) => Promise<Result>) =>
+    Promise.all(
+      sides.map((side) =>
+        Promise.race([step(side), failAfter((STEP_TIMEOUT_SECONDS + secondsMin) * side.target.slowdown)]),
+      ),
+    );
   const callersAt = (concurrency: Concurrency): number => callersOf(load, concurrency, layout.nodes);
   const warmUpOperations = isQuick ? 1 : WARM_UP_OPERATIONS[load.operation] * layout.nodes;
 
@@ -81,6 +93,11 @@ async function* measureLoad(
     await onEachSide(({ clients }) => clients.call('stop'));
   }
   await onEachSide(({ clients }) => clients.call('close'));
+}
+
+async function failAfter(seconds: number): Promise<never> {
+  await sleep(1_000 * seconds, null, { ref: false });
+  throw new Error(`a step of the load has not ended in ${Math.round(seconds)} s`);
 }
 
 async function startCluster(

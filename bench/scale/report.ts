@@ -19,6 +19,7 @@ const TABLES: readonly (readonly [title: string, first: Measure, second: Measure
 ];
 /** A member makes up for short waits. Beyond this share of its time, it no longer gets its fraction of a core. */
 const RUN_QUEUE_SHARE_MAX = 0.25;
+const CLIENT_CPU_SHARE_MAX = 0.7;
 
 export function printResults(results: readonly Result[], against: string | undefined): void {
   for (const [title, ...measures] of TABLES) {
@@ -28,13 +29,19 @@ export function printResults(results: readonly Result[], against: string | undef
       measures.map((measure) => point[measure] / (baseline?.[measure] ?? Number.NaN)),
     );
   }
-  const starved = results.filter(({ point }) => point.runQueueShare > RUN_QUEUE_SHARE_MAX);
+  const starved = results.filter(
+    ({ point, baseline }) => isStarved(point) || (baseline !== null && isStarved(baseline)),
+  );
   if (starved.length === 0) return;
   console.log(
-    'The members often waited for a core, so these rates may be too low. Use an idle machine, or raise --slowdown.',
+    'Members or clients were short of real CPU time, so these rates may be too low. Use an idle machine, or raise --slowdown.',
   );
   for (const { point } of starved) console.log(`- ${describeLayout(point.layout)}: ${describeSeries(point)}`);
   console.log();
+}
+
+function isStarved({ runQueueShare, clientCpuShare }: RealPoint): boolean {
+  return runQueueShare > RUN_QUEUE_SHARE_MAX || clientCpuShare > CLIENT_CPU_SHARE_MAX;
 }
 
 /** Prints a row for each load and number of callers, and a column for each layout. */
@@ -65,5 +72,7 @@ export function printExtrapolation({ costFactor, comparisons, points }: Extrapol
       ...points.map(({ layout, perSecond }) => [describeLayout(layout), figure(perSecond), '-', '-']),
     ],
   );
-  console.log(`The simulated CPU costs are ${figure(costFactor)} times the estimates.\n`);
+  console.log(
+    `The simulated CPU costs are ${figure(costFactor)} times the estimates, fitted to the largest measured size.\n`,
+  );
 }
