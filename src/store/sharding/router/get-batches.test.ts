@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, nodeOf } from '../../../exports/kernel.ts';
 import { DamagedRowError } from '../../../kernel/storage/storage.ts';
+import { MEMORY_MS } from '../../../replication/flow-control/send-window.ts';
 import { Replica } from '../../../replication/replica.ts';
 import { fromByteString as bytes, toByteString } from '../../api/byte-string.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
@@ -224,6 +225,25 @@ test('flow control counts each row of a slow reply, and the retry timeout counts
     [10, 10, 10],
   );
   assert.equal(kilobytes(router.links.links.get(LOW).timeout.largeReply.bytes), 30);
+});
+
+test('gets join no batch while large values arrive slowly from their shard', () => {
+  const { store, router, begin, beginHeld, values, assertQueries } = setUp();
+  const getSlowly = (keys) => {
+    const { hold, ids } = beginHeld(keys, ({ message }) => message.acceptsBatches === true);
+    store.wait(0.6 * router.timing.retryMs);
+    hold.release();
+    values(ids);
+  };
+  store.call(set('a', 'v'.repeat(50_000)));
+  store.call(set('b', 'v'.repeat(10_000)));
+  for (const keys of ['b', 'bb', 'bb', 'a']) getSlowly(keys);
+  assertQueries('read', 2, 2, 'read');
+  values(begin('acxy'));
+  assertQueries('read', 'read', 2);
+  store.wait(MEMORY_MS);
+  values(begin('bc'));
+  assertQueries(2);
 });
 
 test('every get of a batch for a dead group is reported as blocked', () => {

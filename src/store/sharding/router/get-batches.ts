@@ -8,6 +8,8 @@
  * A get that a batch does not answer falls back to a `read` query of its own, at the same revision. It does so:
  *
  * - at once, if it is alone, or if the group's leader has not announced that it accepts batches;
+ * - at once, while large values arrive slowly from the group. Their gets would wait in the link's queue twice, and the
+ *   send window would not count them once the rest of their batch had overtaken them;
  * - if the shard leaves out its key, which is locked, large or damaged;
  * - if the batch reaches a follower that cannot answer it, or is due to be resent to a node that accepts no batches;
  * - if the reply is malformed.
@@ -72,7 +74,7 @@ export class GetBatches {
   }
 
   private send({ shard: { group, epoch }, revision, effects, keys }: UnsentBatch, router: Router): void {
-    if (keys.length === 1) {
+    if (keys.length === 1 || router.links.hasSlowReads(group)) {
       for (const effect of effects) router.settle(effect, null);
       return;
     }
