@@ -68,6 +68,12 @@ export class Backlog extends Part<never, 'admit'> {
     if (place !== null) place.replyBytes += bytes;
   }
 
+  /** Frees the place of the request that waits for an effect, so that its reply overtakes no other request. */
+  releaseUnmeasured(effectId: number, router: Router): void {
+    const frame = router.scheduler.findWaiter(effectId)?.frame;
+    if (frame !== undefined) this.release(router.roots.get(frame.root).place);
+  }
+
   onAnswered(place: BacklogPlace | null): void {
     if (place === null || place.isReleased) return;
     this.queues.get(place.queueName)?.onReply(place.request, place.replyBytes, this.now());

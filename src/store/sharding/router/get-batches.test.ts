@@ -137,7 +137,7 @@ test('a shard reads no more than a page of large rows whose size it does not kno
   const rows = t.mock.method(Versions.prototype, 'readEncoded').mock;
   assert.deepEqual(
     readGets({ keys: Array(5).fill(bytes('a')), revision, bytesMax: 100 }, machine),
-    Array(5).fill(null),
+    Array(5).fill('long'),
   );
   assert.equal(rows.callCount(), 2);
 });
@@ -225,6 +225,21 @@ test('flow control counts each row of a slow reply, and the retry timeout counts
     [10, 10, 10],
   );
   assert.equal(kilobytes(router.links.links.get(LOW).timeout.largeReply.bytes), 30);
+});
+
+test('a large value stays in the send window when the rest of its batch is answered, but a locked key does not', () => {
+  const { store, router, beginHeld, values } = setUp();
+  store.call(set('a', 'v'.repeat(50_000)));
+  store.hold(LOW, 'commit');
+  store.call(set('bx', '1'));
+  const flightsLeftBy = (keys) => {
+    const { hold, ids } = beginHeld(keys, ({ message }) => queryIn(message)?.type === 'read');
+    assert.equal(values(ids.slice(1)), 'C');
+    const { size } = router.backlog.queues.get(String(LOW)).lanes.read.window.flights;
+    hold.lose();
+    return size;
+  };
+  assert.deepEqual(['bc', 'ac'].map(flightsLeftBy), [0, 1]);
 });
 
 test('gets join no batch while large values arrive slowly from their shard', () => {

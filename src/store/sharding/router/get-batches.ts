@@ -8,8 +8,7 @@
  * A get that a batch does not answer falls back to a `read` query of its own, at the same revision. It does so:
  *
  * - at once, if it is alone, or if the group's leader has not announced that it accepts batches;
- * - at once, while large values arrive slowly from the group. Their gets would wait in the link's queue twice, and the
- *   send window would not count them once the rest of their batch had overtaken them;
+ * - at once, while large values arrive slowly from the group. Their gets would wait in the link's queue twice;
  * - if the shard leaves out its key, which is locked, large or damaged;
  * - if the batch reaches a follower that cannot answer it, or is due to be resent to a node that accepts no batches;
  * - if the reply is malformed.
@@ -105,8 +104,12 @@ export class GetBatches {
     if (!isReply('gets', reply)) return this.settleAll(callId, null, router);
     if (typeof reply === 'string') return this.settleAll(callId, reply, router);
     const effects = this.take(callId, router);
+    const hasLongRows = reply.includes('long');
     for (const [index, effect] of effects.entries()) {
-      const row = reply.length === effects.length ? (reply[index] ?? null) : null;
+      const entry = reply.length === effects.length ? (reply[index] ?? null) : null;
+      const row = entry === 'long' ? null : entry;
+      // The send window would take this get's reply as proof that the large rows ahead of it no longer load the link.
+      if (hasLongRows && row !== null) router.backlog.releaseUnmeasured(effect, router);
       if (isMeasured && row !== null) router.backlog.countReply(effect, row.length, router);
       router.settle(effect, row);
     }

@@ -14,28 +14,28 @@ export function readGets({ keys, revision, bytesMax }: GetsQuery, machine: Group
   const { pageRowsMax, rangePageBytesMax } = machine.shardingLimits;
   let bytesLeft = rangePageBytesMax;
   return keys.map((key, index) => {
-    if (index >= pageRowsMax || bytesLeft <= 0) return null;
+    if (index >= pageRowsMax || bytesLeft <= 0) return 'long';
     const rowBytesMax = Math.min(bytesMax, bytesLeft);
     const row = tryReadRow(toByteString(key), revision, rowBytesMax, machine);
-    if (row === null) return null;
+    if (row === null || row === 'long') return row;
     bytesLeft -= row.length; // also for a row that was read in vain, because the index did not know its size
-    return row.length > rowBytesMax ? null : row;
+    return row.length > rowBytesMax ? 'long' : row;
   });
 }
 
-/** Returns no bytes for an absent key, and null if the key is locked, damaged, or known to exceed `bytesMax`. */
+/** Returns no bytes for an absent key, null if it is locked or damaged, and `'long'` if it is known to exceed `bytesMax`. */
 function tryReadRow(
   key: string,
   revision: number,
   bytesMax: number,
   { participant, versions }: GroupMachine,
-): Uint8Array | null {
+): Uint8Array | 'long' | null {
   const hasLocks = participant.lowestPrepared <= revision;
   if (hasLocks && participant.mayChange([{ span: singleKeySpan(key), isExclusive: false }], revision)) return null;
   try {
     const version = versions.index.find(key, revision);
     if (version === undefined) return NO_BYTES;
-    return (version.rowBytes ?? 0) > bytesMax ? null : versions.readEncoded(version);
+    return (version.rowBytes ?? 0) > bytesMax ? 'long' : versions.readEncoded(version);
   } catch (error) {
     if (error instanceof DamagedRowError) return null;
     throw error;
