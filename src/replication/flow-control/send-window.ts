@@ -24,8 +24,6 @@ const LIMIT_BYTES_MIN = 32 << 10;
 const SAMPLE_MIN = { ms: 500, share: 1 / 10 };
 /** A request may spend this part of its timeout in the queues beyond the window. */
 const QUEUEING_SHARE = 1 / 4;
-/** A congested sender's path may take this part of the timeout. On a much slower path, its window stays at the minimum. */
-const FASTEST_SHARE_MAX = 1 / 2;
 /** A request that got no reply counts as at most this part of its timeout, so that others still wait out an outage. */
 const GIVEN_UP_SHARE_MAX = 1 / 3;
 /** A burst may exceed the limit until its first request has been unanswered for this time. */
@@ -186,7 +184,7 @@ export class SendWindow {
   /**
    * If a sample that includes this sender's own queue replaced the old one, the target would grow each time. A sample
    * can also include the queues of other senders, which would then raise each other's targets up to the timeout. So
-   * during a congestion, the shortest response time rises to at most `FASTEST_SHARE_MAX` of the timeout.
+   * during a congestion, the shortest response time rises to at most the time that a request may spend in queues.
    */
   private updateFastest({ bytes, timeoutMs }: Flight, size: Size, ms: number, nowMs: number): void {
     const fastest = this.fastest[size];
@@ -197,7 +195,7 @@ export class SendWindow {
     const isCongested = nowMs - this.congestedAtMs < MEMORY_MS;
     const hasOwnQueue = isCongested && this.limitBytes(untimed(bytes)) > Math.max(this.leastBytes, bytes);
     if (hasOwnQueue || nowMs - fastest.atMs < this.options.rebaseMs) return;
-    const msMax = isCongested ? Math.max(fastest.ms, FASTEST_SHARE_MAX * timeoutMs) : Number.POSITIVE_INFINITY;
+    const msMax = isCongested ? Math.max(fastest.ms, QUEUEING_SHARE * timeoutMs) : Number.POSITIVE_INFINITY;
     this.fastest[size] = { ms: Math.min(ms, msMax), atMs: nowMs };
   }
 
