@@ -38,7 +38,7 @@ const MAIN_THREAD_CORES = 0.75;
 /** By the members' clock. A step that takes this much longer than planned is stuck, for example on a lost job. */
 const STEP_TIMEOUT_SECONDS = 120;
 /** For each node. V8 has compiled the hot code after about this many. */
-const WARM_UP_OPERATIONS = { put: 15_000, get: 20_000, checkout: 1_000 };
+const WARM_UP_OPERATIONS = { put: 25_000, get: 25_000, checkout: 1_000 };
 const WARM_UP_CONCURRENCY = { count: 216, isPerNode: true };
 /** Time for placement to spread the leaders, and to reduce the core's voters. */
 const SETTLE_MS = 12_000;
