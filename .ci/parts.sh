@@ -1,5 +1,5 @@
 # The parts of CI. .ci/run sources this file in the project's root, and so does test/scripts/rounds.test.ts.
-# CONTRIBUTING.md has the rules for .ci/round and .ci/round-count.
+# docs/internals/test-suites.md has the rules for .ci/round and .ci/round-count.
 
 round_count=$(<.ci/round-count)
 # The short conformance run is in the round whose long files take the least time.
@@ -21,7 +21,6 @@ usual_parts() {
 # The long tests share one build. Without this step, those that start first would each make their own.
 share_build() {
   COTERIE_BUILD_CACHE=.tmp/builds npm run -s build -- .tmp/ci-build
-  COTERIE_BUILD_CACHE=.tmp/builds node_modules/.bin/node scripts/build-pages.js .tmp/ci-build
 }
 
 run_long_files() {

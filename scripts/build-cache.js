@@ -10,18 +10,15 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const INPUT_FOLDERS = ['src', 'scripts', 'bin'];
 const INPUT_FILES = /^(?:package|tsconfig).*\.json$/;
 
-/**
- * Returns the directory in `cache` that holds what a script builds from the current sources, after running the script if
- * it is missing. `script` is a file in this folder, without its extension.
- */
-export function cachedBuild(cache, script) {
-  const build = join(cache, `${script}-${digestOfInputs()}`);
+/** Returns the directory in `cache` that holds the build of the current sources, after building it if it is missing. */
+export function cachedBuild(cache) {
+  const build = join(cache, digestOfInputs());
   if (existsSync(build)) return build;
   mkdirSync(cache, { recursive: true });
   const incomplete = mkdtempSync(`${build}-`);
   try {
     const env = { ...process.env, COTERIE_BUILD_CACHE: undefined };
-    execFileSync(process.execPath, [join(ROOT, `scripts/${script}.js`), incomplete], { env });
+    execFileSync(process.execPath, [join(ROOT, 'scripts/build.js'), incomplete], { env });
     renameSync(incomplete, build);
   } catch (error) {
     rmSync(incomplete, { recursive: true });

@@ -8,10 +8,9 @@
  *   4. Remove the declarations that no entry point reaches, and the modules that held only types.
  *   5. For a fast start, save the CLI's overview, bundle its client commands, and merge the modules of the store.
  *   6. Compact the white space.
- * Without an argument, build-pages.js meanwhile writes the lab's generated pages, which the package has too.
  * If COTERIE_BUILD_CACHE names a directory, a build of the same sources is kept there and reused. The tests set it.
  */
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -27,20 +26,10 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const BUNDLER_DIRECTIVE = /\/\* *(?:webpack[A-Z]|turbopack[A-Z]|@vite-ignore)/;
 
 const output = resolve(process.argv[2] ?? join(ROOT, 'dist'));
-if (process.argv[2] === undefined) {
-  rmSync(output, { recursive: true, force: true });
-  startPages();
-}
+if (process.argv[2] === undefined) rmSync(output, { recursive: true, force: true });
 const cache = process.env.COTERIE_BUILD_CACHE;
-if (cache) cpSync(cachedBuild(resolve(cache), 'build'), output, { recursive: true });
+if (cache) cpSync(cachedBuild(resolve(cache)), output, { recursive: true });
 else await buildPackage();
-
-/** This process ends only after the other has, and fails if that fails. */
-function startPages() {
-  spawn(process.execPath, [join(ROOT, 'scripts/build-pages.js')], { stdio: 'inherit' }).on('exit', (code) => {
-    if (code !== 0) process.exitCode = 1;
-  });
-}
 
 async function buildPackage() {
   compile();

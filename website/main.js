@@ -15,7 +15,6 @@ Builds the manual in website/dist.
 
 const { base, serve } = readFlags();
 if (!isInstalled()) run('npm', ['ci', '--prefix', SITE, '--ignore-scripts', '--no-fund', '--no-audit']);
-run(process.execPath, [join(SITE, '../scripts/build-pages.js')]);
 await buildManual();
 cpSync(join(SITE, 'node_modules/@mermaid-js/tiny/dist/mermaid.tiny.js'), join(OUT, 'mermaid.js'));
 run(process.execPath, [join(SITE, '../src/cli/main.ts'), 'studio', '--out', join(OUT, 'course')]);

@@ -104,7 +104,8 @@ export function referencePages(exports: ReadonlyMap<string, readonly Export[]>):
         return names.flatMap((each) => section(each, named.get(each) ?? [], from));
       });
       const title = entries.map((entry) => `\`${entry}\``).join(', ');
-      const origin = 'Generated from the doc comments. [Deprecated exports](../deprecated.md) are left out.';
+      const origin =
+        'Generated from the doc comments by `npm run api`. [Deprecated exports](../deprecated.md) are left out.';
       return [`docs/reference/api/${name}.md`, `${[`# ${title}`, intro, origin, ...sections].join('\n\n')}\n`];
     }),
   );

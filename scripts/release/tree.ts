@@ -19,7 +19,6 @@ export function assembleTree(tree: string): void {
   // `npm pack` itself would leave a `dist` in the checkout, which would then run in place of the sources.
   for (const path of packedFiles()) cpSync(join(ROOT, path), join(tree, path));
   run(process.execPath, [join(ROOT, 'scripts/build.js'), join(tree, 'dist')]);
-  run(process.execPath, [join(ROOT, 'scripts/build-pages.js'), tree]);
 
   cpSync(join(ROOT, 'package-lock.json'), join(tree, 'package-lock.json'));
   // The native modules are optional dependencies, and some libraries need their peers.

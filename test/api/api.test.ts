@@ -3,9 +3,6 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { REFERENCE_ENTRIES, referencePages } from '../../scripts/pages/api-reference.ts';
-import { labPages } from '../../scripts/pages/lab.ts';
-import { LAB_PAGES } from '../../scripts/pages/lab-paths.ts';
-import { deadLinks } from '../manual/links.ts';
 import { ROOT } from '../support/paths.ts';
 import { breaksOf } from './compatibility.ts';
 import { reportOf } from './report.ts';
@@ -41,19 +38,8 @@ test('the public surface', async (t) => {
   await t.test('is what docs/reference/api/ says; "npm run api" updates those pages', (t) => {
     const entries = [...byEntryPoint.keys()].filter((entry) => !/^coterie(?:$|\/protocols\/)/.test(entry));
     assert.deepEqual(entries.sort(), REFERENCE_ENTRIES.toSorted());
-    for (const [path, page] of referencePages(byEntryPoint)) {
-      if (!LAB_PAGES.includes(path)) t.assert.fileSnapshot(page, join(ROOT, path), { serializers: [String] });
-    }
-  });
-
-  await t.test("gives the lab's generated pages, and every link to them or from them leads to a heading", async () => {
-    const pages = await labPages(byEntryPoint);
-    assert.deepEqual([...pages.keys()].sort(), LAB_PAGES.toSorted());
-    const others = deadLinks(); // test/manual/links.test.ts reports these
-    assert.deepEqual(
-      deadLinks(pages).filter((link) => !others.includes(link)),
-      [],
-    );
+    for (const [path, page] of referencePages(byEntryPoint))
+      t.assert.fileSnapshot(page, join(ROOT, path), { serializers: [String] });
   });
 });
 

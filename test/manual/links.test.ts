@@ -1,7 +1,6 @@
 // Guard: the quick run includes this file.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LAB_PAGES } from '../../scripts/pages/lab-paths.ts';
 import { globPaths } from '../support/glob.ts';
 import { ROOT } from '../support/paths.ts';
 import { committedPages, deadLinks, isDead, linksOf } from './links.ts';
@@ -9,14 +8,13 @@ import { read } from './pages.ts';
 
 const INDEXES = ['docs/README.md', 'docs/lab/README.md'];
 
-// test/api/api.test.ts generates the lab's pages, and checks the links to their headings.
-test('every link in the docs leads to a file, and to a heading in it', () => {
+test('every link in the docs leads to a committed file, and to a heading in it', () => {
   assert.deepEqual(deadLinks(), []);
 });
 
 test("the indexes, which are the site's sidebars, list every page of the manual", () => {
   const listed = INDEXES.flatMap((index) => linksOf(index)).map(({ path }) => path);
-  const pages = [...committedPages(), ...LAB_PAGES].filter((page) => /^docs\/(?!internals\/).*\//.test(page));
+  const pages = committedPages().filter((page) => /^docs\/(?!internals\/).*\//.test(page));
   const unlisted = pages.filter((page) => !listed.includes(page));
   assert.deepEqual(unlisted, [], `add to ${INDEXES.join(' or ')}: ${unlisted.join(', ')}`);
 });
@@ -34,7 +32,7 @@ test('every page that the sources name exists', () => {
 
 test('every source file that the docs name exists', () => {
   const dead = [];
-  for (const page of committedPages()) {
+  for (const page of committedPages().filter((path) => /^docs\/|^[^/]+$/.test(path))) {
     for (const [, path] of read(page).matchAll(
       /`((?:src|test|bench|docs|examples|store|runtimes|protocols)\/[\w./-]+(?:\.ts|\.md|\/))`/g,
     )) {

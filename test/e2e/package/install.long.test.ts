@@ -12,7 +12,6 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
-import { LAB_PAGES } from '../../../scripts/pages/lab-paths.ts';
 import { NODES } from '../../support/nodes.ts';
 import { ROOT } from '../../support/paths.ts';
 import { freePorts } from '../../support/ports.ts';
@@ -59,13 +58,6 @@ describe('the tarball', () => {
     assert.ok(packed.length <= FILES_MAX, `${packed.length} files`);
     const unpackedBytes = Number(await shell(`tar -xzOf '${tarball}' | wc -c`, directory));
     assert.ok(unpackedBytes <= UNPACKED_BYTES_MAX, `${unpackedBytes} bytes`);
-  });
-
-  test("has the lab's generated pages, which a clone lacks", () => {
-    assert.deepEqual(
-      LAB_PAGES.filter((page) => !packed.includes(page)),
-      [],
-    );
   });
 
   test('passes publint', async () => {
