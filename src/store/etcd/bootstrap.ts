@@ -34,7 +34,7 @@ export async function bootstrap(
     const command = `coterie member force-new-cluster ${shellLine([config.directory])}`;
     throw values.error(
       'force-new-cluster',
-      `is not supported as a flag: run '${command}' once, and start without the flag`,
+      `is not supported as a flag: remove it, and before the next start run: ${command}`,
     );
   }
   if (owner !== null && owner.clusterId !== '') {

@@ -1,5 +1,6 @@
 // Slow: the quick run omits this file.
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { eventually } from '../../../test/support/until.ts';
@@ -44,14 +45,14 @@ test('a sharded member is refused at every start past the limit, and offline too
 });
 
 test('a member past the limit runs without shards, and stops if the store is sharded all the same', async (t) => {
-  const directory = temporaryDirectory(t);
+  const directory = join(temporaryDirectory(t), 'my store');
   await (await serveMember({ directory }))[Symbol.asyncDispose]();
   await setStarts(directory, INCARNATION_MAX);
   const failures = [];
   await using served = await serveMember({ directory, onFailed: (error) => failures.push(error) });
   const { member } = served;
   assert.equal((await member.call(put(KEY, KEY), LONG_TIMEOUT)).type, 'put');
-  assert.match(member.refusalToShard(), /cannot be sharded.* 'coterie backup FILE --from /);
+  assert.match(member.refusalToShard(), /cannot be sharded.* run: coterie backup FILE --from (['"])[^'"]*my store\1$/);
 
   const command = { type: 'grow', bounds: ['m'], replicas: [['a'], ['a'], ['a']] } as const;
   await member.run({ type: 'order', group: CORE, command }, LONG_TIMEOUT);

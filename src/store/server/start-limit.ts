@@ -7,7 +7,7 @@
  */
 import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { shellLine } from '../../runtimes/host/shell/words.ts';
+import { flagWords, shellLine } from '../../runtimes/host/shell/words.ts';
 import { ROUTER } from '../sharding/map.ts';
 import { INCARNATION_MAX, Router } from '../sharding/router/router.ts';
 import type { MemberContext } from './keyspace/keyspace.ts';
@@ -51,10 +51,11 @@ export function describeLimit(name: NodeId): string {
 
 function describeRemedy(name: NodeId, { core }: Context, directory: string | null): string {
   if (core.learner.membership.addresses.size === 1) {
-    const backup = shellLine(['coterie', 'backup', 'FILE', '--from', directory ?? 'DIR']);
+    // This command comes last and has no quotes around it, because the directory may need its own.
+    const backup = shellLine(['coterie', 'backup', 'FILE', ...flagWords('from', directory ?? 'DIR')]);
     return (
-      `Stop the store, and move it to a new directory: run '${backup}', and then 'coterie restore FILE --data NEW_DIR'. ` +
-      "Start the store there, and run 'coterie shards grow'"
+      "Stop the store, and move it to a new directory: back it up, run 'coterie restore FILE --data NEW_DIR', start the " +
+      `store there, and run 'coterie shards grow'. For the backup, run: ${backup}`
     );
   }
   return (
