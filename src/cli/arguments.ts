@@ -15,6 +15,9 @@ export const COMMON_FLAGS: Readonly<Record<string, Flag>> = {
   help: { help: 'Show this help' },
 };
 
+const NEEDS_ENDPOINTS =
+  'this command needs a running member, and cannot use --data: pass --endpoints HOST:PORT. If an embedded store listens on no port, call store.status() in its program to see its state';
+
 /** Flag values by name. A boolean flag is the empty string when on, and false when explicitly turned off. */
 type FlagValues = ReadonlyMap<string, string | false>;
 
@@ -202,7 +205,8 @@ export function parse(command: Command, words: readonly string[]): Arguments {
   if (parsed.has('help')) return parsed;
   if (positionals.length > command.arguments.length && command.more === undefined)
     wrong ??= detachedBoolean(typed, known);
-  wrong ??= checkCount(command, positionals, flagAfterDashes(typed, known));
+  if (command.readsLastArgumentFromStdin) wrong ??= checkCountWithStdin(command, parsed, flagAfterDashes(typed, known));
+  else wrong ??= checkCount(command, positionals, flagAfterDashes(typed, known));
   if (command.rest !== undefined && rest.length === 0) {
     const { name, arguments: taken } = command;
     wrong ??= new UsageError(`${name} needs a command to run: ${[name, ...taken, '--', command.rest].join(' ')}`);
@@ -225,6 +229,7 @@ function checkFlag(token: FlagToken, known: Readonly<Record<string, Flag>>, repe
     if (!rawName.startsWith('--') || looksLikeKey(rawName)) {
       return new UsageError(`unknown flag ${quoteUnlessKey(rawName)}: put -- before arguments that start with '-'`);
     }
+    if (name === 'data' && 'endpoints' in known) return new UsageError(NEEDS_ENDPOINTS);
     const close = nearest(name, Object.keys(known));
     return new UsageError(`unknown flag '${rawName}'${close === null ? '' : `: did you mean --${close}?`}`);
   }
@@ -270,6 +275,20 @@ function checkCount(
   const shown = extra.some(looksLikeKey) ? `text ${KEY_NOT_SHOWN}` : listed(extra.map((word) => `'${word}'`));
   const tooMany = `unexpected ${shown}`;
   return new UsageError(`${takes}: ${tooMany}${extraArgumentsHint(wanted, afterDashes)}`);
+}
+
+/** The last argument must be given either on the command line or through `--stdin`. */
+function checkCountWithStdin(command: Command, given: Arguments, afterDashes: string | undefined): UsageError | null {
+  const positionals = given.from(0);
+  const [others, last] = [command.arguments.slice(0, -1), command.arguments.at(-1)];
+  if (given.has('stdin')) {
+    if (positionals.length > others.length)
+      return new UsageError(`--stdin cannot be combined with ${last}: give only one`);
+    return checkCount({ ...command, arguments: others }, positionals, afterDashes);
+  }
+  const wrong = checkCount(command, positionals, afterDashes);
+  if (wrong === null || positionals.length !== others.length) return wrong;
+  return new UsageError(`${wrong.message}; to read it from a pipe or a file, pass --stdin`);
 }
 
 function extraArgumentsHint(wanted: readonly string[], afterDashes: string | undefined): string {

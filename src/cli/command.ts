@@ -67,6 +67,8 @@ export interface Command {
   readonly arguments: readonly string[];
   /** Placeholder for one further argument that may be left out. */
   readonly optional?: string;
+  /** If true, the command's flag `--stdin` stands in for its last argument. */
+  readonly readsLastArgumentFromStdin?: boolean;
   /** Name that the help shows for optional trailing arguments. If set, the command accepts any number of them. */
   readonly more?: string;
   /**
@@ -77,6 +79,11 @@ export interface Command {
   readonly flags: Readonly<Record<string, Flag>>;
   /** If true, the command parses its own flags, and finds all words after its name in `Arguments.rest`. */
   readonly hasOwnSyntax?: boolean;
+  /**
+   * What stdout is to the command, which decides what a failed write does (see output/guarded-output.ts). A `stream` may
+   * be long or endless, and has no verdict. A `log` is that of a server. Default: `result`.
+   */
+  readonly output?: 'result' | 'stream' | 'log';
   /** Text that `--help` prints below the flags, with an example that works when pasted. `$0` stands for the program. */
   readonly notes: string;
   /** Returns the exit code: one of `EXIT`, or that of a program that the command ran. */

@@ -166,7 +166,11 @@ describe('the command line', () => {
       2,
       "with --hex, KEY must have two hexadecimal digits per byte, such as 00ff: got 'a'",
     );
-    await refused(['put', 'a'], 2, 'put takes KEY and VALUE: VALUE is missing');
+    await refused(
+      ['put', 'a'],
+      2,
+      'put takes KEY and VALUE: VALUE is missing; to read it from a pipe or a file, pass --stdin',
+    );
     await refused(['status', 'a'], 2, "status takes no arguments: unexpected 'a'");
     await refused(['put', 'a', 'b', '--endpoint', 'x:1'], 2, "unknown flag '--endpoint': did you mean --endpoints?");
     await refused(['get', 'a', '--prefix', '--range', 'b'], 2, '--prefix cannot be combined with --range');
@@ -226,7 +230,11 @@ describe('the command line', () => {
       code: 'futureRevision',
       message: "etcdserver: mvcc: required revision is a future revision: 'coterie status' shows the current revision",
     });
-    const wrong = { exit: 2, code: 'wrongUse', message: 'put takes KEY and VALUE: VALUE is missing' };
+    const wrong = {
+      exit: 2,
+      code: 'wrongUse',
+      message: 'put takes KEY and VALUE: VALUE is missing; to read it from a pipe or a file, pass --stdin',
+    };
     assert.deepEqual(await jsonOf(['put', 'a']), wrong);
     const incomplete = "call needs a subcommand: see 'coterie call --help'";
     assert.deepEqual(await jsonOf(['call']), { exit: 2, code: 'wrongUse', message: incomplete });

@@ -11,6 +11,8 @@ import { refusingNamespace } from './flags/namespace.ts';
 import { commandHelp, groupHelp, overview } from './help.ts';
 import { withoutCarriageReturns } from './input/environment.ts';
 import { withEscapedOutput } from './output/escaped-output.ts';
+import { withGuardedOutput } from './output/guarded-output.ts';
+import { OutputError } from './output/stdout.ts';
 import { SuggestedCommands } from './output/suggestions.ts';
 import { describeFrames, userFrames } from './output/thrown.ts';
 import { resolveDocPaths, withProgramName } from './program-name.ts';
@@ -31,26 +33,38 @@ export async function run(typed: readonly string[], unescaped: Terminal): Promis
    */
   let suggest: SuggestedCommands | null = null;
   let hints = HINTS;
+  let isExecuting = false;
+  const report = (error: unknown, message: string): void => {
+    const frames = userFrames(error);
+    if (!asksForJson(typed))
+      warnLines(terminal, `coterie: ${message.replace(/^coterie: /, '')}\n${describeFrames(frames)}`);
+    else terminal.warn(JSON.stringify({ code: codeOf(error), message, ...(frames.length > 0 && { frames }) }));
+  };
   try {
     return await dispatch(typed, terminal, (command, given) => {
+      isExecuting = true;
       if (connectsToStore(command)) suggest = new SuggestedCommands(given);
       if (takesDirectory(command) && given.has('data')) {
         checkDirectoryFlag(given);
         hints = DIRECTORY_HINTS;
       }
-      return runWithSettings(command, given, terminal);
+      const reportOutput = (error: OutputError): void => report(error, describeLostOutput(command, error));
+      return withGuardedOutput(command, terminal, reportOutput, (guarded) => runWithSettings(command, given, guarded));
     });
   } catch (error) {
+    if (!isExecuting && error instanceof OutputError && error.isClosedByReader) return EXIT.ok; // the help, under `head`
     const isVerbatim = error instanceof Error && 'isVerbatim' in error;
     const message = isVerbatim
       ? error.message
       : resolveDocPaths(await completeCommands(oneLine(error, hints), suggest));
-    const frames = userFrames(error);
-    if (!asksForJson(typed))
-      warnLines(terminal, `coterie: ${message.replace(/^coterie: /, '')}\n${describeFrames(frames)}`);
-    else terminal.warn(JSON.stringify({ code: codeOf(error), message, ...(frames.length > 0 && { frames }) }));
+    report(error, message);
     return EXIT_OF.get(codeOf(error)) ?? EXIT.failed;
   }
+}
+
+/** A script must not take the error for a sign that it can safely run the command again. */
+function describeLostOutput({ output = 'result' }: Command, { message }: OutputError): string {
+  return output === 'result' ? `${message}. Only the output is lost: any change still takes effect` : message;
 }
 
 function asksForJson(typed: readonly string[]): boolean {

@@ -10,7 +10,7 @@ import {
   processTerminal,
 } from './terminal.ts';
 
-/** The commands whose output is only a log. Its reader must neither stop them, nor keep them from exiting. */
+/** The commands whose output is only a log. Its reader must not keep them from exiting. */
 const SERVERS = ['serve', 'etcd', 'up'];
 
 /** Runs the command line of this process. This module has no top-level `await`, so that it can be bundled as CommonJS. */
@@ -29,12 +29,8 @@ export async function start(): Promise<void> {
     writeFile('/proc/self/comm', 'coterie', () => {});
   }
 
-  // The reader of a pipe may close it early, as `head` does.
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (isServer || isOutputChecked()) return;
-    if (error.code !== 'EPIPE') throw error;
-    process.exit(0);
-  });
+  // Each write gets its own error, which guarded-output.ts handles.
+  process.stdout.on('error', () => {});
 
   // A server must not stop because the reader of its log has gone, and there is nowhere to report that.
   process.stderr.on('error', () => {});

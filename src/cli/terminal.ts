@@ -1,3 +1,4 @@
+import { fstatSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { collectLimited } from '../runtimes/host/read-limited.ts';
 import { UsageError } from './command.ts';
@@ -5,6 +6,7 @@ import { TEXT_BYTES_MAX } from './input/files.ts';
 import { readHiddenLines } from './input/hidden-lines.ts';
 import { exactText } from './input/text-input.ts';
 import { lossyLines } from './output/lossy-lines.ts';
+import { writeToStdout } from './output/stdout.ts';
 
 /** A command's environment and standard streams. Tests substitute their own implementation. */
 export interface Terminal {
@@ -18,9 +20,12 @@ export interface Terminal {
   readonly isTty: boolean;
   /** Whether stderr is a terminal. Default: false. */
   readonly isStderrTty?: boolean;
-  /** Writes to stdout, and waits for its reader. After an interruption, it waits only briefly. */
+  /**
+   * Writes to stdout, and waits for its reader. After an interruption, it waits only briefly. A failure is an
+   * `OutputError`, which commands leave to guarded-output.ts.
+   */
   write(chunk: string | Uint8Array): Promise<void>;
-  /** Like `write`, for output that is useless unless complete: rejects if the write fails. Default: `write`. */
+  /** Like `write`, for output that is useless unless complete: rejects after a closed pipe too. Default: `write`. */
   writeChecked?(chunk: Uint8Array): Promise<void>;
   /** Writes a line to stderr. Lines are dropped while its reader is megabytes behind. */
   warn(line: string): void;
@@ -30,6 +35,8 @@ export interface Terminal {
   input(bytesMax?: number): Promise<string>;
   /** Returns stdin as bytes, or null if it is a terminal. */
   inputChunks?(): AsyncIterable<Uint8Array> | null;
+  /** Whether stdin is a pipe or a file, and neither a terminal nor the null device. Default: false. */
+  isInputPiped?(): boolean;
   /** Asks for one line per prompt, without echo. Resolves with null unless stdin is a terminal. */
   askHidden?(prompts: readonly string[]): Promise<string[] | null>;
   /** Resolves on SIGINT, SIGTERM, SIGHUP or one of `more`, or when the parent that forked this process exits. */
@@ -71,34 +78,33 @@ void processInterrupted.then(async () => {
   for (const resolve of pendingWrites) resolve();
 });
 
-function writeToStdout(chunk: string | Uint8Array): Promise<void> {
-  return new Promise((resolve) => {
+function writeUnlessStalled(chunk: string | Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
     pendingWrites.add(resolve);
-    process.stdout.write(chunk, () => {
-      pendingWrites.delete(resolve);
-      resolve();
-    });
+    void writeToStdout(chunk)
+      .then(resolve, reject)
+      .finally(() => pendingWrites.delete(resolve));
     if (!isWaitingForReader) resolve();
   });
 }
 
 let hasCheckedWrites = false;
 
-/** Whether the command has used `Terminal.writeChecked`, and so reports a failed or stalled stdout itself. */
+/** Whether the command has used `Terminal.writeChecked`, and so reports a stalled stdout itself. */
 export function isOutputChecked(): boolean {
   return hasCheckedWrites;
 }
 
 function writeChecked(chunk: Uint8Array): Promise<void> {
   hasCheckedWrites = true;
-  return new Promise((resolve, reject) => process.stdout.write(chunk, (error) => (error ? reject(error) : resolve())));
+  return writeToStdout(chunk);
 }
 
 export const processTerminal: Terminal = {
   env: process.env,
   isTty: process.stdout.isTTY === true,
   isStderrTty: process.stderr.isTTY === true,
-  write: writeToStdout,
+  write: writeUnlessStalled,
   writeChecked,
   warn: lossyLines((text) => new Promise((resolve) => process.stderr.write(text, () => resolve()))),
   progress: (line) => {
@@ -111,6 +117,7 @@ export const processTerminal: Terminal = {
     return exactText(await collectLimited(process.stdin, 'stdin', bytesMax, UsageError), 'stdin');
   },
   inputChunks: () => (process.stdin.isTTY ? null : process.stdin),
+  isInputPiped: () => !fstatSync(0).isCharacterDevice(),
   askHidden: async (prompts) => (process.stdin.isTTY ? readHiddenLines(prompts, process.stdin, process.stderr) : null),
   interrupted: (more = []) => {
     // Under npm, SIGINT arrives twice for one Ctrl-C: from the terminal and from npm. Keep the handler installed, so

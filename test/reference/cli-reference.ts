@@ -14,6 +14,10 @@ export function cliPage(sections: readonly Section[]): string {
   const index = sections.flatMap(({ title, commands }) =>
     commands.map(({ name, summary }, at) => [at === 0 ? title : '', `[${name}](#${anchor(name)})`, prose(summary)]),
   );
+  const streams = sections
+    .flatMap(({ commands }) => commands)
+    .filter(({ output }) => output === 'stream')
+    .map(({ name }) => `\`${name}\``);
   return blocks(
     GENERATED,
     '# Command-line reference',
@@ -42,6 +46,10 @@ export function cliPage(sections: readonly Section[]): string {
       ['Code', 'Meaning'],
       EXIT_CODES.map(([code, meaning]) => [String(code), prose(meaning)]),
     ),
+    'If the reader of its output stops early, as `head` does, a command still runs to its end and exits with its own code.\n' +
+      `These commands stop quietly instead: ${streams.join(', ')}. \`backup -\` and \`collection export\` fail, because their output is incomplete.`,
+    'If the output cannot be written for another reason, such as a full disk, a command prints an error and does not exit with 0.\n' +
+      'Its changes still take effect. A server keeps running in both cases.',
     ...sections.flatMap(({ title, commands }) => [`## ${title}`, ...commands.flatMap(commandBlocks)]),
   );
 }

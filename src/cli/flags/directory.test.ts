@@ -126,6 +126,9 @@ describe('--data', () => {
       ['get a --data db.invalid:2379', /use --endpoints/],
       ['get a --endpoints ./.data', /use --data "?\.\/\.data/],
       ['lease list --endpoints DIR', /use --data /],
+      ['status --data DIR', /cannot use --data: pass --endpoints HOST:PORT.* store\.status\(\)/],
+      ['shards --data=somewhere', /cannot use --data: pass --endpoints/],
+      ['user list --data DIR', /cannot use --data: pass --endpoints/],
     ]) {
       const { code, stderr } = await cli(line);
       assert.match(stderr, expected);

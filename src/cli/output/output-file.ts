@@ -13,7 +13,7 @@ export function stdoutWriter(terminal: Terminal): WriteText {
   return async (text) => {
     if (terminal.isTty) return await terminal.write(text);
     const bytes = Buffer.from(text);
-    await (terminal.writeChecked?.(bytes) ?? terminal.write(bytes)).catch(failToWrite('standard output'));
+    await (terminal.writeChecked?.(bytes) ?? terminal.write(bytes));
   };
 }
 

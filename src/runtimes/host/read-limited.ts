@@ -10,12 +10,12 @@ export async function readLimited(file: string, bytesMax: number, Failure: Error
 }
 
 export async function collectLimited(
-  chunks: AsyncIterable<Buffer>,
+  chunks: AsyncIterable<Uint8Array>,
   what: string,
   bytesMax: number,
   Failure: ErrorClass = Error,
 ): Promise<Buffer> {
-  const collected: Buffer[] = [];
+  const collected: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of chunks) {
     bytes += chunk.length;

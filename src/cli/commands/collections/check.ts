@@ -13,7 +13,6 @@ import { missingSlashHint } from '../../flags/collection-access.ts';
 import { DATA_FLAGS, withNamespace } from '../../flags/store-access.ts';
 import { counted } from '../../output/columns.ts';
 import { toJsonLine } from '../../output/json.ts';
-import { stdoutWriter } from '../../output/output-file.ts';
 import { ProgressLine } from '../../output/progress-line.ts';
 import type { Terminal } from '../../terminal.ts';
 
@@ -56,11 +55,9 @@ Example:
 };
 
 function check(given: Arguments, terminal: Terminal, isRepair: boolean): Promise<number> {
-  // A closed pipe must not end a repair with the exit code of a success.
-  const write = stdoutWriter(terminal);
   const print = (json: object, text: string): Promise<void> => {
     terminal.progress(null);
-    return write(given.has('json') ? toJsonLine(json) : `${printable(text)}\n`);
+    return terminal.write(given.has('json') ? toJsonLine(json) : `${printable(text)}\n`);
   };
   return withNamespace(given, terminal, async (store) => {
     using progress = new ProgressLine(terminal, given.has('json'));

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
 import { op } from '../../../exports/coterie.ts';
+import { OutputError } from '../../output/stdout.ts';
 import { servedCollections, stdin, usersOf } from './served-collections.fixture.ts';
 
 const { store, cli } = await servedCollections();
@@ -101,7 +102,8 @@ test('an export that fails leaves the earlier file, and one whose reader has gon
   assert.deepEqual([code, stderr], [1, 'coterie: interrupted: no file was saved\n']);
   assert.deepEqual([await readdir(directory), await readFile(file, 'utf8')], [['kept.jsonl'], 'earlier']);
   assert.match((await cli(`collection export a/ ${directory}`)).stderr, /cannot write to '.*': EISDIR/);
-  const broken = await cli('collection export a/', { writeChecked: () => Promise.reject(new Error('write EPIPE')) });
+  const closed = new OutputError(Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }));
+  const broken = await cli('collection export a/', { writeChecked: () => Promise.reject(closed) });
   assert.deepEqual([broken.code, broken.stderr], [1, 'coterie: cannot write to standard output: write EPIPE\n']);
 });
 

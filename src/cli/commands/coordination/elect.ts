@@ -17,6 +17,7 @@ export const elect: Command = {
     listen: { help: 'Print the current leader and every change instead of campaigning' },
     ...DATA_FLAGS,
   },
+  output: 'stream',
   notes: `
 Prints each leader's key and value, separated by a tab, or an empty line while there is no leader. With
 --json, each line is an object. Exits with an error if leadership is lost. Compatible with 'etcdctl elect'.

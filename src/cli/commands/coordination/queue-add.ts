@@ -37,6 +37,9 @@ export const add: Command = {
   },
   notes: `
 VALUE is JSON, so a string needs its own double quotes. If VALUE is -, adds one job for each line of stdin.
+It checks all lines first, so it adds nothing until the input ends, and nothing if a line is invalid. For an
+endless stream, run the command once for each batch.
+
 Prints the ID of each job. With --wait, prints each result as JSON, and exits with 1 at the first job that
 failed or was cancelled. A job whose ID is a duplicate is not added: its ID is still printed, with a warning
 on stderr, and with --json it has "isDuplicate": true.

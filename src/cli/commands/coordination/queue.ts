@@ -27,11 +27,15 @@ const list: Command = {
     prefix: { value: 'TEXT', help: 'Without QUEUE, list only queues whose name starts with TEXT' },
     ...DATA_FLAGS,
   },
+  output: 'stream',
   notes: `
-Without QUEUE, prints one line per queue, with its number of jobs in each state. With QUEUE, prints one line
-per job: ID, state, number of attempts, value, and the last error, if any. With --long, six fields precede
-the value: the group, when the job was added, and the start, end, host and pid of its latest attempt. A
-missing field is -. --json always includes them.
+Without QUEUE, prints one line per queue, with its number of jobs in each state. OLDEST WAITING is how long
+the oldest waiting job has waited. OLDEST DUE is the same for all jobs that a free worker could start, and so
+includes those that stay delayed or active only because no worker runs.
+
+With QUEUE, prints one line per job: ID, state, number of attempts, value, and the last error, if any. With
+--long, six fields precede the value: the group, when the job was added, and the start, end, host and pid of
+its latest attempt. A missing field is -. --json always includes them.
 
 Example:
 

@@ -36,6 +36,7 @@ export const get: Command = {
     ...HEX_FLAG,
     ...DATA_FLAGS,
   },
+  output: 'stream',
   notes: `
 For a single key, prints the value and a newline. With --prefix or --range, prints one line per key: the key,
 a tab and the value. A missing key prints nothing and is not an error.

@@ -85,6 +85,7 @@ const keepAlive: Command = {
   summary: 'Keep a lease alive until Ctrl-C',
   arguments: ['ID'],
   flags: { once: { help: 'Renew the lease once and exit' }, ...DATA_FLAGS },
+  output: 'stream',
   notes: `
 Prints the TTL after each renewal. Exits with an error if the lease has expired or was revoked.
 

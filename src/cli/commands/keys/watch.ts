@@ -20,6 +20,7 @@ export const watch: Command = {
     ...HEX_FLAG,
     ...DATA_FLAGS,
   },
+  output: 'stream',
   notes: `
 Prints one tab-separated line per event: 'put' or 'delete', the key and, for a put, the value. With --json,
 each line is an object that also has the revision. The watch resumes after member failures without missing

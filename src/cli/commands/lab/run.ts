@@ -32,6 +32,7 @@ export const run: Command = {
     ...CATALOGUE_FLAGS,
     ...EXEC_FLAGS,
   },
+  output: 'stream',
   notes: `
 PROTOCOL is a name from the catalogue (see '$0 protocols'), or a module (.ts, .js) that exports \`nodes\`, as
 for 'check' and 'sim'. Every state change is printed. Kill a node by its pid to see how the others react; it

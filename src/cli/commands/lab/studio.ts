@@ -60,6 +60,7 @@ export const studio: Command = {
     ...EXEC_FLAGS,
     ...settings(ALLOWED_HOSTS_FLAG),
   },
+  output: 'stream',
   notes: `
 WHAT is a protocol from the catalogue (see '$0 protocols'), a module (.ts, .js) as for 'check', a trace saved
 by 'check' or 'sim', or a directory written by 'serve --record'. With --seed, it is anything that 'sim'

@@ -2,6 +2,7 @@ import { VERSION } from '../../../kernel/version.ts';
 import { EtcdConfigError, EtcdMemberError } from '../../../store/etcd/errors.ts';
 import { readFlags } from '../../../store/etcd/read-flags.ts';
 import { type Command, EXIT } from '../../command.ts';
+import { stdoutWriter } from '../../output/output-file.ts';
 
 export const etcd: Command = {
   name: 'etcd',
@@ -20,6 +21,7 @@ export const etcd: Command = {
     'config-file': { value: 'FILE', help: 'Read all settings from this YAML file, and ignore flags and variables' },
     version: { help: 'Show the etcd version that this program reports' },
   },
+  output: 'log',
   notes: `
 Replaces the etcd command in a systemd unit or a static pod. Every flag of etcd 3.4 to 3.7 is recognized, also
 as a variable such as $ETCD_DATA_DIR. Tuning flags without a counterpart are ignored and logged, and a security
@@ -37,7 +39,7 @@ Example:
     // The server is imported lazily, so that other commands do not load the storage engine.
     if (values.boolean('version')) {
       const { ETCD_API_VERSION } = await import('../../../store/server/services/maintenance.ts');
-      await terminal.write(`etcd Version: ${ETCD_API_VERSION}\nCoterie Version: ${VERSION}\n`);
+      await stdoutWriter(terminal)(`etcd Version: ${ETCD_API_VERSION}\nCoterie Version: ${VERSION}\n`);
       return EXIT.ok;
     }
     const { runMember } = await import('../../etcd/run-member.ts');

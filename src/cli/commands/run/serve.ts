@@ -106,6 +106,7 @@ export const serve: Command = {
     replace: { value: 'MEMBER', help: 'With --join, replace this member, for example after it lost its disk' },
     json: JSON_FLAG, // unlike in other commands, also read from the environment or config file: it selects the log format
   }),
+  output: 'log',
   notes: `
 Runs until interrupted. Start the initial members of a cluster with the same --cluster. After that, the
 membership is stored with the data. A standalone member started with --peer becomes a cluster when others join

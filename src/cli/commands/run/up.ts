@@ -53,6 +53,7 @@ export const up: Command = {
     ...MAINTENANCE_FLAGS,
     ...REQUEST_SIZE_FLAG,
   }),
+  output: 'log',
   notes: `
 A majority of the members must be running: 3 members tolerate one failure, and 5 tolerate two. Members are
 named a, b, c, and so on. Member i (counting from 0) listens for clients on PORT + 10000·i and for peers on

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+import { servedCollections, stdin } from '../collections/served-collections.fixture.ts';
+
+const { store, cli } = await servedCollections();
+
+const bytesOf = async (key) => Buffer.from((await store.get(key)).value);
+
+test('--stdin stores the exact bytes', async () => {
+  for (const value of ['\n', '-', '\ufeffa\r\nb\n', Buffer.from('fffe0000', 'hex'), randomBytes(1_000_000)]) {
+    const bytes = Buffer.from(value);
+    const inputChunks = () => Readable.from([bytes.subarray(0, 1), bytes.subarray(1)]);
+    const { code, stderr } = await cli('put config --stdin', { inputChunks, isInputPiped: () => true });
+    assert.deepEqual([code, stderr], [0, '']);
+    assert.ok(bytes.equals(await bytesOf('config')));
+  }
+});
+
+test('--stdin works with the other flags, and --hex applies only to the key', async () => {
+  await cli('put 6b --stdin --hex --namespace t/ --ttl 1h --if-absent', stdin('00ff'));
+  assert.equal((await cli('put t/k --stdin --if-absent', stdin('other'))).code, 1);
+  const { valueText, lease } = await store.get('t/k');
+  assert.equal(valueText, '00ff');
+  assert.notEqual(lease, 0n);
+});
+
+test('a value that is missing, empty on stdin, given twice or endless leaves the key as it was', async () => {
+  await store.put('config', 'kept');
+  async function* endless() {
+    for (const chunk = Buffer.alloc(2 ** 20); ; ) yield chunk;
+  }
+  for (const [line, terminal, expected] of [
+    ['put config', stdin('new'), /VALUE is missing.* --stdin$/m],
+    ['put config --stdin=false', stdin('new'), /VALUE is missing.* --stdin$/m],
+    ['put --stdin', stdin('new'), /KEY is missing$/m],
+    ['put config --stdin', stdin(''), /stdin is empty/],
+    ['put config - --stdin', stdin('new'), /--stdin cannot be combined with VALUE/],
+    ['put config --stdin', { inputChunks: () => null }, /stdin is a terminal/],
+    ['put config --stdin', { inputChunks: endless }, /stdin is larger than the limit/],
+    ['put config --stdin --ttl 1h --lease 1', { inputChunks: assert.fail }, /--ttl and --lease/],
+  ]) {
+    const { code, stderr } = await cli(line, terminal);
+    assert.match(stderr, expected);
+    assert.equal(code, 2);
+  }
+  assert.equal((await store.get('config')).valueText, 'kept');
+});
+
+test('a dash is a value, with a warning if input is piped', async () => {
+  assert.equal((await cli('put a -')).stderr, '');
+  assert.equal((await cli('put b other', { isInputPiped: () => true })).stderr, '');
+  const { code, stderr } = await cli('put c -', { ...stdin('unread'), isInputPiped: () => true });
+  assert.match(stderr, /^coterie: warning: .* --stdin$/m);
+  assert.deepEqual([code, (await store.get('c')).valueText], [0, '-']);
+});
+
+test('a value that looks like a boolean may follow a flag', async () => {
+  await cli('put enabled --if-absent true');
+  assert.equal((await store.get('enabled')).valueText, 'true');
+});
