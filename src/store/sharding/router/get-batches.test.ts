@@ -319,6 +319,23 @@ test('after a malformed reply, each get sends its own query', () => {
   }
 });
 
+test('a former leader that cannot answer a batch is not taken for the leader again', () => {
+  const { store, leader, node, router, beginHeld, values } = setUp();
+  store.simulation.deliver(leader, replicaName(LOW), { type: 'abdicate' });
+  const successor = store.leaderOf(LOW, leader);
+  store.wait(20);
+  store.call(set('x'), successor); // the former leader cannot know that this revision is complete
+  const { hold, ids } = beginHeld('abc', ({ from, message }) => nodeOf(from) === leader && message.acceptsBatches);
+  router.gets.accepting.add(successor);
+  store.holdAll(isBatch); // the copy for the successor
+  store.call(set('d'), node);
+  assert.equal(router.links.links.get(LOW).leader, successor);
+  const toFormer = store.holdAll(({ to, message }) => nodeOf(to) === leader && queryIn(message) !== null);
+  hold.release();
+  assert.equal(values(ids), 'ABC');
+  assert.equal(toFormer.held.length, 0);
+});
+
 test('a leader that restarts as 0.8 gets no batch until it is upgraded again', () => {
   const { store, old, leader, node, begin, values, assertQueries } = setUp();
   old.add(leader);

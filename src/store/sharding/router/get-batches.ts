@@ -10,7 +10,8 @@
  * - at once, if it is alone, or if the group's leader has not announced that it accepts batches;
  * - at once, while large values arrive slowly from the group. Their gets would wait in the link's queue twice;
  * - if the shard leaves out its key, which is locked, large or damaged;
- * - if the batch reaches a follower that cannot answer it, or is due to be resent to a node that accepts no batches;
+ * - if the batch reaches a follower that cannot answer it, which replies with null;
+ * - if the batch is due to be resent to a node that accepts no batches;
  * - if the reply is malformed.
  *
  * A node announces batches in its replies to reads. The announcement lapses when the node disconnects or replies without
@@ -100,8 +101,9 @@ export class GetBatches {
   }
 
   onReply(callId: number, from: Address, reply: unknown, router: Router): void {
-    const isMeasured = router.links.onReply(callId, from, reply, router) > 0;
+    // A follower's refusal must not reach the links, which would take its sender for the leader.
     if (!isReply('gets', reply)) return this.settleAll(callId, null, router);
+    const isMeasured = router.links.onReply(callId, from, reply, router) > 0;
     if (typeof reply === 'string') return this.settleAll(callId, reply, router);
     const effects = this.take(callId, router);
     const hasLongRows = reply.includes('long');
