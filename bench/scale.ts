@@ -14,6 +14,7 @@
  *
  * The emulation differs from separate machines:
  * - The network, the disk, the clients and a member's other threads are not slowed, so they seem very fast.
+ *   The default slowdown grows with the nodes, so they seem faster still in a large cluster. `--slowdown` gives all sizes one.
  * - The members evict each other from the CPU's caches, which makes large clusters and small batches seem slower.
  * - Splits and placement by load are off, so a hot shard stays as it is.
  * - A member pays for up to a millisecond of CPU time afterwards. Measure a lone caller with `--slowdown 1`.
