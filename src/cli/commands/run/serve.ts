@@ -2,7 +2,14 @@ import { existsSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { printable } from '../../../kernel/text/printable.ts';
 import { type DataPath, dataPath } from '../../../runtimes/host/directory/data-path.ts';
-import { type Endpoint, formatEndpoint, isWildcard, schemesOf } from '../../../runtimes/host/net/endpoint.ts';
+import {
+  type Endpoint,
+  formatEndpoint,
+  isWildcard,
+  localHostOf,
+  parseEndpoint,
+  schemesOf,
+} from '../../../runtimes/host/net/endpoint.ts';
 import { flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { addressTowards, freeClientPort, storedLocalAddress } from '../../../store/admin/local-address.ts';
 import { checkPort } from '../../../store/admin/ports.ts';
@@ -40,6 +47,7 @@ import { DEFAULT_ENDPOINT, parseConnectOptions } from '../../flags/store-access.
 import { parseTiming, TIMING_FLAGS } from '../../flags/timing.ts';
 import { clientWords, readSecurity, SECURITY_FLAGS, securityWords } from '../../flags/tls.ts';
 import { parseTokenTtlMs, SERVE_USER_FLAGS } from '../../flags/user.ts';
+import { consoleUrl } from '../../output/console-url.ts';
 import { diagnose } from '../../output/diagnosis.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { createLogger } from '../../output/logger.ts';
@@ -197,7 +205,7 @@ Example:
     }).catch(onStartError(onLog, (error) => withRemedy(error, options, client, given)));
     if (server === null) return EXIT.ok;
     if (tls === undefined) onLog(WITHOUT_TLS, { level: 'warn', event: 'insecure' });
-    void announceReady(given, terminal, { options, client, requestReply }); // nobody may be reading stdout
+    void announceReady(given, terminal, { options, client, requestReply }, security); // nobody may be reading stdout
     onLog('serving clients', { level: 'info', event: 'serving', client: formatEndpoint(client) });
     if (isUnderSystemd(terminal.env))
       reportReadiness(server.member, (state) => notifySystemd(state, terminal.env, onLog)).catch(failed.resolve);
@@ -356,6 +364,7 @@ async function announceReady(
   given: Arguments,
   terminal: Terminal,
   { options, client: clientAt, requestReply }: ServeOptions,
+  { tls }: Security,
 ): Promise<void> {
   const { name, directory, cluster, listen } = options;
   const client = formatEndpoint(clientAt);
@@ -373,9 +382,13 @@ async function announceReady(
   const foundAt = found.length === 0 ? '' : ` (advertised as ${found.join(', ')})`;
   const callsOn = calls === null ? '' : `, request-reply on ${calls}${foundAt}`;
   const others = `${peer === null ? '' : `, peers on ${peer}`}${callsOn}`;
-  await terminal.write(
-    `${printable(name)}: serving clients on ${client}${others}; pid ${process.pid}, data in ${printable(directory)}\n`,
-  );
+  const url = consoleUrl(parseConsoleMode(given), {
+    listen: clientAt,
+    advertisedHost: parseEndpoint(options.clientAddress ?? '')?.host,
+    credentials: tls?.credentials,
+  });
+  const serving = `serving clients on ${client}${others}; pid ${process.pid}, data in ${printable(directory)}`;
+  await terminal.write(`${printable(name)}: ${serving}\n${url === null ? '' : `web console at ${url}\n`}`);
   if (cluster !== null || isUnderSystemd(terminal.env)) return;
   const callAt = requestReply === null ? null : callFlags(given, reachable(requestReply));
   await terminal.write(nextSteps([reachable(clientAt)], callAt, clientWords(given), terminal.isTty));
@@ -434,5 +447,5 @@ function checkApart(listen: Endpoint, client: Endpoint): void {
 
 /** Formats a listen address for a local client, replacing a wildcard host with loopback. */
 function reachable({ host, port }: Endpoint): string {
-  return formatEndpoint({ host: host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host, port });
+  return formatEndpoint({ host: localHostOf(host), port });
 }

@@ -30,6 +30,7 @@ import {
 import { parseRequestLimits, REQUEST_SIZE_FLAG } from '../../flags/request-size.ts';
 import { parseConnectOptions } from '../../flags/store-access.ts';
 import { clientWords, readSecurity, SECURITY_FLAGS, securityWords, TLS_FLAGS } from '../../flags/tls.ts';
+import { consoleUrl } from '../../output/console-url.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { nextSteps } from '../../output/next-steps.ts';
 import { programName, withProgramName } from '../../program-name.ts';
@@ -83,6 +84,10 @@ Example:
       tlsFlags: clientWords(given),
       again: `${programName()} up ${given.commandLine({ json: null })}`.trimEnd(),
       callFlags: called === null ? null : callFlags(given, called),
+      consoleUrl: consoleUrl(parseConsoleMode(given), {
+        listen: { host: LOCAL_HOST, port: clientPort },
+        credentials: readSecurity(given).tls?.credentials,
+      }),
     };
     return runCluster(nodes, terminal, reporting, {
       ...parseConnectOptions(given, terminal.env),
@@ -148,6 +153,11 @@ function describeSurvival(members: number, failures: number): string {
   return 'the cluster tolerates no failures: use 3 members to tolerate one';
 }
 
+function describeConsole(url: string | null, members: number): string {
+  if (url === null) return '';
+  return `web console at ${url}${members === 1 ? '' : " (or at any other member's client address)"}\n`;
+}
+
 interface Reporting {
   readonly json: boolean;
   /** TLS flags that clients need. Empty without TLS. */
@@ -156,6 +166,8 @@ interface Reporting {
   readonly again: string;
   /** Flags that `coterie call` needs to reach the cluster, or null if the UDP request-reply listener is off. */
   readonly callFlags: readonly string[] | null;
+  /** Address of the first member's web console, or null if the console is off. */
+  readonly consoleUrl: string | null;
 }
 
 /** Runs the cluster until the command is interrupted or all members have exited, and prints its events. */
@@ -190,7 +202,8 @@ async function runCluster(
     const failuresSurvived = Math.floor((clients.length - 1) / 2);
     const text = `ready: leader ${printable(leader)}\n${describeSurvival(clients.length, failuresSurvived)}\n`;
     const next = nextSteps(clients, reporting.callFlags, reporting.tlsFlags, terminal.isTty);
-    await report({ event: 'ready', leader, failuresSurvived }, `${text}${next}`);
+    const consoleLine = describeConsole(reporting.consoleUrl, clients.length);
+    await report({ event: 'ready', leader, failuresSurvived }, `${text}${consoleLine}${next}`);
     await cluster.allExited();
     throw new CommandFailure(`all members have exited; their data is kept. To restart them, run: ${reporting.again}`);
   };

@@ -57,6 +57,12 @@ export function isWildcard(host: string): boolean {
   return isIPv4(host) ? host === '0.0.0.0' : isIPv6(host) && /^[0:]+(:0\.0\.0\.0)?$|^::ffff:0\.0\.0\.0$/i.test(host);
 }
 
+/** Returns the host at which a client on this machine reaches a listener: loopback, if it listens on a wildcard. */
+export function localHostOf(listenHost: string): string {
+  if (!isWildcard(listenHost)) return listenHost;
+  return listenHost.includes('.') ? '127.0.0.1' : '::1';
+}
+
 /** Returns whether a host is an IP address of the loopback interface. */
 export function isLoopback(host: string): boolean {
   return isIP(host) !== 0 && /^(::ffff:)?127\.|^[0:]+:0*1$/i.test(host);

@@ -11,6 +11,7 @@ import {
   checkMember,
   type GivenTlsOptions,
   type Identity,
+  isForHost,
   parsing,
   readIdentity,
   readTrust,
@@ -87,6 +88,11 @@ export class Credentials {
       );
     this.#memberHosts = [host];
     checkMember(this.#identity, this.#trust, this.#memberHosts, this.#options);
+  }
+
+  /** Returns whether the current certificate names `host`. */
+  isValidFor(host: string): boolean {
+    return this.#identity !== null && isForHost(new X509Certificate(this.#identity.cert), host);
   }
 
   /**
