@@ -18,6 +18,8 @@ export interface Terminal {
   };
   /** Whether stdout is a terminal, and not a pipe or a file. */
   readonly isTty: boolean;
+  /** Width of stdout in characters. Undefined unless it is a terminal that knows its size. */
+  readonly columns?: number | undefined;
   /** Whether stderr is a terminal. Default: false. */
   readonly isStderrTty?: boolean;
   /**
@@ -103,6 +105,7 @@ function writeChecked(chunk: Uint8Array): Promise<void> {
 export const processTerminal: Terminal = {
   env: process.env,
   isTty: process.stdout.isTTY === true,
+  columns: process.stdout.columns || undefined,
   isStderrTty: process.stderr.isTTY === true,
   write: writeUnlessStalled,
   writeChecked,

@@ -7,7 +7,7 @@ import { type Command, UsageError } from '../../command.ts';
 import { isLabModule, loadLab } from '../../course/load-lab.ts';
 import { REPLY_TIMEOUT_SECONDS_DEFAULT, runSolution, SECONDS_DEFAULT } from '../../course/run-solution.ts';
 import { testSolution } from '../../course/test-solution.ts';
-import { columns } from '../../output/columns.ts';
+import { widthOf, wrappedColumns } from '../../output/columns.ts';
 import { printResult } from '../../output/json.ts';
 import { programName } from '../../program-name.ts';
 
@@ -36,7 +36,7 @@ Example:
         ? [['LAB', 'TESTS', 'SUMMARY'], ...json.map(({ name, tests, summary }) => [name, tests.length, summary])]
         : [['TEST', 'POINTS', 'DESCRIPTION'], ...json.flatMap(({ tests }) => tests.map(Object.values))];
     const next = `\nto start: ${programName()} lab new ${shellLine([names[0] ?? 'rpc'])}\n`;
-    return printResult(given, terminal, { labs: json }, columns(rows) + next);
+    return printResult(given, terminal, { labs: json }, wrappedColumns(rows, widthOf(terminal)) + next);
   },
 };
 

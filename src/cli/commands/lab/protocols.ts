@@ -5,7 +5,7 @@ import { sizeOf } from '../../../studio/load-sized.ts';
 import { type Command, EXIT } from '../../command.ts';
 import { entryFile, folders } from '../../modules/catalogue.ts';
 import { importModule } from '../../modules/import-module.ts';
-import { columns } from '../../output/columns.ts';
+import { columns, widthOf, wrap, wrappedColumns } from '../../output/columns.ts';
 import { toJsonLine } from '../../output/json.ts';
 
 export const protocols: Command = {
@@ -18,6 +18,9 @@ The commands check, sim, run and studio accept these names in place of a file. E
 of source code. Add --mistake to use the variant that contains the protocol's classic bug. NODES lists the
 sizes that --nodes accepts, and what they count; other nodes, such as clients, come in addition.
 
+On a terminal, the table is wrapped, and omits the faults and costs unless they fit. A pipe or a file gets
+all columns, with one line per protocol.
+
 Examples:
 
   $0 check bully --mistake
@@ -29,14 +32,32 @@ Examples:
       for (const entry of catalogue) await terminal.write(toJsonLine({ ...entry, size: sizeFields(entry.size) }));
       return EXIT.ok;
     }
-    const rows = catalogue.map(({ name, about: { year, what, cost }, faults, size }) => [
-      ...[name, year, what, describeSize(size), describe(faults)],
-      cost,
-    ]);
-    await terminal.write(columns([['PROTOCOL', 'YEAR', 'WHAT IT DOES', 'NODES', 'WITHSTANDS', 'COSTS'], ...rows]));
+    const table = fullTable(catalogue);
+    const width = widthOf(terminal);
+    const fits = table.split('\n').every((line) => line.length <= width);
+    await terminal.write(fits ? table : shortTable(catalogue, width));
     return EXIT.ok;
   },
 };
+
+function fullTable(catalogue: readonly Entry[]): string {
+  const rows = catalogue.map(({ name, about: { year, what, cost }, faults, size }) => [
+    ...[name, year, what, describeSize(size), describe(faults)],
+    cost,
+  ]);
+  return columns([['PROTOCOL', 'YEAR', 'WHAT IT DOES', 'NODES', 'WITHSTANDS', 'COSTS'], ...rows]);
+}
+
+function shortTable(catalogue: readonly Entry[], width: number): string {
+  const rows = catalogue.map(({ name, about: { year, what }, size }) => [
+    name,
+    year,
+    `${what} (${describeSize(size)})`,
+  ]);
+  const rest = 'To also see the faults that each protocol withstands, and its costs, pipe this output or add --json.';
+  const table = wrappedColumns([['PROTOCOL', 'YEAR', 'WHAT IT DOES (NODES)'], ...rows], width);
+  return `${table}\n${wrap(rest, width).join('\n')}\n`;
+}
 
 /** Lists the faults that a protocol tolerates, or writes "all but …" with the other faults if that is shorter. */
 function describe(faults: readonly string[]): string {
