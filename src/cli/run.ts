@@ -1,11 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { errorMessage } from '../kernel/realms.ts';
-import { nearest } from '../kernel/text/nearest.ts';
 import { VERSION } from '../kernel/version.ts';
 import type { ErrorCode } from '../store/client/kv/errors.ts';
 import { type Arguments, parse } from './arguments.ts';
 import { type Command, CommandFailure, EXIT, EXIT_OF, type ExitCode, UsageError } from './command.ts';
-import { allCommands, allSections, commandsOf } from './commands/index.ts';
+import { allSections, commandsOf } from './commands/index.ts';
 import { checkDirectoryFlag, takesDirectory } from './flags/directory.ts';
 import { refusingNamespace } from './flags/namespace.ts';
 import { commandHelp, groupHelp, overview } from './help.ts';
@@ -18,6 +17,7 @@ import { describeFrames, userFrames } from './output/thrown.ts';
 import { resolveDocPaths, withProgramName } from './program-name.ts';
 import { runWithSettings } from './settings.ts';
 import { type Terminal, warnLines } from './terminal.ts';
+import { unknownCommand } from './unknown-command.ts';
 import { parseBoolean } from './values/boolean.ts';
 
 /** Matches the flags that show a command line to be etcd's. */
@@ -161,24 +161,7 @@ async function find(typed: readonly string[]): Promise<Command> {
     const [flag] = first.split('='); // its value may be a key or a password
     throw new UsageError(`flags must follow the command: got '${flag}'; ${hint}`);
   }
-  if (wanted === 'snapshot save')
-    throw new UsageError("unknown command 'snapshot save': use 'etcdctl snapshot save FILE' or 'coterie backup FILE'");
-  const names = commands.map(({ name }) => name.slice(first.length + 1));
-  if (names.length > 0) throw unknownCommand(first, second, names);
-  const all = await allCommands();
-  throw unknownCommand(
-    '',
-    first,
-    all.flatMap(({ name }) => [name, name.replace(/ .*/, '')]),
-  );
-}
-
-/** @param group  first word of a two-word command, or the empty string */
-function unknownCommand(group: string, typed: string, names: readonly string[]): UsageError {
-  const full = (name: string): string => `${group} ${name}`.trim();
-  const close = nearest(typed, names);
-  const hint = close === null ? `see 'coterie ${full('--help')}'` : `did you mean '${full(close)}'?`;
-  return new UsageError(`unknown command '${full(typed)}': ${hint}`);
+  throw await unknownCommand(first, second);
 }
 
 function oneLine(error: unknown, hints: ReadonlyMap<string, string>): string {
