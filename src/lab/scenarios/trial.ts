@@ -22,6 +22,8 @@ import { checkNames, type Setting, settingOf } from './setting.ts';
 /** The system under test. Its configuration `D`, such as the number of nodes, may vary with the seed. */
 export interface System<D = unknown> {
   readonly reaches: readonly string[];
+  /** What reports call the goals whose names do not explain themselves. Default: none. */
+  readonly goalTitles?: ReadonlyMap<string, string>;
   /** Generates the configuration for one seed, as plain data. */
   draw(random: Random): D;
   protocol(drawn: D): Protocol;
@@ -191,6 +193,10 @@ export class Trial<D = unknown> {
     });
   }
 
+  titleOfGoal(goal: string): string {
+    return this.#system.goalTitles?.get(goal) ?? goal;
+  }
+
   /** Returns the network settings of a seed. It is cheaper than `plan`, which does dry runs. */
   network(seed: number): Plan['network'] {
     return this.#timedPlan(seed).plan.network;
@@ -257,6 +263,8 @@ export interface RunOptions {
   readonly record?: boolean;
   /** See `SimulationOptions.repeatSteps`. Default: false. */
   readonly repeatSteps?: boolean;
+  /** Called after each step of the fault phase, with the share of that phase that has passed. */
+  readonly onProgress?: (fraction: number) => void;
 }
 
 /**
@@ -271,6 +279,7 @@ class Run {
   readonly #protocol: Protocol;
   readonly #plan: Plan;
   readonly #isRecorded: boolean;
+  readonly #onProgress: RunOptions['onProgress'];
   readonly #outputs: Output[] = [];
   readonly #simulation: Simulation;
   readonly #lastingFaults: LastingFaults;
@@ -285,6 +294,7 @@ class Run {
     this.#protocol = protocol;
     this.#plan = plan;
     this.#isRecorded = record;
+    this.#onProgress = options.onProgress;
     this.#simulation = new Simulation({
       seed: chance,
       nodes,
@@ -350,7 +360,13 @@ class Run {
   }
 
   #runWithFaults(): null {
-    this.#simulation.run({ untilMs: this.#plan.durationMs });
+    const untilMs = this.#plan.durationMs;
+    const report = (): boolean => {
+      this.#onProgress?.(this.#simulation.nowMs / untilMs);
+      return false;
+    };
+    this.#simulation.run({ untilMs, ...(this.#onProgress && { until: report }) });
+    this.#onProgress?.(1);
     return null;
   }
 

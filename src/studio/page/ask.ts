@@ -18,10 +18,10 @@ export interface WorkerTask<T> {
 export function simulateSeed(
   name: string,
   seed: number,
-  onProgress: (done: string) => void = () => {},
+  onProgress: (done: string, fraction: number | null) => void = () => {},
 ): WorkerTask<Trace> {
   return runInWorker({ type: 'simulate', name, seed }, (message) => {
-    if (message.type === 'progress') onProgress(message.done);
+    if (message.type === 'progress') onProgress(message.done, message.fraction);
     return message.type === 'simulated' ? message.trace : null;
   });
 }

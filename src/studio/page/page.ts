@@ -2,6 +2,7 @@ import { html } from 'htm/preact';
 import { render, type VNode } from 'preact';
 import { errorMessage } from '../../kernel/realms.ts';
 import { detectEncoding } from '../../kernel/text/text-file.ts';
+import { hideLoading, showLoading } from './loading.ts';
 import type { CourseProps } from './site/course.ts';
 
 let leave: (() => void) | null = null;
@@ -11,16 +12,16 @@ async function show(): Promise<void> {
   if (!/[#&](?:run|trace)=/.test(location.hash)) {
     leave?.();
     const name = new URLSearchParams(location.hash.slice(1)).get('lesson');
-    if (name !== null) showLoading();
+    if (name !== null) leaveHome();
     if (name !== null) return (await import('./lessons/open-lesson.ts')).openLesson(name);
     const { hash } = location;
     const page = await pageAt(hash);
     if (location.hash !== hash) return; // the user has moved on while the page loaded
     document.title = 'Coterie studio';
-    document.getElementById('said')?.remove();
+    hideLoading();
     render(page, document.body);
   } else {
-    showLoading();
+    leaveHome();
     const { showAddress, leaveRun } = await import('./debugger/show-run.ts');
     leave = leaveRun;
     await showAddress();
@@ -42,15 +43,13 @@ async function withUnits(page: (props: CourseProps) => VNode): Promise<VNode> {
 }
 
 /** Replaces the home page or a section with a status line, because a run can take seconds to open. */
-function showLoading(): void {
-  if (document.querySelector('main.home') === null) return;
-  render(null, document.body);
-  document.body.insertAdjacentHTML('beforeend', '<p id="said" role="status">Loading …</p>');
+function leaveHome(): void {
+  if (document.querySelector('main.home') !== null) showLoading('Loading');
 }
 
 function showError(error: unknown): void {
   const text = errorMessage(error);
-  document.getElementById('said')?.remove();
+  hideLoading();
   render(html`<p class="failed" role="alert">${text}<br /><a href="./">Home</a></p>`, document.body);
 }
 

@@ -34,7 +34,7 @@ export interface WorkRequest {
 }
 
 export type WorkerMessage =
-  | { readonly type: 'progress'; readonly done: string }
+  | { readonly type: 'progress'; readonly done: string; readonly fraction: number | null }
   | { readonly type: 'simulated'; readonly trace: Trace }
   | { readonly type: 'start'; readonly edits: readonly Edit[] }
   | { readonly type: 'states'; readonly states: number }
@@ -60,9 +60,10 @@ function post(message: WorkerMessage): void {
 
 async function work(job: Job, loader: Loader): Promise<WorkerMessage> {
   if (job.type === 'simulate') {
-    const steps = tracedSeed(await trialOf(job.name, loader), job.seed);
+    const onProgress = (done: string, fraction: number | null): void => post({ type: 'progress', done, fraction });
+    const steps = tracedSeed(await trialOf(job.name, loader), job.seed, { onProgress });
     let next = steps.next();
-    for (; !next.done; next = steps.next(true)) post({ type: 'progress', done: next.value });
+    for (; !next.done; next = steps.next(true)) onProgress(next.value, null);
     return { type: 'simulated', trace: next.value };
   }
   if (job.type === 'working') {

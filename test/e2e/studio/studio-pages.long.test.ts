@@ -129,6 +129,27 @@ test('a scenario of the store opens at its first crash, and its panels fit the w
   assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
 });
 
+test("a store's run shows its progress while it loads, also in place of another run", { skip }, async (t) => {
+  const page = await newPage(t);
+  const address = await startStudio(t, ['bully']);
+  await page.goto(address);
+  await page.locator('.steps').waitFor();
+  await page.evaluate(`
+    globalThis.shown = [];
+    new MutationObserver(() => {
+      const said = document.getElementById('said');
+      if (said !== null) shown.push({ text: said.textContent, value: said.querySelector('progress').value });
+    }).observe(document.body, { childList: true, subtree: true });
+    location.hash = '#run=leader-crash.jsonc&seed=7&step=3500';`);
+  await page.getByRole('heading', { name: 'leader-crash' }).waitFor();
+  const shown = await page.evaluate('shown');
+  for (const phase of [/^Simulating leader-crash, seed 7: \d+ %/, /^Replaying step [\d,]+ of 3,500/]) {
+    const values = shown.filter(({ text }) => phase.test(text)).map(({ value }) => value);
+    assert.ok(values[0] > 0 && values.at(-1) > values[0], `${phase}: ${values}`);
+  }
+  assert.equal(await page.locator('#said').count(), 0);
+});
+
 test('a lesson loads in a few requests', { skip }, async (t) => {
   const page = await newPage(t);
   const requests: string[] = [];

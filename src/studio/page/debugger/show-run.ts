@@ -1,13 +1,12 @@
 import { effect } from '@preact/signals';
 import { html, render } from 'htm/preact';
 import { errorMessage } from '../../../kernel/realms.ts';
-import type { Trace } from '../../../kernel/traces/trace.ts';
 import { SUBJECT } from '../../../protocols/entry.ts';
 import { splitSize } from '../../../protocols/sizing.ts';
 import { LabRun } from '../../lab/lab-run.ts';
 import { restrictionsOf, sizeOf } from '../../load-sized.ts';
 import { checkedModule } from '../../loader.ts';
-import { MISSING_MODULE, openLink } from '../../open.ts';
+import { MISSING_MODULE } from '../../open.ts';
 import {
   embedModule,
   formatEdits,
@@ -21,11 +20,12 @@ import {
 } from '../../run-link.ts';
 import { checkedSystem, type ProtocolModule } from '../../runs/system.ts';
 import { loadPicture } from '../../views/picture.ts';
-import { findFailingStart, simulateSeed } from '../ask.ts';
+import { findFailingStart } from '../ask.ts';
 import { loader } from '../consent.ts';
-import { connectSolution } from '../lab/solution.ts';
 import { lessonOfOldLink } from '../lessons/lesson-links.ts';
+import { hideLoading, showLoading } from '../loading.ts';
 import { commandsOf, onKey } from './commands.ts';
+import { loadRun } from './load-run.ts';
 import { Session } from './session.ts';
 import { Studio, type Subject } from './studio.ts';
 import { check, findCause } from './tasks.ts';
@@ -69,7 +69,10 @@ async function showRun(link: RunLink): Promise<void> {
   }
   leaveRun();
   const visit = visits;
-  const session = new Session(await openLink(await withFailingStart(link), loader, simulate, connectSolution));
+  const run = await loadRun(await withFailingStart(link), (text, fraction) => {
+    if (visit === visits) showLoading(text, fraction);
+  });
+  const session = new Session(run);
   if (link.node !== null) session.node.value = link.node;
   session.filter.value = link.only ?? '';
   const subject = await subjectOf(link, session);
@@ -98,7 +101,7 @@ async function showRun(link: RunLink): Promise<void> {
     },
   };
   document.title = `${subject.name} · Coterie studio`;
-  document.getElementById('said')?.remove();
+  hideLoading();
   // If the link names a deliberately buggy protocol but no seed, trace, choices or step, start the model checker at
   // once to show a counterexample.
   const isNew = link.seed === null && link.trace === null && link.edits.length === 0 && (link.at ?? link.step) === null;
@@ -123,16 +126,6 @@ export function leaveRun(): void {
   visits += 1;
   shown?.end();
   shown = null;
-}
-
-async function simulate(name: string, seed: number): Promise<Trace> {
-  if (!name.endsWith('.jsonc')) await loader.module(name); // load here first: a web worker cannot ask for consent to run the module
-  const said = document.getElementById('said');
-  const say = (done: string): void => {
-    if (said !== null) said.textContent = `Simulating ${name}, seed ${seed}${done} …`;
-  };
-  say('');
-  return simulateSeed(name, seed, (done) => say(`: ${done}`)).result;
 }
 
 function attempt(session: Session, task: (session: Session) => Promise<void>): void {

@@ -11,6 +11,7 @@ import { openFound } from '../../open.ts';
 import { loadPicture } from '../../views/picture.ts';
 import { findLessonRun } from '../ask.ts';
 import { loader } from '../consent.ts';
+import { hideLoading } from '../loading.ts';
 import { Bug } from './lesson-bug.ts';
 import { Explanation } from './lesson-explanation.ts';
 import { LessonFrame } from './lesson-frame.ts';
@@ -25,7 +26,7 @@ export async function openLesson(name: string): Promise<void> {
   const show = (content: VNode): void => {
     if (location.hash !== hash) return; // the user has moved on during the search
     document.title = `${title} · Coterie studio`;
-    document.getElementById('said')?.remove();
+    hideLoading();
     render(html`<${LessonFrame} name=${name} title=${title} part=${part}>${content}<//>`, document.body);
   };
   show(html`<p class="quiet" role="status">Preparing the run …</p>`);
