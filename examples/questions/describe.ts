@@ -19,7 +19,7 @@ export function describeAnswer(answer: CallsAnswer): string {
   const parts = [question.title, describeProgram(question), describeAssumptions(question), describeVerdict(answer)];
   for (const [index, { observed, execution }] of possible.entries()) {
     parts.push(
-      `${describeObserved(observed)}: a run of ${execution.length} steps, and none is shorter`,
+      `${describeObserved(observed)}: a run of ${execution.length} ${execution.length === 1 ? 'step' : 'steps'}, and none is shorter`,
       numbered(execution, possible[index - 1]?.execution),
     );
   }

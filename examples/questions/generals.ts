@@ -66,8 +66,9 @@ export function answerGenerals(question: GeneralsQuestion): Answer {
     (example ?? []).map((sender, at) => `${sender} sends message ${at + 1}`),
     'and',
   );
-  const assumptions = `General A may have been ordered to attack. The generals send ${messages} messages, one after the other, of which at most
-${lossesMax} are lost; each says all that its sender knows, and a general notices when one does not come.`;
+  const sent = messages === 1 ? '1 message' : `${messages} messages, one after the other`;
+  const assumptions = `General A may have been ordered to attack. The generals send ${sent}, of which at most
+${lossesMax} ${lossesMax === 1 ? 'is' : 'are'} lost; each says all that its sender knows, and a general notices when one does not come.`;
   const text = `${title}
 
 ${assumptions}

@@ -1,9 +1,10 @@
-import { nearest } from '../../kernel/text/nearest.ts';
 import { checkLab } from '../../lab/course/check-lab.ts';
 import type { Lab } from '../../lab/course/lab.ts';
 import { LABS } from '../../lab/course/labs/index.ts';
 import { UsageError } from '../command.ts';
 import { importModule } from '../modules/import-module.ts';
+import { LAB_SYNONYMS } from '../modules/synonyms.ts';
+import { didYouMean, similarNames } from '../output/similar-names.ts';
 
 export function isLabModule(name: string): boolean {
   return /\.[cm]?[jt]s$/.test(name);
@@ -15,8 +16,8 @@ export async function loadLab(name: string): Promise<Lab> {
   const lab = LABS.find((each) => each.name === name);
   if (lab !== undefined) return lab;
   const names = LABS.map((each) => each.name);
-  const close = nearest(name, names);
   const hint =
-    close === null ? `expected one of ${names.join(', ')}, or a module (.ts, .js)` : `did you mean ${close}?`;
+    didYouMean(similarNames(name, names, LAB_SYNONYMS)) ??
+    `expected one of ${names.join(', ')}, or a module (.ts, .js)`;
   throw new UsageError(`unknown lab '${name}': ${hint}`);
 }

@@ -1,10 +1,10 @@
 /** Chooses the tests or first steps that a command line names. */
-import { nearest } from '../../kernel/text/nearest.ts';
 import { findTest, firstStepsOf } from '../../lab/course/first-steps.ts';
 import type { Lab, LabTest } from '../../lab/course/lab.ts';
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import type { Arguments } from '../arguments.ts';
 import { UsageError } from '../command.ts';
+import { didYouMean, similarNames } from '../output/similar-names.ts';
 
 interface Selection {
   readonly tests: readonly LabTest[];
@@ -32,7 +32,6 @@ export function requireTest(lab: Lab, name: string): LabTest {
   const test = findTest(lab, name);
   if (test !== undefined) return test;
   const names = [...lab.tests, ...firstStepsOf(lab)].map((each) => each.name);
-  const close = nearest(name, names);
-  const hint = close === null ? `expected one of ${names.join(', ')}` : `did you mean ${close}?`;
+  const hint = didYouMean(similarNames(name, names)) ?? `expected one of ${names.join(', ')}`;
   throw new UsageError(`the lab ${lab.name} has no test '${name}': ${hint}`);
 }

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync } from 'node:fs';
-import { extname } from 'node:path';
+import { basename, extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { SUBJECT } from '../../protocols/entry.ts';
 import { splitSize } from '../../protocols/sizing.ts';
@@ -7,6 +7,7 @@ import type { Arguments } from '../arguments.ts';
 import { type Flag, UsageError } from '../command.ts';
 
 const PROTOCOLS = new URL('../../protocols/', import.meta.url);
+const SCENARIOS = new URL('../../../scenarios/', import.meta.url);
 const EXTENSION = extname(import.meta.url);
 
 /** The flags that `subjectOf` reads. */
@@ -49,4 +50,13 @@ export function entryFile(subject: string): string | null {
 export function folders(): readonly string[] {
   const all = readdirSync(PROTOCOLS, { withFileTypes: true });
   return all.flatMap((each) => (each.isDirectory() && each.name !== 'deprecated' ? [each.name] : []));
+}
+
+/** Returns the names of the built-in scenarios. */
+export function scenarioNames(): readonly string[] {
+  return readdirSync(SCENARIOS).map((file) => basename(file, '.jsonc'));
+}
+
+export function scenarioFile(name: string): string {
+  return fileURLToPath(new URL(`${name}.jsonc`, SCENARIOS));
 }

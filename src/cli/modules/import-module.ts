@@ -1,6 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { registerHooks, stripTypeScriptTypes } from 'node:module';
-import { resolve } from 'node:path';
+import { parse, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { variantOf } from '../../protocols/entry.ts';
 import { loadSized, SizeError } from '../../studio/load-sized.ts';
@@ -15,8 +15,11 @@ const SHIPPED = /^(?:\.\/)?(?:examples|questions|scenarios)\//;
  * Resolves a catalogue name, a path in the working directory, or the path of an example that ships with the package.
  */
 export function locate(file: string): string {
-  const entry = entryFile(file);
-  if (entry !== null) return entry;
+  return entryFile(file) ?? locateFile(file);
+}
+
+/** Like `locate`, for data, which a name of the catalogue cannot stand for. */
+export function locateFile(file: string): string {
   if (existsSync(file) || !SHIPPED.test(file)) return file;
   const shipped = fileURLToPath(new URL(file, PACKAGE));
   return existsSync(shipped) ? shipped : file;
@@ -33,11 +36,28 @@ export async function importModule<Exports = Readonly<Record<string, unknown>>>(
 }
 
 async function importFile(file: string): Promise<Readonly<Record<string, unknown>>> {
+  const path = locate(file);
+  if (!existsSync(path)) throw new UsageError(`cannot load ${file}: no such file${hintFor(file)}`);
+  if (statSync(path).isDirectory())
+    throw new UsageError(`cannot load ${file}: it is a directory, and not a module (.ts, .js)${hintFor(file)}`);
   try {
-    return variantOf(await import(pathToFileURL(resolve(locate(file))).href), file);
+    return variantOf(await import(pathToFileURL(resolve(path)).href), file);
   } catch (error) {
     throw new UsageError(`cannot load ${file}: ${describeError(error)}`, { cause: error });
   }
+}
+
+/** Returns the modules whose path is `stem` and an extension. */
+export function modulesNamed(stem: string): string[] {
+  return ['.ts', '.js', '.mts', '.mjs'].map((extension) => stem + extension).filter((file) => existsSync(locate(file)));
+}
+
+/** Suggests the extension that a path lacks, or `paxos` for a path such as `paxos.ts` or `protocols/paxos`. */
+function hintFor(file: string): string {
+  const [module] = modulesNamed(file);
+  if (module !== undefined) return `; did you mean ${module}?`;
+  const { name } = parse(file);
+  return entryFile(name) === null ? '' : `; for the protocol of the catalogue, write ${name}`;
 }
 
 /**

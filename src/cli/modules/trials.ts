@@ -1,8 +1,5 @@
-import { readdir } from 'node:fs/promises';
-import { basename, dirname, extname, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { dirname, extname, resolve } from 'node:path';
 import { parseScenario } from '../../compat/lab/parse-scenario.ts';
-import { nearest } from '../../kernel/text/nearest.ts';
 import type { TraceHeader } from '../../kernel/traces/trace.ts';
 import { ScenarioError } from '../../lab/scenarios/fields.ts';
 import type { Protocol } from '../../lab/scenarios/protocol.ts';
@@ -17,12 +14,12 @@ import { type Exports, tracedProtocol as ofTrace } from '../../studio/loader.ts'
 import { UsageError } from '../command.ts';
 import { SCRIPT_BYTES_MAX } from '../input/files.ts';
 import { readText } from '../input/text-input.ts';
+import { scenarioFile, scenarioNames } from './catalogue.ts';
 import { ExternalNodes } from './external-nodes.ts';
 import { importModule, locate } from './import-module.ts';
 import { chooseModule, refuseModuleFlag } from './project.ts';
 import { isModule, protocolNamed } from './protocol-named.ts';
-
-const SHIPPED = fileURLToPath(new URL('../../../scenarios/', import.meta.url));
+import { unknownScenario } from './unknown-subject.ts';
 
 /**
  * Loads the SCENARIO argument: a scenario file, a protocol module, or a built-in scenario.
@@ -44,7 +41,7 @@ export async function loadTrial(
     const protocol = await load(given);
     return protocolTrial(protocol, protocol.scenario === null ? null : settingOf(protocol.scenario, given));
   }
-  const file = isBuiltInScenario(given) ? await shipped(given) : locate(given);
+  const file = isBuiltInScenario(given) ? shipped(given) : locate(given);
   const scenario = await readScenario(file, given);
   if (scenario.system !== 'module') {
     refuseModuleFlag(module, given);
@@ -103,12 +100,9 @@ export function isBuiltInScenario(given: string): boolean {
 }
 
 /** Returns the file of a built-in scenario. */
-async function shipped(name: string): Promise<string> {
-  const names = (await readdir(SHIPPED)).map((file) => basename(file, '.jsonc'));
-  if (names.includes(name)) return resolve(SHIPPED, `${name}.jsonc`);
-  const close = nearest(name, names);
-  const hint = close === null ? `expected one of ${names.join(', ')}.` : `did you mean ${close}?`;
-  throw new UsageError(`unknown scenario ${name}: ${hint} For your own file, write ./${name}`);
+function shipped(name: string): string {
+  if (!scenarioNames().includes(name)) throw unknownScenario(name);
+  return scenarioFile(name);
 }
 
 /** Rejects a protocol without properties, which would pass trivially. */

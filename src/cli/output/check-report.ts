@@ -59,7 +59,9 @@ function describeCollisionRisk(probability: number): string {
 
 function describeOutcomes({ outcomes }: Result<unknown, unknown>): string {
   const lines = Object.entries(outcomes).map(([name, values]) => {
-    const each = [...values].map(([value, { steps }]) => `\n  ${printable(value)} (first after ${steps.length} steps)`);
+    const each = [...values].map(
+      ([value, { steps }]) => `\n  ${printable(value)} (first after ${counted(steps.length, 'step')})`,
+    );
     return `\n\nat the end of all runs, '${printable(name)}' is${each.length === 0 ? ' never seen' : `:${each.join('')}`}`;
   });
   return lines.join('');

@@ -22,38 +22,51 @@ export function describeTotals(trial: Trial, tally: SeedTotals, seconds: number)
   const operations =
     tally.answered > tally.operations
       ? `${counted(tally.operations, 'input')}, ${counted(tally.answered, 'output')}; `
-      : `${grouped(tally.operations)} operations, ${grouped(tally.answered)} answered; `;
+      : `${counted(tally.operations, 'operation')}, ${grouped(tally.answered)} answered; `;
   const lines = [
-    `  ${tally.operations === 0 ? '' : operations}${grouped(steps)} steps`,
+    `  ${tally.operations === 0 ? '' : operations}${counted(steps, 'step')}`,
     `  ${formatDuration(simulatedMs, 1)} simulated in ${seconds.toFixed(1)} s (${grouped(faster)}× real time)`,
   ];
   if (tally.faults > 0) {
     const aimed = tally.aimedFaults === 0 ? '' : ` (${grouped(tally.aimedFaults)} aimed at a step or message)`;
     lines.push(`  ${counted(tally.faults, 'fault')}${aimed}, of which ${grouped(tally.liveFaults)} hit a live run`);
   }
-  const happened = FAULT_COUNTERS.filter(([what]) => (tally.counts.get(what) ?? 0) > 0);
-  const described = happened.map(([what, words]) => `${grouped(tally.counts.get(what) ?? 0)} ${words}`);
+  const described = FAULT_COUNTERS.flatMap(([counter, one, several]) => {
+    const count = tally.counts.get(counter) ?? 0;
+    return count === 0 ? [] : `${grouped(count)} ${count === 1 ? one : several}`;
+  });
   if (described.length > 0) lines.push(`  ${described.join(', ')}`);
-  if (trial.reaches.length > 0) {
-    const reached = trial.reaches.map((what) => `${what} in ${tally.reached.get(what) ?? 0}`);
-    lines.push(`  coverage, in seeds: ${printable(reached.join(', '))}`);
-  }
-  return `${lines.join('\n')}\n`;
+  return `${[...lines, ...describeCoverage(trial, tally)].join('\n')}\n`;
 }
 
-const FAULT_COUNTERS: readonly (readonly [string, string])[] = [
-  ['crashes', 'crashes'],
-  ['lostRecords', 'lost records'],
-  ['pauses', 'pauses'],
-  ['lost', 'lost messages'],
-  ['cut', 'dropped by partitions'],
-  ['duplicated', 'duplicated'],
-  ['corrupted', 'corrupted messages'],
-  ['reordered', 'reordered'],
-  ['held', 'held back'],
-  ['fullDisks', 'full disks'],
-  ['memoryKills', 'out-of-memory kills'],
-  ['rottenDisks', 'corrupted disks'],
+/** Lists the coverage goals, grouped by the number of seeds that reached them. */
+function describeCoverage(trial: Trial, { seeds, reached }: SeedTotals): string[] {
+  const labelOf = (count: number): string => {
+    if (count === 0) return 'goals not reached';
+    if (seeds === 1) return 'goals reached';
+    return count === seeds ? 'goals reached by every seed' : `goals reached by ${counted(count, 'seed')}`;
+  };
+  return [...Map.groupBy(trial.reaches, (goal) => reached.get(goal) ?? 0)]
+    .sort(([one], [other]) => other - one)
+    .map(
+      ([count, goals]) => `  ${labelOf(count)}: ${printable(goals.map((goal) => trial.titleOfGoal(goal)).join(', '))}`,
+    );
+}
+
+/** The simulator's counters of faults, each with its words for one fault and for several. */
+const FAULT_COUNTERS: readonly (readonly [counter: string, one: string, several: string])[] = [
+  ['crashes', 'crash', 'crashes'],
+  ['lostRecords', 'lost record', 'lost records'],
+  ['pauses', 'pause', 'pauses'],
+  ['lost', 'lost message', 'lost messages'],
+  ['cut', 'message dropped by a partition', 'messages dropped by partitions'],
+  ['duplicated', 'duplicated message', 'duplicated messages'],
+  ['corrupted', 'corrupted message', 'corrupted messages'],
+  ['reordered', 'reordered message', 'reordered messages'],
+  ['held', 'message held back', 'messages held back'],
+  ['fullDisks', 'full disk', 'full disks'],
+  ['memoryKills', 'out-of-memory kill', 'out-of-memory kills'],
+  ['rottenDisks', 'corrupted disk', 'corrupted disks'],
 ];
 
 export function describeShrinking(from: FailingPlan, to: FailingPlan, runs: number): string {
@@ -65,7 +78,7 @@ export function describeShrinking(from: FailingPlan, to: FailingPlan, runs: numb
     change('milliseconds', ({ plan }) => Math.ceil(plan.durationMs)),
     change('steps', ({ steps }) => steps),
   ];
-  return `shrunk in ${runs} runs: ${parts.join(', ')}\n`;
+  return `shrunk in ${counted(runs, 'run')}: ${parts.join(', ')}\n`;
 }
 
 /**

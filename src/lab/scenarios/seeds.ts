@@ -1,3 +1,4 @@
+import { counted } from '../../runtimes/check/counted.ts';
 import { SeedScope } from './scope.ts';
 import { type FailingPlan, failingPlan } from './shrink.ts';
 import type { Outcome, Plan, Resumable, Trial } from './trial.ts';
@@ -51,7 +52,7 @@ export function* runSeeds(
     const failing = failingPlan(plan, outcome);
     if (failing !== null) return { tally, end: { type: 'violated', failing } };
     if (tally.seeds === count) return { tally, end: { type: 'holds', last: plan } };
-    const done = `seed ${tally.seeds} of ${count}, ${tally.faults} faults, ${tally.operations} operations`;
+    const done = `seed ${tally.seeds} of ${count}, ${counted(tally.faults, 'fault')}, ${counted(tally.operations, 'operation')}`;
     if (!(yield done)) return { tally, end: { type: 'cutShort' } };
   }
 }

@@ -1,5 +1,6 @@
 import { exponential } from '../../kernel/logarithm.ts';
 import { Random } from '../../kernel/random.ts';
+import { counted } from '../../runtimes/check/counted.ts';
 import type { StartedFault } from '../../runtimes/sim/aimed-faults.ts';
 import type { Fault } from '../../runtimes/sim/faults.ts';
 import { fewer, fewerFaults, type Minimisation } from '../../runtimes/sim/minimise.ts';
@@ -49,7 +50,7 @@ export function* shrink<D>(
     const failing = failingPlan(next.value, outcome);
     const isSmaller = failing !== null && isSameFailure(failing.failure, found.failure) && !isWorse(failing, smallest);
     if (isSmaller) smallest = failing;
-    if (!(yield `seed ${found.plan.seed} fails; shrinking, run ${runs}: ${smallest.steps} steps`)) break;
+    if (!(yield `seed ${found.plan.seed} fails; shrinking, run ${runs}: ${counted(smallest.steps, 'step')}`)) break;
     next = search.next(isSmaller);
   }
   return { failing: smallest, runs };

@@ -1,3 +1,5 @@
+import { readdirSync } from 'node:fs';
+import { parse } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { withoutSchema } from '../../../lab/located-json/parts.ts';
 import { type LocatedJson, readJson } from '../../../lab/located-json/read-json.ts';
@@ -7,11 +9,13 @@ import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';
 import { SCRIPT_BYTES_MAX } from '../../input/files.ts';
 import { decodeInput } from '../../input/text-input.ts';
-import { importModule, locate } from '../../modules/import-module.ts';
+import { importModule, locateFile } from '../../modules/import-module.ts';
 import { toJsonLine } from '../../output/json.ts';
+import { didYouMean, similarNames } from '../../output/similar-names.ts';
 import type { Terminal } from '../../terminal.ts';
 
 const APPLICATION = fileURLToPath(new URL('../../../../examples/questions/index.ts', import.meta.url));
+const QUESTIONS = new URL('../../../../questions/', import.meta.url);
 const STATES = 1_000_000;
 
 type Questions = Readonly<Record<'ask' | 'askWhy' | 'askWithDeprecatedFields', Ask>>;
@@ -67,15 +71,17 @@ export async function answerQuestion(given: Arguments, terminal: Terminal, how: 
   }
 }
 
-const UNREADABLE: Readonly<Record<string, string>> = {
-  ENOENT: 'no such file; for an example, try questions/1-both-succeed.json',
-  EISDIR: 'it is a directory; expected a JSON file',
-};
+function whyUnreadable(file: string, error: NodeJS.ErrnoException): string {
+  if (error.code === 'EISDIR') return 'it is a directory; expected a JSON file';
+  if (error.code !== 'ENOENT') return error.message;
+  const names = readdirSync(QUESTIONS).map((each) => parse(each).name);
+  const hint = didYouMean(similarNames(parse(file).name, names).map((name) => `questions/${name}.json`));
+  return `no such file; ${hint ?? 'for an example, try questions/1-both-succeed.json'}`;
+}
 
 async function readQuestion(file: string): Promise<LocatedJson> {
-  const bytes = await readLimited(locate(file), SCRIPT_BYTES_MAX).catch((error) => {
-    const why = UNREADABLE[error.code] ?? error.message;
-    throw new UsageError(`cannot read the question '${file}': ${why}`, { cause: error });
+  const bytes = await readLimited(locateFile(file), SCRIPT_BYTES_MAX).catch((error) => {
+    throw new UsageError(`cannot read the question '${file}': ${whyUnreadable(file, error)}`, { cause: error });
   });
   const { text, invalidLine } = decodeInput(bytes, `'${file}'`);
   if (invalidLine !== null) throw new UsageError(`${file}: the question is not UTF-8; see docs/reference/questions.md`);

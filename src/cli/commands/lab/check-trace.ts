@@ -110,7 +110,7 @@ function traceable(violation: Violation<WorldState, Action>): Traceable | null {
       return violation;
     case 'eventually': {
       const { property, run, cycle } = violation;
-      const reason = `'${property}' may never hold: the last ${cycle.length} steps can repeat forever`;
+      const reason = `'${property}' may never hold: the last ${cycle.length === 1 ? 'step' : `${cycle.length} steps`} can repeat forever`;
       return { run: { start: run.start, steps: [...run.steps, ...cycle] }, reason, attempted: null };
     }
     case 'goal':

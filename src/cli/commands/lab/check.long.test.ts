@@ -314,7 +314,7 @@ export const spec = { invariants: { fine: () => ${answer} } };`,
   });
 
   it('says what is wrong with what it is given', async () => {
-    await refused(['nowhere.ts'], /cannot load nowhere\.ts: Cannot find module/);
+    await refused(['nowhere.ts'], /cannot load nowhere\.ts: no such file/);
     await refused(['examples/lock/spec.ts'], /exports no nodes: write, for example/);
     await refused(
       [await module('export const nodes = { a: 1 };')],

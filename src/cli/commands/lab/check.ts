@@ -24,6 +24,7 @@ import { CATALOGUE_FLAGS, entryFile, subjectOf } from '../../modules/catalogue.t
 import { blamingModule, type CheckableProcesses, furtherChecksOf, loadCheckable } from '../../modules/checkable.ts';
 import { trappingNondeterminism } from '../../modules/determinism.ts';
 import { type ExternalNodes, withExternalNodes } from '../../modules/external-nodes.ts';
+import { requireProtocol } from '../../modules/unknown-subject.ts';
 import { describeFurtherChecks, describeSearch, type SearchReport, toReport } from '../../output/check-report.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { ProgressTicker } from '../../output/progress.ts';
@@ -76,6 +77,7 @@ Example:
 `,
   run: trappingNondeterminism(
     withExternalNodes(async (given, terminal, external) => {
+      requireProtocol(given);
       const file = subjectOf(given);
       const checkable = await loadCheckable(file);
       if (checkable.type === 'processes') return checkProcesses(given, terminal, checkable, external);

@@ -9,7 +9,7 @@ import { describeWriter, isOfOtherVersion, type Stamp, whyNotExecuted } from '..
 import { nodesInTrace, type Protocol } from '../../../lab/scenarios/protocol.ts';
 import { selectExcerpt } from '../../../lab/scenarios/report.ts';
 import { lastStepNumber, stepNumberAt } from '../../../lab/scenarios/step-numbers.ts';
-import { grouped } from '../../../runtimes/check/counted.ts';
+import { counted, grouped } from '../../../runtimes/check/counted.ts';
 import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { recordingAt } from '../../../store/verification/recordings/directory.ts';
 import type { RecordedRun } from '../../../store/verification/recordings/recorded-run.ts';
@@ -23,6 +23,7 @@ import { readTrace } from '../../input/trace-file.ts';
 import { withExternalNodes } from '../../modules/external-nodes.ts';
 import { isMissingModule, isShippedSubject, MODULE_FLAG } from '../../modules/project.ts';
 import { tracedProtocol, tracedSubject } from '../../modules/trials.ts';
+import { requireTrace } from '../../modules/unknown-subject.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { describeStudio } from '../../output/studio-line.ts';
 import { displayPath } from '../../output/thrown.ts';
@@ -62,6 +63,7 @@ Example:
   $0 sim examples/lock-service.ts --seed 1 --trace lock.trace && $0 replay lock.trace --to 20
 `,
   run: withExternalNodes(async (given, terminal, external) => {
+    requireTrace(given.at(0));
     const recording = recordingAt(given.at(0));
     const number = { min: 1, max: Number.MAX_SAFE_INTEGER };
     const from = given.number('from', number) ?? 1;
@@ -214,7 +216,7 @@ async function printRecording(given: Arguments, terminal: Terminal, run: Recorde
     return exitCode(result);
   }
   const since = new Date(beganAtMs).toISOString();
-  await terminal.write(`${grouped(count)} steps of a member, from ${ORIGINS.host}: time counts from ${since}\n\n`);
+  await terminal.write(`${counted(count, 'step')} of a member, from ${ORIGINS.host}: time counts from ${since}\n\n`);
   for (const { step, atMs, what } of events)
     await terminal.write(formatStep({ number: step, atMs, what, details: [] }));
   await terminal.write('\n');
@@ -266,15 +268,15 @@ function propertyIn(reason: string): string {
 const ORIGINS = { sim: 'the simulator', check: 'the checker', host: 'a real machine' } as const;
 
 function describeLength(trace: Trace): string {
-  const steps = `${grouped(trace.header.origin === 'check' ? lastStepNumber(trace) : trace.steps.length)} steps`;
-  return trace.header.origin === 'check' ? `${steps} (${grouped(trace.steps.length)} events)` : steps;
+  const steps = counted(trace.header.origin === 'check' ? lastStepNumber(trace) : trace.steps.length, 'step');
+  return trace.header.origin === 'check' ? `${steps} (${counted(trace.steps.length, 'event')})` : steps;
 }
 
 /** @param file  the trace, or null for a recording */
 function verdict(result: Result, file: Trace | null): string {
   if (result.type === 'notExecuted') return result.why;
   if (result.type === 'same')
-    return `replay matches: all effects of ${file === null ? `${grouped(result.steps)} steps` : describeLength(file)} are identical`;
+    return `replay matches: all effects of ${file === null ? counted(result.steps, 'step') : describeLength(file)} are identical`;
   const { step, expected, found } = result;
   const number = file?.header.origin === 'check' ? stepNumberAt(file, step + 1) : step + 1;
   const line = file !== null ? ` (line ${step + 2} of the file)` : '';

@@ -16,6 +16,7 @@ import { CATALOGUE_FLAGS, subjectOf } from '../../modules/catalogue.ts';
 import { withExternalNodes } from '../../modules/external-nodes.ts';
 import { importModule } from '../../modules/import-module.ts';
 import { protocolNamed } from '../../modules/protocol-named.ts';
+import { requireProtocol } from '../../modules/unknown-subject.ts';
 import { loopbackEndpoints } from '../../processes/fork-node.ts';
 import { ProtocolProcesses } from '../../processes/protocol-processes.ts';
 import type { Terminal } from '../../terminal.ts';
@@ -44,6 +45,7 @@ Example:
   $0 run bully --seconds 5
 `,
   run: withExternalNodes(async (given, terminal, external) => {
+    requireProtocol(given);
     const subject = subjectOf(given);
     const limitMs = given.duration('seconds', { bareMs: SECOND_MS, minMs: 1, maxMs: 1_000_000 * SECOND_MS });
     const interrupted = terminal.interrupted();

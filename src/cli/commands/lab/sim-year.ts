@@ -1,7 +1,7 @@
 import { formatDuration } from '../../../kernel/duration.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { MACHINES_MAX } from '../../../lab/scenarios/limits.ts';
-import { grouped } from '../../../runtimes/check/counted.ts';
+import { counted, grouped } from '../../../runtimes/check/counted.ts';
 import { argumentWords, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { htmlReport } from '../../../store/verification/year/html-report.ts';
 import { resized, type YearScenario } from '../../../store/verification/year/scenario.ts';
@@ -53,7 +53,10 @@ export async function simulateYear(
   const { seconds } = ticker;
   const groups = summary.groups.map((group) => ({ ...group, outages: group.outages.length }));
   const json = { scenario: scenario.name, verdict, seed, machines, seconds, ...summary, groups };
-  await terminal.write(given.has('json') ? toJsonLine(json) : describe(given.at(0), year, summary, seconds, size));
+  const view = given.has('report') ? '' : '\nto view: add --report FILE.html\n';
+  await terminal.write(
+    given.has('json') ? toJsonLine(json) : describe(given.at(0), year, summary, seconds, size) + view,
+  );
   return verdict === 'holds' ? EXIT.ok : EXIT[verdict];
 }
 
@@ -64,11 +67,11 @@ function describe(name: string, year: Year, summary: YearSummary, seconds: numbe
     const flags = ['--seed', `${seed}`, ...size, '--days', `${scenario.days}`];
     const repeat = `${programName()} sim ${shellLine(argumentWords([name], flags))}`;
     return (
-      `${printable(name)}: violated\n\nthe store violates ${failure.property} after ${days} days: ` +
+      `${printable(name)}: violated\n\nthe store violates ${failure.property} after ${counted(days, 'day')}: ` +
       `${failure.what}\n\nto reproduce: ${repeat}\n`
     );
   }
-  const verdict = days < scenario.days ? `cut short after ${days} of ${scenario.days} days` : 'holds';
+  const verdict = days < scenario.days ? `cut short after ${days} of ${counted(scenario.days, 'day')}` : 'holds';
   const cost = `${grouped(steps)} steps, ${formatDuration(simulatedMs, 1)} simulated in ${seconds.toFixed(1)} s`;
   return (
     `${printable(name)}, seed ${seed}: ${verdict}: no acknowledged write was ` +

@@ -17,7 +17,7 @@ test('a protocol that holds under the faults of every seed exits with 0', async 
   assert.deepEqual([code, stderr], [0, '']);
   assert.match(stdout, new RegExp(`^examples/lock-service\\.ts: ${seeds} seeds hold, starting at seed 1\n`));
   assert.match(stdout, / crashes, .* lost messages/);
-  assert.match(stdout, new RegExp(`coverage, in seeds: everybodyIsDone in ${seeds}\n`));
+  assert.match(stdout, /goals reached by every seed: everybodyIsDone\n/);
 });
 
 test('a violation is shrunk, printed step by step, saved, and repeated by the line that is printed', async () => {

@@ -19,6 +19,7 @@ import { trappingNondeterminism } from '../../modules/determinism.ts';
 import { type ExternalNodes, withExternalNodes } from '../../modules/external-nodes.ts';
 import { MODULE_FLAG, traceArguments } from '../../modules/project.ts';
 import { loadTrial } from '../../modules/trials.ts';
+import { requireProtocolOrScenario } from '../../modules/unknown-subject.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { ProgressTicker } from '../../output/progress.ts';
 import { describeChosenSize } from '../../output/size-line.ts';
@@ -65,6 +66,7 @@ Example:
 `,
   run: trappingNondeterminism(
     withExternalNodes(async (given, terminal, external) => {
+      requireProtocolOrScenario(given);
       const trial = await loadTrial(
         subjectOf(given),
         given.manyOf('without', ALL_FAULT_KINDS),
@@ -122,8 +124,9 @@ class Report {
     if (this.#given.has('json')) return this.#json('holds', EXIT.ok, {});
     const which = seeds === 1 ? `seed ${first} holds` : `${grouped(seeds)} seeds hold, starting at seed ${first}`;
     const size = await describeChosenSize(subjectOf(this.#given), this.#trial.protocol(last).nodes.size);
-    await this.#write(which, this.#summary(), size);
-    const never = seeds === 1 ? [] : neverReached(this.#trial, this.#tally);
+    await this.#write(which, this.#summary(), size, this.#view(last.seed), this.#faultAdvice());
+    const never =
+      seeds === 1 ? [] : neverReached(this.#trial, this.#tally).map((goal) => this.#trial.titleOfGoal(goal));
     if (never.length > 0)
       this.#terminal.warn(`no seed reached these coverage goals, so they remain untested: ${never.join(', ')}`);
     return EXIT.ok;
@@ -133,7 +136,7 @@ class Report {
     if (this.#given.has('json')) return this.#json('cutShort', EXIT.cutShort, {});
     const { seeds } = this.#tally;
     const so = `cut short after ${seeds} of ${of} seeds, with no violation`;
-    await this.#write(so, this.#summary());
+    await this.#write(so, this.#summary(), this.#faultAdvice());
     return EXIT.cutShort;
   }
 
@@ -167,20 +170,23 @@ class Report {
       `${describeFaults(plan, trace, failing.aimedFaults, [...protocol.nodes.keys()])}\n`,
       steps.map((step) => formatStep({ ...step, frames: [] })).join('') + (excerpt?.rest ?? ''),
       `\nto reproduce: ${this.#repeat(plan.seed)}\n(${hint})\n`,
-      describeStudio(this.#retyped(plan.seed, { all: null })),
+      this.#view(plan.seed),
     );
     return EXIT.violated;
   }
 
-  /** Describes what the seeds tried, and how to add faults if they tried none. */
+  /** Describes what the seeds tried. */
   #summary(): string {
-    const { scope } = this.#tally;
-    const summary = scope.describe() + describeTotals(this.#trial, this.#tally, this.#ticker.seconds);
-    if (scope.hasFaults) return summary;
+    return this.#tally.scope.describe() + describeTotals(this.#trial, this.#tally, this.#ticker.seconds);
+  }
+
+  /** Says how to add faults, if the seeds tried none. */
+  #faultAdvice(): string {
+    if (this.#tally.scope.hasFaults) return '';
     const advice = this.#given.has('without')
       ? `leave out --without: ${programName()} sim ${this.#given.commandLine({ without: null })}`
       : "list their kinds in the module, as in `export const faults = ['crashes']`, and give a scenario `swarm: {}`";
-    return `${summary}\nto add faults, ${advice}\n`;
+    return `\nto add faults, ${advice}\n`;
   }
 
   #write(verdict: string, ...parts: readonly string[]): Promise<void> {
@@ -189,6 +195,12 @@ class Report {
 
   #repeat(seed: number): string {
     return `${programName()} sim ${this.#retyped(seed)}`;
+  }
+
+  /** Returns the command that opens a seed's run in the studio, without the flags that only `sim` has. */
+  #view(seed: number): string {
+    const omitted = { all: null, machines: null, days: null, report: null, groups: null, group: null };
+    return describeStudio(this.#retyped(seed, omitted));
   }
 
   #retyped(seed: number, changes: Readonly<Record<string, null>> = {}): string {

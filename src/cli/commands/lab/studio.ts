@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { basename, extname, resolve } from 'node:path';
 import type { Trace } from '../../../kernel/traces/trace.ts';
@@ -26,6 +27,7 @@ import { locate } from '../../modules/import-module.ts';
 import { isMissingModule, MODULE_FLAG, refuseModuleFlag } from '../../modules/project.ts';
 import { isModule } from '../../modules/protocol-named.ts';
 import { isBuiltInScenario, loadTrial, tracedSubject } from '../../modules/trials.ts';
+import { refuseScenarioFile, requireProtocol, requireProtocolOrScenario } from '../../modules/unknown-subject.ts';
 import { ProgressTicker } from '../../output/progress.ts';
 import { requirePagePackages, studioBundle } from '../../studio/bundle.ts';
 import { namesSolution, openSolution, SOLUTION_FLAGS } from '../../studio/open-solution.ts';
@@ -163,9 +165,14 @@ const NOTHING: StudioContent = { run: null, modules: null, trace: null };
 const RECORDED_STEPS = 50_000;
 
 async function loadContent(given: Arguments, terminal: Terminal, external: ExternalNodes): Promise<StudioContent> {
-  const subject = subjectOf(given);
   const seed = given.number('seed', { min: 0, max: Number.MAX_SAFE_INTEGER });
-  if (seed !== undefined) return seedContent(given, terminal, seed, external);
+  if (seed !== undefined) {
+    requireProtocolOrScenario(given);
+    return seedContent(given, terminal, seed, external);
+  }
+  if (existsSync(given.at(0))) refuseScenarioFile(given.at(0));
+  else requireProtocol(given);
+  const subject = subjectOf(given);
   const other = ['without', 'as-is'].find((flag) => given.has(flag));
   if (other !== undefined) throw new UsageError(`--${other} requires --seed`);
   const module = given.text('module');
@@ -255,7 +262,8 @@ async function seedContent(
   // simulated store would be too large to share in a link.
   if (isBuiltInScenario(subject) && !isAsIs && !given.has('without'))
     return { ...NOTHING, run: `${subject}.jsonc`, seed };
-  const trace = await new ProgressTicker(terminal).finish(tracedSeed(trial, seed, { isAsIs }));
+  const onProgress = (done: string): void => terminal.progress(`seed ${seed}: ${done}`);
+  const trace = await new ProgressTicker(terminal).finish(tracedSeed(trial, seed, { isAsIs, onProgress }));
   const complete =
     external.exec === null ? trace : external.record(trace, nodesInTrace(trial.protocol(trial.plan(seed))));
   return traceContent(complete, trace.header.subject, `${stemOf(subject)}-${seed}`);

@@ -3,7 +3,6 @@ import { basename } from 'node:path';
 import { equal } from '../../../kernel/data/equal.ts';
 import { print } from '../../../kernel/data/print.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
-import { nearest } from '../../../kernel/text/nearest.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import {
   type Call,
@@ -27,14 +26,15 @@ import {
   verifyObject,
   verifyTransactions,
 } from '../../../lab/histories/verdict.ts';
-import { grouped } from '../../../runtimes/check/counted.ts';
+import { counted, grouped } from '../../../runtimes/check/counted.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, type ExitCode, UsageError } from '../../command.ts';
 import { readBytes } from '../../input/files.ts';
 import { textOrLatin1 } from '../../input/text-input.ts';
-import { locate } from '../../modules/import-module.ts';
+import { locateFile } from '../../modules/import-module.ts';
 import { isFile, loadModel } from '../../modules/user-model.ts';
 import { toJsonLine } from '../../output/json.ts';
+import { didYouMean, similarNames } from '../../output/similar-names.ts';
 import type { Terminal } from '../../terminal.ts';
 import { type DurationRule, SECOND_MS } from '../../values/duration.ts';
 
@@ -174,8 +174,8 @@ function parseIsolation(given: Arguments): IsolationModel {
 }
 
 function unknownModel(name: string): UsageError {
-  const close = nearest(name, MODELS);
-  const hint = close === null ? `expected ${MODELS.join(', ')}, or a file` : `did you mean '${close}'?`;
+  const similar = similarNames(name, MODELS).map((model) => `'${model}'`);
+  const hint = didYouMean(similar) ?? `expected ${MODELS.join(', ')}, or a file`;
   return new UsageError(`unknown model '${name}': ${hint}`);
 }
 
@@ -189,7 +189,7 @@ async function readCalls(file: string, terminal: Terminal): Promise<Call[]> {
   const text =
     file === '-'
       ? await readStdin(terminal)
-      : textOrLatin1(await readBytes(locate(file), 'the history'), `'${file}'`, terminal.warn);
+      : textOrLatin1(await readBytes(locateFile(file), 'the history'), `'${file}'`, terminal.warn);
   return withFileName(file, () => readHistory(text));
 }
 
@@ -245,7 +245,7 @@ async function draw(out: string, file: string, { verdict, text, bars, proof }: V
 
 function asText(file: string, { verdict, text, bars }: Verdict, seconds: number, given: Arguments): string {
   const clients = new Set(bars.map(({ client }) => client)).size;
-  const counts = `${grouped(bars.length)} operations of ${clients} clients, in ${seconds.toFixed(1)} s`;
+  const counts = `${counted(bars.length, 'operation')} of ${counted(clients, 'client')}, in ${seconds.toFixed(1)} s`;
   const out = given.text('html');
   const hint = verdict === 'holds' ? '' : '(add --html OUT.html to see a timeline)\n';
   return (

@@ -94,6 +94,14 @@ const SHARD_COVERAGE_GOALS = [
 ] as const;
 export type ShardCoverageGoal = (typeof SHARD_COVERAGE_GOALS)[number];
 
+/** Today's terms for the goals with older names. Reports use them. */
+export const GOAL_TITLES: ReadonlyMap<string, string> = new Map<ShardCoverageGoal, string>([
+  ['grown', 'store sharded'],
+  ['ticket answered twice', 'request answered twice'],
+  ['order in several steps', 'shard command in several steps'],
+  ['group at rest', 'quiescent group'],
+]);
+
 /** The client operations. `mix` gives each a relative weight. */
 export const ACTIONS = ['get', 'put', 'delete', 'compareAndSet', 'transfer', 'audit'] as const;
 export type Action = (typeof ACTIONS)[number];

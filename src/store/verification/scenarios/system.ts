@@ -42,7 +42,7 @@ import { isLeading } from './leading.ts';
 import { type AllLimits, drawLimits, drawTiming } from './limits.ts';
 import { drawLastingFaults, type Liveness, storeLivenessPhase } from './liveness.ts';
 import { SimulatedNativeSession } from './native-session.ts';
-import type { CoverageGoal, Property, StoreScenario } from './scenario.ts';
+import { type CoverageGoal, GOAL_TITLES, type Property, type StoreScenario } from './scenario.ts';
 import { drawHeldMessages, drawSlowLeaders, drawSpeeds } from './schedules.ts';
 import { InstrumentedStore } from './shards/instrumented.ts';
 import { NATIVE_LISTENER, NativeListener, ROUTED_SESSION } from './shards/native-listener.ts';
@@ -94,6 +94,7 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
   const { workload, membership, holds, requests, shards, randomize, swarm, liveness } = scenario;
   const system: System<StoreGroup> = {
     reaches: scenario.reaches,
+    goalTitles: GOAL_TITLES,
     draw(random: Random): StoreGroup {
       const nodes = random.pick(scenario.nodes);
       const spares = membership !== null && random.chance(membership.chance) ? membership.spares : [];

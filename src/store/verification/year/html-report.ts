@@ -1,7 +1,7 @@
 import { formatDuration } from '../../../kernel/duration.ts';
 import { escapeHtml, renderPage } from '../../../kernel/html/page.ts';
 import { logarithm } from '../../../kernel/logarithm.ts';
-import { grouped } from '../../../runtimes/check/counted.ts';
+import { counted, grouped } from '../../../runtimes/check/counted.ts';
 import { DAY_MS } from './failures.ts';
 import { FAILURES } from './scenario.ts';
 import type { KindSummary, YearSummary } from './summary.ts';
@@ -39,7 +39,7 @@ ${formatDowntime(longest.toMs - longest.fromMs)}, on day ${dayOf(longest.fromMs)
   const failed = summary.kinds.filter(({ incidents }) => incidents > 0).sort((a, b) => b.downMs - a.downMs);
   const body = `<h1><span class="${kind}">${sign}</span> ${escapeHtml(about)}: ${escapeHtml(verdict)}</h1>
 <p>${escapeHtml(failure === null ? overview : failure.what)}</p>
-<h2>Outages of ${groups.length} groups, by duration</h2>
+<h2>Outages of ${counted(groups.length, 'group')}, by duration</h2>
 ${outages(year, summary)}
 <h2>Failures, and the outages they caused</h2>
 ${failed.map((each) => lane(year, each)).join('\n')}

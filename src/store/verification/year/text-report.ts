@@ -19,8 +19,11 @@ function facts({ scenario }: Year, summary: YearSummary): (readonly [name: strin
   const share = downMs === 0 ? 0 : downWithoutMajorityMs / downMs;
   const shares = `${percent(availability.mean)} mean, ${percent(availability.median)} median, ${percent(availability.least)} minimum`;
   return [
-    ['cluster', `${grouped(scenario.machines)} machines, ${scenario.racks} racks, ${summary.days} days`],
-    ['store', `${groups.length} groups of ${scenario.replicas} replicas`],
+    [
+      'cluster',
+      `${grouped(scenario.machines)} machines, ${counted(scenario.racks, 'rack')}, ${counted(summary.days, 'day')}`,
+    ],
+    ['store', `${counted(groups.length, 'group')} of ${counted(scenario.replicas, 'replica')}`],
     [
       'writes acknowledged',
       `${grouped(summary.acknowledgedWrites)}, ${grouped(summary.transactions)} of them cross-shard`,

@@ -1,0 +1,104 @@
+/** Explains a first argument of a lab command that names nothing which the command can run. */
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, dirname, extname } from 'node:path';
+import { shellLine } from '../../runtimes/host/shell/words.ts';
+import type { Arguments } from '../arguments.ts';
+import { CommandFailure, UsageError } from '../command.ts';
+import { didYouMean, similarNames } from '../output/similar-names.ts';
+import { entryFile, folders, scenarioNames, subjectOf } from './catalogue.ts';
+import { locate, modulesNamed } from './import-module.ts';
+import { PROTOCOL_SYNONYMS, SCENARIO_SYNONYMS } from './synonyms.ts';
+
+/** Throws unless the first argument is a protocol of the catalogue, or looks like the path of a file. */
+export function requireProtocol(given: Arguments): void {
+  refuseScenarioFile(given.at(0));
+  const name = unknownName(given);
+  if (name === null) return;
+  if (scenarioNames().includes(name)) throw notAProtocol(name);
+  const scenarios = similarNames(name, scenarioNames()).map((scenario) => `the scenario ${scenario}`);
+  const hint =
+    didYouMean([...modulesNamed(name), ...similarNames(name, protocolNames(), PROTOCOL_SYNONYMS)]) ??
+    didYouMean(scenarios);
+  throw new UsageError(
+    `unknown protocol '${name}': ${hint ?? "give a name that 'coterie protocols' lists, or a module (.ts, .js)"}`,
+  );
+}
+
+export function refuseScenarioFile(file: string): void {
+  if (extname(file) === '.jsonc') throw notAProtocol(file);
+}
+
+function notAProtocol(scenario: string): UsageError {
+  const word = shellLine([scenario]);
+  const commands = `'coterie sim ${word}' or 'coterie studio ${word} --seed 1'`;
+  return new UsageError(`${scenario} is a scenario of the simulator, and not a protocol: run ${commands}`);
+}
+
+/** Like `requireProtocol`, but also accepts a built-in scenario. */
+export function requireProtocolOrScenario(given: Arguments): void {
+  const name = unknownName(given);
+  if (name === null) return;
+  if (!scenarioNames().includes(name)) throw unknownScenario(name);
+  refuseMistakeFlag(given);
+}
+
+export function unknownScenario(name: string): UsageError {
+  const synonyms = { ...SCENARIO_SYNONYMS, ...PROTOCOL_SYNONYMS };
+  const similar = [...modulesNamed(name), ...similarNames(name, [...scenarioNames(), ...protocolNames()], synonyms)];
+  const hint =
+    didYouMean(similar) ?? `expected one of ${scenarioNames().join(', ')}, or a name that 'coterie protocols' lists.`;
+  return new UsageError(`unknown scenario ${name}: ${hint} For your own file, write ./${name}`);
+}
+
+/** Throws if a protocol or scenario is named in place of a trace. */
+export function requireTrace(name: string): void {
+  if (existsSync(name) || (entryFile(name) === null && !scenarioNames().includes(name))) return;
+  const save = shellLine(['sim', name, '--seed', '1', '--trace', 'run.trace']);
+  throw new CommandFailure(`${name} is not a trace: save one first, with 'coterie ${save}'`);
+}
+
+/**
+ * Returns the first argument without its size, if it is neither in the catalogue nor a file. Returns null for any other
+ * path too, because the code that reads the file reports that it is missing.
+ */
+function unknownName(given: Arguments): string | null {
+  const typed = given.at(0);
+  const name = typed.replace(/@[^@/\\.]*$/, '');
+  if (entryFile(name) !== null) return isLibrary(subjectOf(given)) ? name : null;
+  if (!isFile(typed) && extname(name) === '') {
+    requireVariant(name);
+    if (/^[^/\\]*(?:\/mistake)?$/.test(name)) return name.replace(/\/mistake$/, '');
+  }
+  refuseMistakeFlag(given);
+  return null;
+}
+
+/** Throws if `name` has the form `ENTRY/…`, of a protocol that lacks this variant. */
+function requireVariant(name: string): void {
+  const [entry = '', variant] = name.split(/\/(.*)/);
+  const index = entryFile(entry);
+  if (variant === undefined || index === null || existsSync(name)) return;
+  const files = readdirSync(dirname(index)).map((file) => basename(file, extname(file)));
+  const known = files.filter((file) => entryFile(`${entry}/${file}`) !== null);
+  const hint = didYouMean(similarNames(variant, known).map((file) => `${entry}/${file}`));
+  throw new UsageError(`${entry} has no variant '${variant}': ${hint ?? 'see docs/lab/catalogue.md'}`);
+}
+
+function refuseMistakeFlag(given: Arguments): void {
+  if (!given.has('mistake')) return;
+  throw new UsageError(`--mistake applies only to the protocols that 'coterie protocols' lists (got '${given.at(0)}')`);
+}
+
+function protocolNames(): string[] {
+  return folders().filter((name) => !isLibrary(name));
+}
+
+/** Returns whether this is a folder of the catalogue that cannot be run, because only other protocols build on it. */
+function isLibrary(name: string): boolean {
+  return folders().includes(name) && entryFile(`${name}/size`) === null;
+}
+
+function isFile(path: string): boolean {
+  const file = locate(path);
+  return existsSync(file) && !statSync(file).isDirectory();
+}
