@@ -32,9 +32,16 @@ function leaderIn(outputOfUp) {
 /** Each run has its own pids and leader, and its members start in any order. */
 function assertShown(output, shown, leader) {
   const expected = shown
+    .replace('127.0.0.1:2379', '…')
     .replaceAll(/^\w+: pid \d+/gm, '…: pid …')
     .replace(/(?<=ready: leader |no response from )\w+/, leader.name);
   assert.match(output, patternOf(expected));
+}
+
+/** Interrupts a shell's process group, as a terminal does, and waits for its end. */
+function pressCtrlC(shell) {
+  process.kill(-shell.pid, 'SIGINT');
+  return shell.ended;
 }
 
 /** Returns the options for a shell in `directory`, whose `coterie` runs the sources on free ports. */
@@ -52,8 +59,10 @@ async function shellIn(directory) {
   return { cwd: directory, env, detached: true };
 }
 
-test("the README's three members lose their leader, then a second member, and no write", { skip }, async () => {
-  const [first, second] = readmeTerminals();
+test("the README's three members lose their leader, then a second member, and no write, and are sharded", {
+  skip,
+}, async () => {
+  const [first, second, sharding] = readmeTerminals();
   await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-readme-'));
   const shell = await shellIn(directory.path);
   const endpoints = shell.env.COTERIE_ENDPOINTS.split(',');
@@ -83,5 +92,12 @@ test("the README's three members lose their leader, then a second member, and no
   await load.progress(200);
 
   await load.stop();
+  await Promise.all([up, restarted].map(pressCtrlC));
+
+  await using again = new Subprocess('up again').spawn('sh', ['-c', first.script], shell);
+  await again.line(/^ready/);
+  const sharded = await execute('sh', ['-c', sharding.script], shell);
+  assert.equal(sharded.code, 0, sharded.stderr);
+  assert.match(sharded.stdout, patternOf(sharding.shown));
   await load.verify(endpoints);
 });

@@ -7,6 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { packedFiles } from '../../../scripts/release/packed-files.ts';
+import { readmeTopics } from '../../manual/readme-topics.ts';
 import { copyBuild } from '../../support/built.ts';
 import { ROOT } from '../../support/paths.ts';
 import { everyNth, sample } from '../../support/seeds.ts';
@@ -63,14 +64,11 @@ describe('an installed package', () => {
   }
 
   test('runs what the README and the help recommend', async () => {
-    const readme = await readFile(join(ROOT, 'README.md'), 'utf8');
-    const topics = [...readme.matchAll(/^\| [\w -]+ \| (.*) \| `(coterie .*)` \|$/gm)];
-    assert.equal(topics.length, 8);
-    for (const [, folders] of topics)
-      for (const [, folder] of folders.matchAll(/`(.*?)`/g)) await access(join(ROOT, 'src', folder));
-    for (const [, , line] of everyNth(3, topics)) {
-      const { code, stderr } = await typed(line);
-      assert.deepEqual({ code, stderr }, { code: /--mistake|naive/.test(line) ? 1 : 0, stderr: '' }, line);
+    const topics = readmeTopics().filter(({ commands }) => commands.length === 1);
+    assert.equal(topics.length, 13);
+    for (const { commands, exitCode } of everyNth(3, topics)) {
+      const { code, stderr } = await typed(commands[0]);
+      assert.deepEqual({ code, stderr }, { code: exitCode, stderr: '' }, commands[0]);
     }
     const recommended = new Set<string>();
     const commands = ['sim', 'replay', 'check', 'verify', 'ask', 'protocols'];
