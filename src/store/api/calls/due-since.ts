@@ -14,7 +14,7 @@
 import { RangeRequest } from '../kv_pb.ts';
 import { isFrontRank, type QueueKeys, rankOf } from '../queue-keys.ts';
 import { successor } from '../span.ts';
-import { type JobProgress, progressFormat } from './job-record.ts';
+import { readProgressLeniently } from './job-record.ts';
 import { timeMs } from './job-time.ts';
 import { keysBelow, type RangeResult, type ReadRanges } from './read-ranges.ts';
 
@@ -114,19 +114,11 @@ function dueTimesMs(keys: QueueKeys, { kvs }: RangeResult): number[] {
   return kvs.flatMap(({ key, value }) => {
     const keyText = decoder.decode(key);
     const job = keys.parse(keyText);
-    const { dueMicros = 0, startedAtMs = 0, finishedAtMs = 0 } = readProgress(keyText, decoder.decode(value));
+    const progress = readProgressLeniently({ keyText, valueText: decoder.decode(value) });
+    const { dueMicros = 0, startedAtMs = 0, finishedAtMs = 0 } = progress;
     const positionMs = job.state === 'active' ? 0 : timeMs(job);
     return Math.max(positionMs, Math.floor(dueMicros / 1_000), startedAtMs, finishedAtMs) || [];
   });
-}
-
-/** Workers also run a job whose value is damaged. */
-function readProgress(keyText: string, valueText: string): JobProgress {
-  try {
-    return progressFormat.read({ keyText, valueText });
-  } catch {
-    return { attempts: 0 };
-  }
 }
 
 function firstBelow(prefix: string, limit: number): RangeRequest {

@@ -21,6 +21,10 @@ import {
   text,
 } from '../../../kernel/data/schema.ts';
 import { loadStored } from '../../../kernel/data/stored.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
+
+/** The length to which a job's `error` is cut. */
+export const ERROR_LENGTH_MAX = 1_000;
 
 /** The job whose failure added a job to a dead-letter queue. */
 export interface FailedJob {
@@ -161,6 +165,15 @@ export const progressFormat: Format<JobProgress> = format(
     traceparent: ['traceparent', optional(text)],
   }),
 );
+
+/** Replaces a damaged value with the error, because such a job can still be run and removed. */
+export function readProgressLeniently(kv: TextKeyValue): JobProgress {
+  try {
+    return progressFormat.read(kv);
+  } catch (error) {
+    return { attempts: 0, error: errorMessage(error).slice(0, ERROR_LENGTH_MAX) };
+  }
+}
 
 export const outcomeFormat: Format<JobOutcome> = format(
   'job outcome',

@@ -1,4 +1,9 @@
-import { chargedAttempts, type JobProgress, progressFormat } from '../../../../api/calls/job-record.ts';
+import {
+  chargedAttempts,
+  type JobProgress,
+  progressFormat,
+  readProgressLeniently,
+} from '../../../../api/calls/job-record.ts';
 import type { Compare, Operation, PutRequest, TxnRequest } from '../../../../api/kv_pb.ts';
 import { type JobState, type ParsedStateKey, QueueKeys } from '../../../../api/queue-keys.ts';
 import { type Bytes, toText } from '../../../kv/bytes.ts';
@@ -6,7 +11,6 @@ import type { Clock } from '../../../kv/clock.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import { compare, op } from '../../../kv/operations.ts';
 import { sortableTimestamp, wallMicros } from '../../names.ts';
-import { describeFailure } from '../worker/job-failure.ts';
 
 export type { JobProgress } from '../../../../api/calls/job-record.ts';
 export { timeMs } from '../../../../api/calls/job-time.ts';
@@ -117,11 +121,7 @@ export class JobKeys extends QueueKeys {
 
   /** Like `read`, but replaces a damaged value with the error, so that the job can still be run and removed. */
   readLeniently(kv: KeyValue): StateKey {
-    try {
-      return this.read(kv);
-    } catch (error) {
-      return this.#withProgress(kv, { attempts: 0, error: describeFailure(error).error });
-    }
+    return this.#withProgress(kv, readProgressLeniently(kv));
   }
 
   #withProgress(kv: KeyValue, progress: JobProgress): StateKey {

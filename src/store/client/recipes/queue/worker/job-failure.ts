@@ -1,5 +1,6 @@
 /** What a handler threw, as text that can be stored and logged. */
 import { inspect, types } from 'node:util';
+import { ERROR_LENGTH_MAX } from '../../../../api/calls/job-record.ts';
 
 export interface JobFailure {
   /** The message, followed by those of its causes. */
@@ -8,7 +9,6 @@ export interface JobFailure {
   readonly stack: string | undefined;
 }
 
-const ERROR_LENGTH_MAX = 1_000;
 const STACK_LENGTH_MAX = 2_000;
 const CAUSES_MAX = 5;
 
