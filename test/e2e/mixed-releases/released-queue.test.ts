@@ -238,3 +238,29 @@ test('queues whose only workers are of 0.7', async (t) => {
     }
   });
 });
+
+for (const [version, commit] of [
+  ['0.3', '39c9ff22'],
+  ['0.8', '72b55418'],
+]) {
+  test(`a transaction cancels and moves the jobs of a worker of ${version}`, async (t) => {
+    const release = await unpackRelease(commit);
+    const cluster = await TestCluster.start(1);
+    t.after(() => cluster.close());
+    await using old = release.connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+    await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+    const [theirs, ours] = [old.queue('q', { backoffMs: HOUR_MS }), store.queue('q')];
+    await using worker = steppedWorker(theirs);
+    const retried = await theirs.add('retried');
+    (await worker.next()).fail(new Error('later'));
+    await eventually(async () => (await ours.get(retried)).dueAt !== undefined, 'the retry to be stored');
+    const running = await theirs.add('running');
+    const { signal } = (await worker.next()).job;
+    const change = (tx) => Promise.all([ours.in(tx).cancel(running), ours.in(tx).changeDelay(retried, 0)]);
+    assert.deepEqual(await store.transact(change), [true, true]);
+    (await worker.next()).finish();
+    assert.equal(await theirs.result(retried), 'retried');
+    await eventually(() => signal.reason?.code === 'jobCancelled', 'the signal to abort');
+    await assert.rejects(theirs.result(running), { code: 'jobCancelled' });
+  });
+}

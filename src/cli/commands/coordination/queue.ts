@@ -2,7 +2,7 @@ import { formatDuration } from '../../../kernel/duration.ts';
 import { printable, printableLines } from '../../../kernel/text/printable.ts';
 import type { QueueStatus } from '../../../store/api/calls/queue-stats.ts';
 import { JobError } from '../../../store/client/kv/errors.ts';
-import type { JobDetails } from '../../../store/client/recipes/queue/admin/job-status.ts';
+import type { JobDetails, JobStatus } from '../../../store/client/recipes/queue/admin/job-status.ts';
 import type { Queue } from '../../../store/client/recipes/queue/queue.ts';
 import { JobState } from '../../../store/client/recipes/queue/records/job-keys.ts';
 import type { Arguments } from '../../arguments.ts';
@@ -35,7 +35,8 @@ includes those that stay delayed or active only because no worker runs.
 
 With QUEUE, prints one line per job: ID, state, number of attempts, value, and the last error, if any. With
 --long, six fields precede the value: the group, when the job was added, and the start, end, host and pid of
-its latest attempt. A missing field is -. --json always includes them.
+its latest attempt. A missing field is -. A job with a delay also gets its due time as the last field, after
+the error, which may then be empty. --json always includes them.
 
 Example:
 
@@ -50,16 +51,7 @@ Example:
     await withQueue(given, terminal, async (queue) => {
       for (const each of state === undefined ? JobState : [state]) {
         for await (const job of queue.list(each)) {
-          const { id, state, attempts, value, error } = job;
-          const cells = [
-            printable(id),
-            state,
-            attempts,
-            ...(given.has('long') ? Object.values(historyOf(job)).map((field) => printable(String(field ?? '-'))) : []),
-            JSON.stringify(value),
-            ...(error === null ? [] : [JSON.stringify(error)]),
-          ];
-          await terminal.write(given.has('json') ? toJsonLine(job) : `${cells.join('\t')}\n`);
+          await terminal.write(given.has('json') ? toJsonLine(job) : toLine(job, given.has('long')));
         }
       }
     });
@@ -305,6 +297,21 @@ function historyOf({ group, addedAt, startedAt, finishedAt, host, pid }: JobDeta
   return { group, added, started, finished, host, pid };
 }
 
+/** The due time comes last, because scripts select the other fields by their position. */
+function toLine(job: JobStatus<unknown>, isLong: boolean): string {
+  const { id, state, attempts, value, error, dueAt } = job;
+  const cells = [
+    printable(id),
+    state,
+    attempts,
+    ...(isLong ? Object.values(historyOf(job)).map((field) => printable(String(field ?? '-'))) : []),
+    JSON.stringify(value),
+    error === null ? '' : JSON.stringify(error),
+    isLong ? (dueAt?.toISOString() ?? '') : '',
+  ];
+  return `${cells.join('\t').trimEnd()}\n`;
+}
+
 function describeJob(job: JobDetails<unknown>): string {
   const { id, state, attempts, priority, value, progress, result, error, stack, deadLetterOf } = job;
   const json = (field: unknown): string | undefined => JSON.stringify(field);
@@ -319,6 +326,7 @@ function describeJob(job: JobDetails<unknown>): string {
     error,
     'dead letter of': json(deadLetterOf),
     ...historyOf(job),
+    due: job.dueAt?.toISOString(),
   };
   const rows = Object.entries(fields).flatMap(([name, field]) => (field == null ? [] : [[name, field]]));
   return columns(rows) + (stack === undefined ? '' : `\n${printableLines(stack)}\n`);

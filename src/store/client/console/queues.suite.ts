@@ -53,6 +53,13 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     await store.delete({ prefix: 'queue/moved/' });
   });
 
+  it('the console lists the due time of a job that waits for its group', async () => {
+    const store = getStore();
+    await store.queue('blocked').addMany([0, 3_600_000].map((delayMs) => ({ value: 1, group: 'g', delayMs })));
+    assert.equal((await visit('queue?name=blocked&state=waiting')).text.match(/· due /g)?.length, 1);
+    await store.delete({ prefix: 'queue/blocked/' });
+  });
+
   it('the console does not say that nothing was changed when a retry deletes a superseded job', async () => {
     const store = getStore();
     const queue = store.queue('superseded', { attempts: 1 });

@@ -4,7 +4,7 @@ import { toByteString } from '../../../api/byte-string.ts';
 import { formatTime } from '../../../pages/elements.ts';
 import { toBytes } from '../../kv/bytes.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
-import { hasDelay } from '../../recipes/queue/admin/change-delay.ts';
+import { dueDate, hasDelay } from '../../recipes/queue/admin/change-delay.ts';
 import { chosenGroup } from '../../recipes/queue/records/debounce-keys.ts';
 import { isBlank } from '../../recipes/queue/records/job-body.ts';
 import { type StateKey, timeMs } from '../../recipes/queue/records/job-keys.ts';
@@ -70,8 +70,10 @@ function jobRow(
   const { attempts, stack, priority, reported, deadLetterOf, addedMicros } = job.progress;
   const group = chosenGroup(job.progress);
   const when = { waiting: 'since', delayed: 'due', failed: 'failed' };
+  const blockedUntil = job.isBlocked ? dueDate(job) : null;
   const facts = [
     state === 'active' ? holder(job, isHeld) : `${when[state]} ${formatTime(new Date(timeMs(job)))}`,
+    blockedUntil !== null && ` · due ${formatTime(blockedUntil)}`,
     attempts > 0 && html` · ${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`,
     priority !== undefined && html` · priority ${priority}`,
     group !== undefined && html` · group ${inline(group)}`,

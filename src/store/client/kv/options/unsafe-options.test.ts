@@ -54,6 +54,9 @@ const WRITES = {
     ),
   changeDelay: (store, options) => store.queue('q').changeDelay('job', 5, options),
   cancel: (store, options) => store.queue('q').cancel('job', options),
+  'in(tx).changeDelay': (store, options) =>
+    store.transact((tx) => store.queue('q').in(tx).changeDelay('job', 5, options)),
+  'in(tx).cancel': (store, options) => store.transact((tx) => store.queue('q').in(tx).cancel('job', options)),
   pause: (store, options) => store.queue('q').pause(options),
   resume: (store, options) => store.queue('q').resume(options),
   retry: (store, options) => store.queue('q').retry(undefined, options),

@@ -1,8 +1,8 @@
-import type { Operation } from '../../../api/kv_pb.ts';
+import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import type { Bytes } from '../bytes.ts';
 import type { KeyValue } from '../key-value.ts';
 import type { Selection } from '../selection.ts';
-import type { Transaction } from './transaction.ts';
+import type { Transaction, TransactionRangeOptions } from './transaction.ts';
 
 /** A transaction as a recipe sees it. `joinTransaction` returns it. */
 export interface OpenTransaction extends Transaction {
@@ -20,7 +20,12 @@ export interface OpenTransaction extends Transaction {
   /** Returns reads that see the writes made so far and no later ones, for a query that takes several steps. */
   view(): Promise<Pick<OpenTransaction, 'getMany' | 'range'>>;
   /** Reads a range of the snapshot, without the transaction's writes. A later change to it is no conflict. */
-  peek(keys: Selection): AsyncIterable<KeyValue>;
+  peek(keys: Selection, options?: Pick<TransactionRangeOptions, 'keysOnly'>): AsyncIterable<KeyValue>;
+  /**
+   * Makes it a conflict if `condition` no longer holds at the commit. With `peek`, a transaction can so depend on a part
+   * of what it has read. The condition must hold in the snapshot, or the body would run again forever.
+   */
+  dependOn(condition: Compare): void;
   /** Deletes a key if it has this value. The store decides that during the commit, which saves a read. */
   deleteIfValue(key: Uint8Array, value: Uint8Array): void;
   /**

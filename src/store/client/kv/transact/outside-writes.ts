@@ -20,6 +20,8 @@ const ADVICE = {
   'namespace.clear()': 'call it after the transaction',
   'queue.add()': 'write queue.in(tx).add(value)',
   'queue.addMany()': 'write queue.in(tx).addMany(jobs)',
+  'queue.cancel()': 'write await queue.in(tx).cancel(id)',
+  'queue.changeDelay()': 'write await queue.in(tx).changeDelay(id, delayMs)',
   'topic.publish()': 'write topic.in(tx).publish(value)',
   'collection.put()': 'write await collection.in(tx).put(key, value)',
   'collection.delete()': 'write collection.in(tx).delete(key)',

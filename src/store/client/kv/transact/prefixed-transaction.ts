@@ -4,7 +4,7 @@
  */
 import { concatBytes } from '../../../../kernel/data/concat-bytes.ts';
 import { toByteString } from '../../../api/byte-string.ts';
-import type { Operation } from '../../../api/kv_pb.ts';
+import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { prefixedOperation, prefixedRange } from '../../backends/prefixed.ts';
 import { type Bytes, toKey } from '../bytes.ts';
 import { KeyValue } from '../key-value.ts';
@@ -73,8 +73,12 @@ export class PrefixedTransaction implements OpenTransaction {
     };
   }
 
-  peek(keys: Selection): AsyncIterable<KeyValue> {
-    return this.#eachWithoutPrefix(this.outer.peek(this.#selection(keys)));
+  peek(keys: Selection, options?: Pick<TransactionRangeOptions, 'keysOnly'>): AsyncIterable<KeyValue> {
+    return this.#eachWithoutPrefix(this.outer.peek(this.#selection(keys), options));
+  }
+
+  dependOn(condition: Compare): void {
+    this.outer.dependOn(prefixedRange(this.#prefix, condition));
   }
 
   put(key: Bytes, value: Bytes, options?: Pick<PutShape, 'ttlMs' | 'lease'>): void {

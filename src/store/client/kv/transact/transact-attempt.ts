@@ -52,6 +52,7 @@ export class Attempt implements OpenTransaction {
   readonly #batcher = new ReadBatcher((keys) => this.#fetch(keys));
   readonly #ranges: RangeRead[] = [];
   readonly #spans: Span[] = [];
+  readonly #dependencies: Compare[] = [];
   /** Each key's latest write, if that is an increment or an addition which still waits for its read. */
   readonly #updates = new Map<string, Promise<BufferedWrite | undefined>>();
   readonly #appended = new Map<string, () => Operation>();
@@ -114,9 +115,14 @@ export class Attempt implements OpenTransaction {
     };
   }
 
-  async *peek(keys: Selection): AsyncGenerator<KeyValue> {
+  async *peek(keys: Selection, options: Pick<TransactionRangeOptions, 'keysOnly'> = {}): AsyncGenerator<KeyValue> {
     const revision = await this.#snapshotRevision(toKeyRange(keys));
-    yield* this.#store.range(keys, { revision, signal: this.#options.signal });
+    yield* this.#store.range(keys, { ...options, revision, signal: this.#options.signal });
+  }
+
+  dependOn(condition: Compare): void {
+    this.checkOpen();
+    this.#dependencies.push(condition);
   }
 
   put(key: Bytes, value: Bytes, options: Pick<PutShape, 'ttlMs' | 'lease'> = {}): void {
@@ -358,12 +364,13 @@ export class Attempt implements OpenTransaction {
 
   /** Returns false also if the reads are too many to check after each one. */
   async #areReadsCurrent(): Promise<boolean> {
-    const isFew = this.#reads.size <= DEFAULT_REQUEST_LIMITS.txnOperationsMax;
+    const isFew = this.#reads.size + this.#dependencies.length <= DEFAULT_REQUEST_LIMITS.txnOperationsMax;
     return isFew && (await commitIf(this.#store, this.#compares(), [], this.#options));
   }
 
   #compares(): Compare[] {
-    return [...this.#reads.values()].map(({ key, kv }) => compare.modRevision(key).equals(kv?.modRevision ?? 0));
+    const reads = [...this.#reads.values()].map(({ key, kv }) => compare.modRevision(key).equals(kv?.modRevision ?? 0));
+    return [...reads, ...this.#dependencies];
   }
 
   async *#scan(

@@ -10,16 +10,16 @@ import { checkWriteOptions, refuseFilter, unsupported } from '../../kv/options/u
 import { scan } from '../../kv/scan.ts';
 import { describeRecipe } from '../../kv/scope.ts';
 import { asWrite } from '../../kv/transact/outside-writes.ts';
-import { joinTransaction } from '../../kv/transact/transact.ts';
+import { joinTransaction, type OpenTransaction } from '../../kv/transact/transact.ts';
 import type { Transaction } from '../../kv/transact/transaction.ts';
 import { warnOnce } from '../../kv/warnings.ts';
 import { keyPrefix } from '../names.ts';
-import { changeDelay } from './admin/change-delay.ts';
+import { changeDelay, changingDelayIn } from './admin/change-delay.ts';
 import { type DrainCursor, drainQueue } from './admin/drain-queue.ts';
 import { findJob } from './admin/find-job.ts';
 import { type JobDetails, type JobStatus, toDetails } from './admin/job-status.ts';
 import { listJobs } from './admin/list-jobs.ts';
-import { cancelJob, discardJob } from './admin/remove-job.ts';
+import { cancelJob, cancellingIn, discardJob } from './admin/remove-job.ts';
 import { retryJob } from './admin/retry-job.ts';
 import { JobSpans } from './job-spans.ts';
 import { addMany } from './producer/add-many.ts';
@@ -36,6 +36,7 @@ import {
 import {
   addInTransaction,
   addManyInTransaction,
+  changeInTransaction,
   type Destination,
   type QueueInTransaction,
 } from './producer/queue-in-transaction.ts';
@@ -69,7 +70,7 @@ export interface Queue<T, Result = unknown> {
    * mail.adds({ … })).commit()`.
    */
   adds(value: T, options?: AddOptions): Operation;
-  /** Returns the queue as part of a transaction of the same store: `mail.in(tx).add(value)`. */
+  /** Returns the queue as part of a transaction of the same store, to add, cancel or move jobs: `mail.in(tx).add(value)`. */
   in(transaction: Transaction): QueueInTransaction<T>;
   /**
    * Starts a worker in this process. A job completes when the handler resolves, and is retried if the handler throws.
@@ -212,7 +213,28 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
       );
     };
     // The compiler cannot infer that only a `debounceKey` makes the result a promise.
-    return { add, addMany } as QueueInTransaction<T>;
+    const adding = { add, addMany } as Pick<QueueInTransaction<T>, 'add' | 'addMany'>;
+    return {
+      ...adding,
+      cancel: (id, options = {}) => open.waitFor(this.#cancelIn(open, id, options)),
+      changeDelay: (id, delayMs, options = {}) => open.waitFor(this.#changeDelayIn(open, id, delayMs, options)),
+    };
+  }
+
+  async #cancelIn(open: OpenTransaction, given: string, options: CallOptions): Promise<boolean> {
+    checkWriteOptions('cancel', options, CALL_OPTIONS);
+    const id = toId(given);
+    return changeInTransaction(open, this.#keys, { call: 'cancel()', id, signal: options.signal }, () =>
+      cancellingIn(open, this.#keys, this.#outcomes, id),
+    );
+  }
+
+  async #changeDelayIn(open: OpenTransaction, given: string, givenMs: number, options: CallOptions): Promise<boolean> {
+    checkWriteOptions('changeDelay', options, CALL_OPTIONS);
+    const [delayMs, id] = [toNewDelayMs(givenMs), toId(given)];
+    return changeInTransaction(open, this.#keys, { call: 'changeDelay()', id, signal: options.signal }, () =>
+      changingDelayIn(open, this.#store.clock, this.#keys, id, delayMs),
+    );
   }
 
   work(handler: (job: Job<T, Result>) => unknown, options: WorkOptions<T> = {}): Worker<T, Result> {
@@ -255,16 +277,17 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
 
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
     checkWriteOptions('cancel', options, CALL_OPTIONS);
-    return cancelJob(this.#store, this.#keys, this.#outcomes, toId(id), options);
+    return asWrite(this.#store, 'queue.cancel()', () =>
+      cancelJob(this.#store, this.#keys, this.#outcomes, toId(id), options),
+    );
   }
 
   async changeDelay(id: string, delayMs: number, options: CallOptions = {}): Promise<boolean> {
     checkWriteOptions('changeDelay', options, CALL_OPTIONS);
-    if (delayMs === undefined)
-      throw new InvalidArgumentError(
-        'changeDelay() needs a delay in milliseconds, or 0 to run the job now: got undefined',
-      );
-    return changeDelay(this.#store, this.#keys, toId(id), toDelayMs(delayMs), options);
+    const validMs = toNewDelayMs(delayMs);
+    return asWrite(this.#store, 'queue.changeDelay()', () =>
+      changeDelay(this.#store, this.#keys, toId(id), validMs, options),
+    );
   }
 
   async drain(options: CallOptions = {}): Promise<number> {
@@ -352,6 +375,11 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     }
     return changed;
   }
+}
+
+function toNewDelayMs(delayMs: number | undefined): number {
+  if (delayMs !== undefined) return toDelayMs(delayMs);
+  throw new InvalidArgumentError('changeDelay() needs a delay in milliseconds, or 0 to run the job now: got undefined');
 }
 
 function requireListener(name: string, listener: unknown): void {

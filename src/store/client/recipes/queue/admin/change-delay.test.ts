@@ -41,6 +41,35 @@ test('in a race with a worker, a job is either moved or run, as changeDelay repo
     assert.equal(answers.size, 2);
   }));
 
+test('dueAt shows when a delay, a retry or a blocked job is due, and is not enumerable', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q', { backoffMs: HOUR_MS, backoffJitter: 0 });
+    const dueHours = ({ dueAt }) => dueAt && Math.round((dueAt - store.clock.date()) / HOUR_MS);
+    const listed = (state) => Array.fromAsync(queue.list(state), dueHours);
+    await using worker = steppedWorker(queue);
+    const retried = await queue.add('retried', { group: 'g', delayMs: 100 });
+    const attempt = await worker.next();
+    assert.deepEqual(await listed('active'), [undefined]);
+    attempt.fail(new Error('no'));
+    const delayed = await queue.add('delayed', { delayMs: 2 * HOUR_MS, priority: 1 });
+    await queue.addMany([3, 0].map((hours) => ({ value: 'blocked', group: 'g', delayMs: hours * HOUR_MS })));
+    await store.clock.wait(1_000);
+    assert.deepEqual(
+      [await listed('delayed'), await listed('waiting')],
+      [
+        [1, 2],
+        [3, undefined],
+      ],
+    );
+
+    await queue.changeDelay(delayed, 4 * HOUR_MS);
+    const job = await queue.get(delayed);
+    assert.deepEqual(job, { id: delayed, state: 'delayed', value: 'delayed', attempts: 0, error: null, priority: 1 });
+    assert.deepEqual([dueHours(job), JSON.parse(JSON.stringify(job)).dueAt], [4, job.dueAt.toISOString()]);
+    await queue.cancel(retried);
+    assert.equal((await queue.get(retried)).dueAt, undefined);
+  }));
+
 test('changeDelay refuses a delay that is no number, and counts a negative one as 0', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');

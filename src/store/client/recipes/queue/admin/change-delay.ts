@@ -4,13 +4,21 @@ import type { Clock } from '../../../kv/clock.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { op } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
+import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { sortableTimestamp, wallMicros } from '../../names.ts';
-import { frontPosition, isUnchanged, type JobKeys, type StateKey } from '../records/job-keys.ts';
-import { findJob } from './find-job.ts';
+import { frontPosition, isUnchanged, type JobKeys, type StateKey, timeMs } from '../records/job-keys.ts';
+import { findJob, findJobIn } from './find-job.ts';
 
 /** Whether a job has a due time. One that waits for its group keeps that time until it is admitted. */
 export function hasDelay({ state, isBlocked, progress }: StateKey): boolean {
   return state === 'delayed' || (isBlocked && progress.dueMicros !== undefined);
+}
+
+/** Returns when a job with a delay is due. Null for any other job, and for a key without a valid time. */
+export function dueDate(job: StateKey): Date | null {
+  if (!hasDelay(job)) return null;
+  const dueMs = job.isBlocked ? (job.progress.dueMicros ?? Number.NaN) / 1_000 : timeMs(job);
+  return Number.isNaN(dueMs) ? null : new Date(dueMs);
 }
 
 /** Makes a job due in `delayMs`. Resolves with false if it has no delay, for example because a worker was faster. */
@@ -27,6 +35,18 @@ export async function changeDelay(
     const success = withDelay(store.clock, keys, found.stateKey, delayMs);
     if ((await store.commit({ compares: [isUnchanged(found.stateKey)], success }, { signal })).succeeded) return true;
   }
+}
+
+/** Like `changeDelay`. Resolves with the write for the transaction, or with null if the job has no delay. */
+export async function changingDelayIn(
+  transaction: OpenTransaction,
+  clock: Clock,
+  keys: JobKeys,
+  id: string,
+  delayMs: number,
+): Promise<Operation | null> {
+  const job = await findJobIn(transaction, keys, id);
+  return job !== null && hasDelay(job) ? op.txn({ success: withDelay(clock, keys, job, delayMs) }) : null;
 }
 
 /** Workers of every release watch the keys that this writes, so it also wakes them. */

@@ -1,15 +1,18 @@
 /** Finds a job by id. */
 
 import { type JobOutcome, outcomeFormat } from '../../../../api/calls/job-record.ts';
+import type { Bytes } from '../../../kv/bytes.ts';
 import { RefusedError } from '../../../kv/errors.ts';
 import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { op } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
 import { keysRead } from '../../../kv/results.ts';
+import type { Selection } from '../../../kv/selection.ts';
+import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { sortableTimestamp } from '../../names.ts';
 import { firstPosition, isBlank } from '../records/job-body.ts';
-import { type JobKeys, type JobState, type StateKey, waitingPosition } from '../records/job-keys.ts';
+import { hasNotMoved, type JobKeys, type JobState, type StateKey, waitingPosition } from '../records/job-keys.ts';
 
 /** What the store knows of a job at `revision`. */
 export type FoundJob = { readonly revision: number } & (
@@ -21,6 +24,26 @@ export type FoundJob = { readonly revision: number } & (
   | { readonly type: 'missing' }
 );
 
+type Snapshot = CallOptions & { readonly revision: number };
+
+/** The keys of a job that are known from its id alone. */
+interface QueuedJob {
+  readonly id: string;
+  readonly body: KeyValue;
+  readonly index: KeyValue | null;
+}
+
+/** The reads that find a job's state key, all at one revision. */
+interface JobReader {
+  /** Reads keys that only this job can have, none of them under `active/`. */
+  getLikely(keys: readonly string[]): Promise<(KeyValue | null)[]>;
+  keysIn(range: Selection): AsyncIterable<KeyValue>;
+  /** Reads a key that `keysIn` has listed. */
+  get(key: Bytes): Promise<KeyValue | null>;
+}
+
+const UNCLAIMED_STATES: readonly JobState[] = ['failed', 'delayed', 'waiting'];
+
 /**
  * Looks where the job was first queued, where the index points, and among the active jobs. Only a job that an older
  * release has moved, or that 0.2 added with an id or a delay, needs a scan of the states in `scanned`.
@@ -30,7 +53,7 @@ export async function findJob(
   keys: JobKeys,
   id: string,
   { signal }: CallOptions,
-  scanned: readonly JobState[] = ['failed', 'delayed', 'waiting'],
+  scanned: readonly JobState[] = UNCLAIMED_STATES,
 ): Promise<FoundJob> {
   for (;;) {
     try {
@@ -52,7 +75,7 @@ export async function findJobAt(
   const success = [keys.body(id), keys.outcome(id), keys.index(id)].map((key) => op.get(key, { revision: changedAt }));
   const read = await store.commit({ success }, { signal });
   const revision = changedAt || read.revision;
-  const [[body] = [], [outcome] = [], [index] = []] = read.results.map(keysRead);
+  const [[body] = [], [outcome] = [], [index = null] = []] = read.results.map(keysRead);
   if (body === undefined || isBlank(body)) {
     // An outcome that is older than the job's removal belongs to an earlier job with the same id.
     if (outcome !== undefined && outcome.modRevision >= (body?.modRevision ?? changedAt))
@@ -61,40 +84,71 @@ export async function findJobAt(
     if (shared?.modRevision === revision) return { type: 'removed', outcome: outcomeFormat.read(shared), revision };
     return body?.valueText === '' ? { type: 'removed', outcome: null, revision } : { type: 'missing', revision };
   }
-  const at = { revision, signal };
-  const kv =
-    (await firstExisting(store, likelyKeys(keys, id, body, index), at)) ??
-    (await search(store, keys, id, ['active', ...scanned], at));
-  if (kv === null) return { type: 'elsewhere', revision };
-  const stateKey = keys.readLeniently(kv);
-  const claimed = stateKey.state === 'active' && { revision: kv.createRevision };
-  return { type: 'queued', body, stateKey: { ...stateKey, ...claimed }, revision };
+  const stateKey = await findStateKey(readerAt(store, { revision, signal }), keys, { id, body, index }, scanned);
+  return stateKey === null ? { type: 'elsewhere', revision } : { type: 'queued', body, stateKey, revision };
 }
 
-function likelyKeys(keys: JobKeys, id: string, body: KeyValue, index: KeyValue | undefined): string[] {
-  const likely = index === undefined ? [] : [keys.indexed(index)];
+/**
+ * Returns the state key of a job in a transaction's snapshot, or null if the job is not in the queue. The transaction then
+ * has a conflict if that job is added, moved or removed. Its progress, and the other jobs that a search passes, cause none.
+ */
+export async function findJobIn(transaction: OpenTransaction, keys: JobKeys, id: string): Promise<StateKey | null> {
+  const [body = null, index = null] = await transaction.getMany([keys.body(id), keys.index(id)]);
+  if (body === null || isBlank(body)) return null;
+  const reader: JobReader = {
+    getLikely: (likely) => transaction.getMany(likely),
+    keysIn: (range) => transaction.peek(range, { keysOnly: true }),
+    get: (key) => peekKey(transaction, key),
+  };
+  const job = await findStateKey(reader, keys, { id, body, index }, UNCLAIMED_STATES);
+  if (job !== null) transaction.dependOn(hasNotMoved(job));
+  return job;
+}
+
+/** Reads a key of a transaction's snapshot. A later change to it is no conflict. */
+export async function peekKey(transaction: OpenTransaction, key: Bytes): Promise<KeyValue | null> {
+  for await (const kv of transaction.peek({ key })) return kv;
+  return null;
+}
+
+function readerAt(store: KeyValueStore, at: Snapshot): JobReader {
+  return {
+    getLikely: (likely) => store.getMany(likely, at),
+    keysIn: (range) => store.range(range, { ...at, keysOnly: true }),
+    get: (key) => store.get(key, at),
+  };
+}
+
+async function findStateKey(
+  reader: JobReader,
+  keys: JobKeys,
+  job: QueuedJob,
+  scanned: readonly JobState[],
+): Promise<StateKey | null> {
+  const likely = await reader.getLikely(likelyKeys(keys, job));
+  const kv = likely.find((each) => each !== null) ?? (await search(reader, keys, job.id, ['active', ...scanned]));
+  if (kv === null) return null;
+  const stateKey = keys.readLeniently(kv);
+  return stateKey.state === 'active' ? { ...stateKey, revision: kv.createRevision } : stateKey;
+}
+
+function likelyKeys(keys: JobKeys, { id, body, index }: QueuedJob): string[] {
+  const likely = index === null ? [] : [keys.indexed(index)];
   const first = firstPosition(id, body);
   if (first === null) return likely;
   const waiting = keys.stateKey('waiting', waitingPosition(first.micros, first.priority), id);
   return [...likely, waiting, keys.stateKey('delayed', sortableTimestamp(first.micros), id)];
 }
 
-type Snapshot = CallOptions & { readonly revision: number };
-
-async function firstExisting(store: KeyValueStore, keys: readonly string[], at: Snapshot): Promise<KeyValue | null> {
-  return (await store.getMany(keys, at)).find((kv) => kv !== null) ?? null;
-}
-
 async function search(
-  store: KeyValueStore,
+  reader: JobReader,
   keys: JobKeys,
   id: string,
   states: readonly JobState[],
-  at: Snapshot,
 ): Promise<KeyValue | null> {
   for (const range of states.flatMap((state) => keys.stateRanges(state))) {
-    for await (const { key, keyText } of store.range(range, { ...at, keysOnly: true })) {
-      if (keyText.endsWith(id) && keys.parse(keyText).id === id) return store.get(key, at);
+    for await (const { key, keyText } of reader.keysIn(range)) {
+      if (keyText.endsWith(id) && keys.parse(keyText).id === id) return reader.get(key);
     }
   }
   return null;

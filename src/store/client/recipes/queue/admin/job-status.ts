@@ -6,11 +6,12 @@ import { withHiddenFields } from '../../hidden-fields.ts';
 import { chosenGroup } from '../records/debounce-keys.ts';
 import type { JobState, StateKey } from '../records/job-keys.ts';
 import { parseWorkerName } from '../worker/worker-name.ts';
+import { dueDate } from './change-delay.ts';
 import type { FoundJob } from './find-job.ts';
 
 /**
  * A job as returned by `Queue.list`. The stack, the times, the host and the pid are not enumerable, but are included in
- * JSON and in `console.log`. The last five are missing if a process of 0.2 or 0.3 was the last to write the job.
+ * JSON and in `console.log`. `addedAt` and the last four are missing if a process of 0.2 or 0.3 was the last to write the job.
  */
 export interface JobStatus<T> {
   readonly id: string;
@@ -30,6 +31,11 @@ export interface JobStatus<T> {
   /** The stack traces of the last error and its causes. Missing if it had none. */
   readonly stack?: string;
   readonly addedAt?: Date;
+  /**
+   * When a delayed job or its retry is due. A job with a delay that waits for its turn in a group has it too, and may
+   * start later. Missing for all other jobs.
+   */
+  readonly dueAt?: Date;
   /** When the latest attempt started. Missing before the first. */
   readonly startedAt?: Date;
   /** When the latest attempt ended. Missing while it runs, and if its worker died. */
@@ -50,7 +56,8 @@ export type JobDetails<T, Result = unknown> =
       readonly result?: Result;
     } & Partial<Omit<JobStatus<undefined>, 'id' | 'state'>>);
 
-export function toStatus<T>({ id, state, ownerOrTime, progress }: StateKey, body: KeyValue): JobStatus<T> {
+export function toStatus<T>(job: StateKey, body: KeyValue): JobStatus<T> {
+  const { id, state, ownerOrTime, progress } = job;
   const { attempts, error = null, stack, priority, reported, deadLetterOf } = progress;
   const group = chosenGroup(progress);
   const status = {
@@ -60,7 +67,7 @@ export function toStatus<T>({ id, state, ownerOrTime, progress }: StateKey, body
     ...(group !== undefined && { group }),
     ...(deadLetterOf !== undefined && { deadLetterOf }),
   };
-  return withHistory(status, state === 'active' ? { ...progress, worker: ownerOrTime } : progress, stack);
+  return withHistory(status, state === 'active' ? { ...progress, worker: ownerOrTime } : progress, stack, dueDate(job));
 }
 
 export function toDetails<T, Result>(id: string, job: FoundJob): JobDetails<T, Result> | null {
@@ -76,15 +83,21 @@ export function toDetails<T, Result>(id: string, job: FoundJob): JobDetails<T, R
     ...(reported !== undefined && { progress: reported }),
     ...(group !== undefined && { group }),
   };
-  return withHistory(details, job.outcome, undefined);
+  return withHistory(details, job.outcome, undefined, null);
 }
 
 /** These fields differ from run to run, so they are left out when programs compare jobs. */
-function withHistory<Status extends object>(status: Status, history: JobHistory, stack: string | undefined): Status {
+function withHistory<Status extends object>(
+  status: Status,
+  history: JobHistory,
+  stack: string | undefined,
+  dueAt: Date | null,
+): Status {
   const { addedMicros, startedAtMs, finishedAtMs, worker = '' } = history;
   const hidden = {
     ...(stack !== undefined && { stack }),
     ...(addedMicros !== undefined && { addedAt: new Date(addedMicros / 1_000) }),
+    ...(dueAt !== null && { dueAt }),
     ...(startedAtMs !== undefined && { startedAt: new Date(startedAtMs) }),
     ...(finishedAtMs !== undefined && { finishedAt: new Date(finishedAtMs) }),
     ...parseWorkerName(worker),

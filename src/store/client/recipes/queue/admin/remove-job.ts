@@ -1,16 +1,18 @@
-/** Cancels and discards jobs. Both work on a full store, because they are how an operator makes space. */
+/** Cancels and discards jobs. Outside a user's transaction both work on a full store, because they are how an operator makes space. */
 
 import type { Operation } from '../../../../api/kv_pb.ts';
+import type { KeyValue } from '../../../kv/key-value.ts';
 import type { KeyValueStore } from '../../../kv/key-value-store.ts';
 import { compare, op, type Txn } from '../../../kv/operations.ts';
 import type { CallOptions } from '../../../kv/options/call-options.ts';
+import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import { BatchSize } from '../../batch-size.ts';
 import { leaveGroup } from '../groups.ts';
-import { isUnchanged, type JobKeys, type StateKey } from '../records/job-keys.ts';
+import { hasNotMoved, type JobKeys, type StateKey } from '../records/job-keys.ts';
 import type { JobOutcomes } from '../records/job-outcomes.ts';
 import { isLeaseGone, isStoreFull } from '../worker/worker-errors.ts';
 import { parseWorkerName } from '../worker/worker-name.ts';
-import { findJob } from './find-job.ts';
+import { findJob, findJobIn, peekKey } from './find-job.ts';
 
 /** Removes a job that has not completed or failed. Deleting its state key fences the worker that runs it. */
 export async function cancelJob(
@@ -24,16 +26,42 @@ export async function cancelJob(
     const found = await findJob(store, keys, id, { signal });
     if (found.type !== 'queued' || found.stateKey.state === 'failed') return false;
     const job = found.stateKey;
-    const notice = job.state === 'active' ? await notifyWorker(store, keys, job, { signal }) : [];
-    const writes = [outcomes.put(job, { state: 'cancelled' }), ...leaveGroup(keys, job), ...notice];
+    const worker = job.state === 'active' ? await store.get(keys.worker(job.ownerOrTime), { signal }) : null;
+    const writes = cancellation(keys, outcomes, job, worker);
     // Without a notice, an older worker can take the cancellation for its own completion.
-    const needsSpace = notice.length > 0 && parseWorkerName(job.ownerOrTime) === null;
+    const needsSpace = worker !== null && parseWorkerName(job.ownerOrTime) === null;
     try {
       if (await remove(store, keys, job, writes, { signal, needsSpace })) return true;
     } catch (error) {
-      if (notice.length === 0 || !isLeaseGone(error)) throw error;
+      if (worker === null || !isLeaseGone(error)) throw error;
     }
   }
+}
+
+/** Like `cancelJob`. Resolves with the write for the transaction, or with null if there is no job to cancel. */
+export async function cancellingIn(
+  transaction: OpenTransaction,
+  keys: JobKeys,
+  outcomes: JobOutcomes,
+  id: string,
+): Promise<Operation | null> {
+  const job = await findJobIn(transaction, keys, id);
+  if (job === null || job.state === 'failed') return null;
+  const worker = job.state === 'active' ? await peekKey(transaction, keys.worker(job.ownerOrTime)) : null;
+  // The notice needs the worker's lease. If that ends first, the transaction must run again instead of failing.
+  if (worker !== null) transaction.dependOn(compare.version(worker.key).greaterThan(0));
+  return op.txn(removal(keys, job, cancellation(keys, outcomes, job, worker)));
+}
+
+/**
+ * Returns what a cancellation writes besides deleting the job's keys.
+ * @param worker  the key of the live worker that holds the job, which gets a notice, or null
+ */
+function cancellation(keys: JobKeys, outcomes: JobOutcomes, job: StateKey, worker: KeyValue | null): Operation[] {
+  const writes = [outcomes.put(job, { state: 'cancelled' }), ...leaveGroup(keys, job)];
+  if (worker === null) return writes;
+  const notice = keys.cancellation(job.ownerOrTime, { id: job.id, token: job.revision });
+  return [...writes, op.put(notice, '', { lease: worker.lease })];
 }
 
 /** Deletes a failed job. Resolves with false if it has changed. */
@@ -89,7 +117,7 @@ async function cancelTogether(
 ): Promise<number> {
   const commit = (writesOf: (job: StateKey) => Operation[] | null, ...shared: Operation[]) =>
     store.commit({ success: [...jobs.map((job) => op.txn(removal(keys, job, writesOf(job)))), ...shared] }, options);
-  const withOutcome = (job: StateKey) => [outcomes.put(job, { state: 'cancelled' }), ...leaveGroup(keys, job)];
+  const withOutcome = (job: StateKey) => cancellation(keys, outcomes, job, null);
   // Release 0.3 stores no `addedMicros`, and takes a job of its own that leaves no outcome for completed.
   const recorded = sharesOutcome
     ? commit((job) => (job.progress.addedMicros === undefined ? withOutcome(job) : null), outcomes.cancelBatch())
@@ -117,21 +145,8 @@ async function remove(
 
 /** @param writes  null for only deletes, as a full store requires. The job then leaves no outcome. */
 function removal(keys: JobKeys, job: StateKey, writes: readonly Operation[] | null): Txn {
-  // The progress of an active job changes its key's mod revision.
-  const compares = [job.state === 'active' ? compare.createRevision(job.key).equals(job.revision) : isUnchanged(job)];
   const deletes = [job.key, keys.body(job.id), keys.index(job.id)].map((key) => op.delete(key));
   // An earlier job with this id may have left an outcome.
   const rest = writes ?? [op.delete(keys.outcome(job.id)), ...leaveGroup(keys, job, true)];
-  return { compares, success: [...deletes, ...rest] };
-}
-
-/** Returns the write that tells a job's worker of the cancellation, or nothing if that worker is dead. */
-async function notifyWorker(
-  store: KeyValueStore,
-  keys: JobKeys,
-  { ownerOrTime: name, id, revision }: StateKey,
-  options: CallOptions,
-): Promise<Operation[]> {
-  const worker = await store.get(keys.worker(name), options);
-  return worker === null ? [] : [op.put(keys.cancellation(name, { id, token: revision }), '', { lease: worker.lease })];
+  return { compares: [hasNotMoved(job)], success: [...deletes, ...rest] };
 }

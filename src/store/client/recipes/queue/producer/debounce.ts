@@ -31,6 +31,7 @@ import { firstBlockedKey, keepGroupsChecked } from '../groups.ts';
 import { largeBodyBytes } from '../records/job-body.ts';
 import { type JobKeys, type StateKey, waitingPosition } from '../records/job-keys.ts';
 import type { JobOutcomes } from '../records/job-outcomes.ts';
+import { UsedIds } from './used-ids.ts';
 
 /** A value for a debounce key, and the job to add if no existing job can take it. */
 export interface DebouncedJob {
@@ -173,6 +174,8 @@ export class Debouncer {
     const body = op.put(keys.body(id), job.json);
     const bodyBytes = largeBodyBytes(body.value);
     const olderIds = [...activeIds, ...unclaimed.slice(0, -1).map((older) => older.id)];
+    const ids = [id, ...olderIds, ...failed.map((each) => each.id)];
+    new UsedIds(transaction, keys).use(ids, 'add() with its debounceKey');
     buffer(transaction, [
       body,
       ...(taker === undefined ? this.#newJob(job, bodyBytes, isSuccessor) : this.#takeValue(taker, bodyBytes)),

@@ -1,12 +1,16 @@
+import { untilAborted } from '../../../../api/calls/until-aborted.ts';
+import type { Operation } from '../../../../api/kv_pb.ts';
 import { op } from '../../../kv/operations.ts';
+import type { CallOptions } from '../../../kv/options/call-options.ts';
 import type { OpenTransaction } from '../../../kv/transact/transact.ts';
 import type { JobKeys } from '../records/job-keys.ts';
 import type { Debouncer } from './debounce.ts';
 import type { Addition, AddOptions, DebounceOption, DuplicateOption, NewJob } from './new-jobs.ts';
+import { type JobChange, UsedIds } from './used-ids.ts';
 
 /**
- * A queue as part of a transaction. Like `tx.put`, its calls are buffered: the jobs are added if and when the transaction
- * commits, and `onDuplicate` is called after that.
+ * A queue as part of a transaction. Like `tx.put`, its calls are buffered: jobs are added, cancelled and moved if and
+ * when the transaction commits, and `onDuplicate` is called after that.
  */
 export interface QueueInTransaction<T> {
   /** Adds a job, and returns its id. */
@@ -18,6 +22,13 @@ export interface QueueInTransaction<T> {
   addMany(jobs: readonly (NewJob<T> & { readonly debounceKey?: undefined })[], options?: DuplicateOption): string[];
   /** Returns a promise if any job has a `debounceKey`. */
   addMany(jobs: readonly (NewJob<T> & DebounceOption)[], options?: DuplicateOption): string[] | Promise<string[]>;
+  /**
+   * Like `Queue.cancel`. It reads the job, so the transaction runs again if that job is claimed, ends or changes before
+   * the commit. Any other operation on this id in the transaction is refused: to move a job, use `changeDelay`.
+   */
+  cancel(id: string, options?: CallOptions): Promise<boolean>;
+  /** Like `Queue.changeDelay`, with the same conflicts and refusals as `cancel`. The delay counts from the call. */
+  changeDelay(id: string, delayMs: number, options?: CallOptions): Promise<boolean>;
 }
 
 /** The queue that jobs are added to. */
@@ -29,11 +40,61 @@ export interface Destination {
 /** Of several jobs with one id, the first is added. Returns the job's id. */
 export function addInTransaction(
   transaction: OpenTransaction,
+  destination: Destination,
+  addition: Addition,
+  onDuplicate: ((id: string) => void) | null,
+): string | Promise<string> {
+  useIds(transaction, destination, [addition]);
+  return bufferAddition(transaction, destination, addition, onDuplicate);
+}
+
+/** Like `addInTransaction` for each job. */
+export function addManyInTransaction(
+  transaction: OpenTransaction,
+  destination: Destination,
+  additions: readonly Addition[],
+  onDuplicate: ((id: string) => void) | null,
+): string[] | Promise<string[]> {
+  useIds(transaction, destination, additions);
+  const ids = additions.map((addition) => bufferAddition(transaction, destination, addition, onDuplicate));
+  return ids.every((id) => typeof id === 'string') ? ids : transaction.waitFor(Promise.all(ids));
+}
+
+/**
+ * Cancels or moves a job, and resolves with whether the commit will change it.
+ * @param prepare  reads the job, and resolves with the write, or with null if there is nothing to change
+ */
+export async function changeInTransaction(
+  transaction: OpenTransaction,
+  keys: JobKeys,
+  { call, id, signal }: CallOptions & { readonly call: JobChange; readonly id: string },
+  prepare: () => Promise<Operation | null>,
+): Promise<boolean> {
+  transaction.checkOpen();
+  const usedIds = new UsedIds(transaction, keys);
+  usedIds.use([id], call);
+  try {
+    const write = await untilAborted(prepare(), signal);
+    return write !== null && transaction.append(keys.body(id), () => write);
+  } catch (error) {
+    usedIds.release(id);
+    throw error;
+  }
+}
+
+/** The ids of debounced jobs are not known yet, and the `Debouncer` records them. */
+function useIds(transaction: OpenTransaction, { keys }: Destination, additions: readonly Addition[]): void {
+  if (additions.length > 0) transaction.checkOpen();
+  const ids = additions.filter(({ debounced }) => debounced === null).map(({ id }) => id);
+  new UsedIds(transaction, keys).use(ids, 'add()');
+}
+
+function bufferAddition(
+  transaction: OpenTransaction,
   { keys, debouncer }: Destination,
   { id, isIdGenerated, txn, debounced }: Addition,
   onDuplicate: ((id: string) => void) | null,
 ): string | Promise<string> {
-  transaction.checkOpen();
   if (debounced !== null) return transaction.waitFor(debouncer.addIn(transaction, debounced));
   // A generated id is new. Without its compare, the most jobs that a transaction may add also fit a sharded store's limit.
   const isFirst = transaction.append(keys.body(id), () => op.txn({ ...txn(), ...(isIdGenerated && { compares: [] }) }));
@@ -44,15 +105,4 @@ export function addInTransaction(
   };
   void transaction.waitFor(report());
   return id;
-}
-
-/** Like `addInTransaction` for each job. */
-export function addManyInTransaction(
-  transaction: OpenTransaction,
-  destination: Destination,
-  additions: readonly Addition[],
-  onDuplicate: ((id: string) => void) | null,
-): string[] | Promise<string[]> {
-  const ids = additions.map((addition) => addInTransaction(transaction, destination, addition, onDuplicate));
-  return ids.every((id) => typeof id === 'string') ? ids : transaction.waitFor(Promise.all(ids));
 }

@@ -134,6 +134,11 @@ export function isUnchanged({ key, revision }: StateKey): Compare {
   return compare.modRevision(key).equals(revision);
 }
 
+/** Like `isUnchanged`, but also holds after an active job has reported progress, which rewrites its key. */
+export function hasNotMoved(job: StateKey): Compare {
+  return job.state === 'active' ? compare.createRevision(job.key).equals(job.revision) : isUnchanged(job);
+}
+
 /** Deletes a job's state key and applies `writes`, unless the key has changed or a condition fails. */
 export function move(job: StateKey, writes: readonly Operation[], ...conditions: Compare[]): TxnRequest {
   return op.txn({ compares: [isUnchanged(job), ...conditions], success: [op.delete(job.key), ...writes] });

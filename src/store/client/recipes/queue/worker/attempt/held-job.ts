@@ -9,7 +9,7 @@ import { untilAborted } from '../../../../../api/calls/until-aborted.ts';
 import type { Compare, Operation } from '../../../../../api/kv_pb.ts';
 import { toKey } from '../../../../kv/bytes.ts';
 import { rejectForCaller } from '../../../../kv/caller-stack.ts';
-import { InvalidArgumentError, JobError, LeaseLostError, RefusedError } from '../../../../kv/errors.ts';
+import { InvalidArgumentError, JobError, LeaseLostError } from '../../../../kv/errors.ts';
 import { asHandleOf, requireOwnOperations } from '../../../../kv/handles.ts';
 import { toJson } from '../../../../kv/json-value.ts';
 import type { Lease } from '../../../../kv/lease.ts';
@@ -37,6 +37,7 @@ import {
 import { type AttemptEvent, type AttemptState, nextState, RUNNING } from './attempt-state.ts';
 import type { Ending } from './ending-request.ts';
 import type { Endings } from './job-endings.ts';
+import { refuseOwnId } from './own-id.ts';
 import { WriteQueue } from './write-queue.ts';
 
 /** What the jobs that a worker claims under one lease share. */
@@ -318,7 +319,7 @@ export class HeldJob<T> implements Job<T> {
   #endByHandler(outcome: AttemptOutcome, options: EndOptions = {}): Promise<void> {
     this.#requireUnfenced();
     requireOwnOperations(this.#context.store, options.operations ?? []);
-    this.#refuseOwnId(options.operations ?? []);
+    refuseOwnId(this.#context.keys, this.id, options.operations ?? []);
     return this.end(outcome, options);
   }
 
@@ -377,21 +378,4 @@ export class HeldJob<T> implements Job<T> {
     const mark = toKey(this.#context.keys.outcome(this.id));
     return writes.filter((write) => write.type !== 'put' || compareBytes(write.key, mark) !== 0);
   }
-
-  /** The job still has its id when the operations run, so a successor with that id would be dropped as a duplicate. */
-  #refuseOwnId(operations: readonly Operation[]): void {
-    const { keys } = this.#context;
-    if (operations.length === 0 || !putsKey(operations, toKey(keys.body(this.id)))) return;
-    const remedy = `give the next job another id, such as '${this.id}/2', or add it to another queue`;
-    const reason = 'because an id stays taken after its job has completed';
-    throw new RefusedError('duplicateKey', `job '${this.id}' cannot add a job with its own id, ${reason}: ${remedy}`);
-  }
-}
-
-function putsKey(operations: readonly Operation[], key: Uint8Array): boolean {
-  return operations.some((operation) =>
-    operation.type === 'txn'
-      ? putsKey(operation.success, key)
-      : operation.type === 'put' && compareBytes(operation.key, key) === 0,
-  );
 }
