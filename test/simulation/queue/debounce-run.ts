@@ -24,7 +24,7 @@ const KEYS = ['a', 'b'];
 
 export async function simulateDebounce(seed: number): Promise<void> {
   const random = new Random(`debounce/${seed}`);
-  const plan = drawPlan(random);
+  const plan = drawPlan(random, seed);
   using faults = new RequestFaults(random, plan.requestFaults, plan.requestFaultShare);
   const options = { seed, members: plan.members, faultsUntilMs: FAULTS_MS, withinMs: 1_800_000, shrink: false };
   try {
@@ -99,7 +99,7 @@ class Run {
   async #produce(store: Store, producer: string): Promise<void> {
     const queue = store.queue<DebouncedValue>(QUEUE, this.#plan.options);
     while (!this.#isCalm) {
-      const call = this.#random.chance(0.6) ? this.#add(store, queue, producer) : this.#administer(queue);
+      const call = this.#random.chance(0.6) ? this.#add(store, queue, producer) : this.#administer(store, queue);
       await call.catch((error: unknown) => {
         if (!EXPECTED_ERRORS.includes(codeOf(error))) throw error;
       });
@@ -130,15 +130,14 @@ class Run {
       this.#acknowledged.push({ value: jobs[index].value, id, from, to: this.#faults.revision });
   }
 
-  async #administer(queue: Queue<DebouncedValue>): Promise<void> {
+  async #administer(store: Store, queue: Queue<DebouncedValue>): Promise<void> {
     const id = this.#history.values.at(-1 - this.#random.integer(3))?.id ?? 'none';
     const call = this.#random.pick(['retry', 'retry', 'changeDelay', 'cancel']);
-    if (call === 'retry') await queue.retry();
-    else if (call === 'changeDelay') await queue.changeDelay(id, this.#random.pick([0, 700]));
-    else {
-      this.#cancelledIds.add(id);
-      await queue.cancel(id);
-    }
+    if (call === 'retry') return void (await queue.retry());
+    if (call === 'cancel') this.#cancelledIds.add(id);
+    const change = (jobs: Pick<typeof queue, 'cancel' | 'changeDelay'>): Promise<boolean> =>
+      call === 'cancel' ? jobs.cancel(id) : jobs.changeDelay(id, this.#random.pick([0, 700]));
+    await (this.#plan.calls.includes('transact') ? store.transact((tx) => change(queue.in(tx))) : change(queue));
   }
 
   async #check(): Promise<void> {

@@ -6,6 +6,8 @@ export const QUEUE = 'q';
 export const DEAD_LETTERS = 'dead';
 /** Prefix of the keys that handlers write with `job.done()`. */
 export const WRITES = 'writes/';
+/** Prefix of the keys that producers write in the transactions that cancel and move jobs. */
+export const BOOKINGS = 'bookings/';
 
 /** `removed` means that the job's keys were deleted and no outcome was stored, as on a full store. */
 const ENDS = ['completed', 'cancelled', 'discarded', 'removed'] as const;
@@ -26,6 +28,8 @@ export interface StoredJob {
   readonly steps: Step[];
   /** Revisions at which the job's value was added to the dead-letter queue. */
   readonly deadLetters: number[];
+  /** Each write of the job's state key, with the due time that it records, or null. */
+  readonly dueTimes: { readonly revision: number; readonly dueMs: number | null }[];
 }
 
 const STATE_KEY = /^(?:x\/)?(waiting|delayed|active|failed|blocked)\/([^/]+)\/(?:.*\/)?([^/]+)$/;
@@ -47,6 +51,11 @@ export function isUnfinished(state: State | undefined): boolean {
 
 export function stateAt({ steps }: StoredJob, revision: number): State | undefined {
   return steps.findLast((step) => step.revision <= revision)?.state;
+}
+
+export function hasDelayAt(job: StoredJob, revision: number): boolean {
+  const dueMs = job.dueTimes.findLast((each) => each.revision <= revision)?.dueMs ?? null;
+  return dueMs !== null && isUnfinished(stateAt(job, revision));
 }
 
 /** Calls `apply` with the changes of each revision, and `onChange` as soon as one arrives. Settles only with an error. */
@@ -81,6 +90,8 @@ export class History {
   readonly workerEnds = new Map<string, number>();
   /** The revisions at which each key below `WRITES` was written. */
   readonly writes = new Map<string, number[]>();
+  /** The revision at which each key below `BOOKINGS` was written. */
+  readonly bookings = new Map<string, number>();
   /** The last revision that has been applied. */
   revision = 0;
   readonly #latest = new Map<string, StoredJob>();
@@ -106,9 +117,11 @@ export class History {
     const touched = new Set<string>();
     const outcomes = new Map<string, State>();
     const entered = new Map<string, Step>();
+    const dueTimes = new Map<string, number | null>();
     for (const { keyText, kv } of changes) {
       const serial = Number(/"serial":(\d+)/.exec(kv?.valueText ?? '')?.[1]);
       if (keyText.startsWith(WRITES)) this.writes.set(keyText, [...(this.writes.get(keyText) ?? []), revision]);
+      if (keyText.startsWith(BOOKINGS)) this.bookings.set(keyText, revision);
       if (keyText.startsWith(`queue/${DEAD_LETTERS}/body/`)) this.jobs.get(serial)?.deadLetters.push(revision);
       if (!keyText.startsWith(`queue/${QUEUE}/`)) continue;
       const key = keyText.slice(`queue/${QUEUE}/`.length);
@@ -120,6 +133,7 @@ export class History {
         touched.add(id);
         if (kv === null) keys.delete(key);
         else keys.add(key);
+        if (kv !== null) dueTimes.set(id, dueMsOf(state, owner, kv.valueText));
         if (kv?.version !== 1) continue;
         assert.ok(state !== 'active' || !this.#isPaused, `${id} was claimed at ${revision} in a paused queue`);
         const worker = state === 'active' ? owner : undefined;
@@ -140,6 +154,7 @@ export class History {
       const step = hasBody ? entered.get(id) : { state: outcomes.get(id) ?? 'removed', revision, worker: undefined };
       if (step !== undefined) this.#latest.get(id)?.steps.push(step);
     }
+    for (const [id, dueMs] of dueTimes) this.#latest.get(id)?.dueTimes.push({ revision, dueMs });
     this.revision = revision;
   }
 
@@ -149,11 +164,17 @@ export class History {
       return;
     }
     assert.ok(!this.jobs.has(serial), `job ${serial} was added twice`);
-    const job = { id, serial, steps: [], deadLetters: [] };
+    const job = { id, serial, steps: [], deadLetters: [], dueTimes: [] };
     this.jobs.set(serial, job);
     this.#latest.set(id, job);
     this.#idsWithBody.add(id);
   }
+}
+
+function dueMsOf(state: string, time: string, progress: string): number | null {
+  if (state === 'delayed') return Date.parse(time);
+  const [, micros] = /"due":(\d+)/.exec(progress) ?? [];
+  return state === 'blocked' && micros !== undefined ? Number(micros) / 1_000 : null;
 }
 
 export function describeJob({ id, serial, steps }: StoredJob): string {

@@ -10,7 +10,7 @@ const CALLS = [
   ...['add', 'adds', 'addMany', 'cancel', 'replace', 'retry', 'discard', 'drain'],
   ...['get', 'result', 'counts', 'list', 'pause'],
 ] as const;
-export type CallKind = (typeof CALLS)[number];
+export type CallKind = (typeof CALLS)[number] | 'transact';
 
 /** What a handler does with an attempt. */
 const ACTIONS = ['return', 'done', 'doneWith', 'throw', 'throwFinal', 'release', 'retryAfter', 'hang'] as const;
@@ -56,7 +56,9 @@ export interface Plan {
   readonly largeShare: number;
 }
 
-export function drawPlan(random: Random): Plan {
+/** Even seeds also cancel and move jobs in transactions. That takes no draw, so an odd seed that finds a rare bug stays valid. */
+export function drawPlan(random: Random, seed: number): Plan {
+  const transactions: CallKind[] = seed % 2 === 0 ? ['transact', 'transact', 'transact'] : [];
   const some = <T>(items: readonly T[]): T[] => items.filter(() => random.chance(0.65));
   return {
     members: random.pick([1, 1, 1, 3]),
@@ -89,7 +91,7 @@ export function drawPlan(random: Random): Plan {
     ids: random.pick([2, 4, 8]),
     backlog: random.pick([0, 0, 60]),
     groups: random.pick([[], ['g'], ['g', 'g/h', 'i']]),
-    calls: ['add', 'replace', ...some(CALLS)],
+    calls: ['add', 'replace', ...some(CALLS), ...transactions],
     callGapMs: random.pick([100, 400]),
     replacesJobs: random.chance(0.4),
     actions: ['return', 'done', ...some(ACTIONS)],

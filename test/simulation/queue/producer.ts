@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import type { NewJob, Queue, Store } from '../../../src/exports/coterie.ts';
-import { describeJob, hasEnded, isUnfinished, QUEUE, type State, stateAt } from './history.ts';
+import { changeBooking } from './booking.ts';
+import { describeJob, hasDelayAt, hasEnded, isUnfinished, QUEUE, type State, stateAt } from './history.ts';
 import type { CallKind } from './plan.ts';
 import { codeOf, padding, type Result, type Scenario, type Value } from './scenario.ts';
 
@@ -42,6 +43,13 @@ export class JobSource {
     const { id } = random.chance(0.5) ? random.pick(jobs) : jobs[jobs.length - 1];
     this.#targeted.add(id);
     return id;
+  }
+
+  /** Returns the id of a job that has a due time. */
+  delayedId(): string | undefined {
+    const { random, history } = this.#scenario;
+    const jobs = [...history.jobs.values()].filter((job) => hasDelayAt(job, history.revision));
+    return jobs.length === 0 ? undefined : random.pick(jobs).id;
   }
 
   job(id: string | undefined): NewJob<Value> {
@@ -113,6 +121,8 @@ export class Producer {
         return this.#cancel(id);
       case 'replace':
         return this.#replace(this.#source.unfinishedId());
+      case 'transact':
+        return this.#transact(id);
       case 'retry':
       case 'discard':
         return this.#resolveFailed(kind, random.chance(0.7) ? id : undefined);
@@ -185,6 +195,14 @@ export class Producer {
       },
       id,
     );
+  }
+
+  /** Changes a job whose id others use too, and often a delayed and an active or waiting one. */
+  #transact(id: string): Promise<void> {
+    const source = this.#source;
+    const ids = new Set([id, source.unfinishedId(), source.delayedId()].filter((each) => each !== undefined));
+    const added = [source.job(undefined), { ...source.job(undefined), delayMs: this.#scenario.random.integer(1_500) }];
+    return changeBooking(this.#scenario, this.#store, this.#queue, [...ids], added);
   }
 
   /** Without an id it sometimes adds a job. The queue stays short, so that workers reach a replacement soon. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaseLostError } from '../../../src/exports/coterie.ts';
+import { Attempt } from '../../../src/store/client/kv/transact/transact-attempt.ts';
 import { HeldJob } from '../../../src/store/client/recipes/queue/worker/attempt/held-job.ts';
 import { Endings } from '../../../src/store/client/recipes/queue/worker/attempt/job-endings.ts';
 import { QueuePolicy } from '../../../src/store/client/recipes/queue/worker/attempt/queue-policy.ts';
@@ -44,6 +45,12 @@ test('simulation catches a done() that reports leaseLost for a write with an unk
     requestFaults.join() === 'lostReply' && requestFaultShare > 0.1 && closesWorkers && backlog > 0;
   // That is rare, so the search starts at a seed that finds it.
   await assert.rejects(simulateSeeds(2 * SEARCH_SEEDS, losesReplies, 723_947), /rejected with leaseLost, but wrote/);
+});
+
+test('simulation catches a transaction that misses the end of an attempt at its job', async (t) => {
+  t.mock.method(Attempt.prototype, 'dependOn', () => {});
+  const search = simulateSeeds(SEARCH_SEEDS, (plan) => plan.calls.includes('transact') && plan.handlerMs > 0);
+  await assert.rejects(search, /untrue: .* in the transaction at|lease not found/);
 });
 
 test('simulation catches a failed job that keeps its slot in its group', async (t) => {

@@ -31,13 +31,13 @@ const FAULTS_MS = 8_000;
 const REPLACE_GAP_MS = 40;
 
 export function planOf(seed: number): Plan {
-  return drawPlan(new Random(`queue/${seed}`));
+  return drawPlan(new Random(`queue/${seed}`), seed);
 }
 
 /** Rejects with an error that names the seed and the command that replays it. */
 export async function simulateQueue(seed: number): Promise<void> {
   const random = new Random(`queue/${seed}`);
-  const plan = drawPlan(random);
+  const plan = drawPlan(random, seed);
   using faults = new RequestFaults(random, plan.requestFaults, plan.requestFaultShare);
   const options = { seed, members: plan.members, faultsUntilMs: FAULTS_MS, withinMs: 1_800_000, shrink: false };
   const limits = { ...LIMITS };
