@@ -8,12 +8,13 @@ import { defineTables } from './schema.ts';
 import { type Row, sortRows, type Where } from './where.ts';
 import { currentWork, transact, type UnitOfWork } from './writer.ts';
 
+export { addJob } from './jobs.ts';
+
 /**
  * Use it as `betterAuth({ database: coterieAdapter(store) })`. All its keys start with `auth/`.
- * @param parent  the result of `open()` or `connect()`, or a namespace
+ * @param store  the result of `open()` or `connect()`, or a namespace
  */
-export function coterieAdapter(parent: Namespace): (options: BetterAuthOptions) => DBAdapter {
-  const store = parent.namespace('auth/');
+export function coterieAdapter(store: Namespace): (options: BetterAuthOptions) => DBAdapter {
   return (options) => {
     const hasSerialIds = options.advanced?.database?.generateId === 'serial';
     const database = Database.of(store, defineTables(getAuthTables(options)), hasSerialIds);

@@ -4,7 +4,7 @@ import type { Namespace } from 'coterie';
 import type { TableDefinition } from './schema.ts';
 import { Table } from './table.ts';
 import { condition, type Row, type Where } from './where.ts';
-import { currentWork, type UnitOfWork, withLock } from './writer.ts';
+import { currentWork, PREFIX, type UnitOfWork, withLock } from './writer.ts';
 
 /** A delete of more rows removes their index keys after the commit. */
 const SMALL_DELETE_ROWS_MAX = 100;
@@ -114,7 +114,7 @@ export class Database {
   /** Skips the ids that callers have chosen themselves. */
   async #nextSerialId({ tx }: UnitOfWork, table: Table): Promise<number> {
     for (;;) {
-      const id = await tx.increment(`serial/${table.definition.name}`);
+      const id = await tx.increment(`${PREFIX}serial/${table.definition.name}`);
       if ((await table.count(tx, [condition('id', 'eq', id)])) === 0) return id;
     }
   }

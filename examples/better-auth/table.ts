@@ -9,6 +9,7 @@ import {
 } from 'coterie';
 import type { TableDefinition } from './schema.ts';
 import { matches, type Row, type Where } from './where.ts';
+import { PREFIX } from './writer.ts';
 
 /** Better Auth validates its own data, so this schema accepts every row. */
 const ANY_ROW: StandardSchema<unknown, unknown> = {
@@ -36,9 +37,9 @@ export class Table {
 
   constructor(store: Namespace, definition: TableDefinition) {
     this.definition = definition;
-    this.#store = store;
+    this.#store = store.namespace(PREFIX);
     this.#prefix = `tables/${encodeURIComponent(definition.name)}/`;
-    this.#collection = store.collection(this.#prefix, ANY_ROW, { indexes: definition.indexes });
+    this.#collection = this.#store.collection(this.#prefix, ANY_ROW, { indexes: definition.indexes });
     this.#nulls = Object.fromEntries(definition.fields.map((field) => [field, null]));
   }
 
@@ -77,7 +78,7 @@ export class Table {
    * index keys that stay behind. Call `deleteIndexKeys` after the commit, to free their space.
    */
   deleteWithoutIndexKeys(tx: Transaction, rows: readonly Row[]): void {
-    for (const row of rows) tx.delete(this.#prefix + keyOf(row));
+    for (const row of rows) tx.delete(PREFIX + this.#prefix + keyOf(row));
   }
 
   /** To put a row and delete it in the same transaction removes its index keys, and nobody sees the row. */

@@ -10,7 +10,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Held, Namespace, Transaction } from 'coterie';
 
-const LOCK = 'locks/write';
+/** Starts all of the adapter's keys. Its transactions run in the store around it, so that the queues there can join them. */
+export const PREFIX = 'auth/';
+const LOCK = `${PREFIX}locks/write`;
 const LOCK_WAIT_MS = 60_000;
 
 /** One run of a transaction's callback, and the adapter's calls that take part in it. */
@@ -79,12 +81,17 @@ export class UnitOfWork {
   }
 }
 
-/** The transactions from whose callbacks the current code descends, by their store. */
+/** The transactions from whose callbacks the current code descends, by their store, the innermost last. */
 const enclosing = new AsyncLocalStorage<ReadonlyMap<Namespace, UnitOfWork>>();
 
 export function currentWork(store: Namespace): UnitOfWork | undefined {
   const work = enclosing.getStore()?.get(store);
   return work?.isOpen ? work : undefined;
+}
+
+/** Returns the enclosing transactions of all stores, the innermost first. They may have ended. */
+export function enclosingWork(): UnitOfWork[] {
+  return [...(enclosing.getStore()?.values() ?? [])].reverse();
 }
 
 /** Takes the lock, and runs `callback` in a new transaction. */
@@ -93,7 +100,8 @@ export function transact<R>(store: Namespace, callback: (work: UnitOfWork) => Pr
     const committed = Promise.withResolvers<UnitOfWork | null>();
     const body = async (tx: Transaction) => {
       const work = new UnitOfWork(tx, lock, committed.promise);
-      const context = new Map(enclosing.getStore()).set(store, work);
+      const others = [...(enclosing.getStore() ?? [])].filter(([other]) => other !== store);
+      const context = new Map(others).set(store, work);
       return { work, result: await work.run(() => enclosing.run(context, callback, work)) };
     };
     try {

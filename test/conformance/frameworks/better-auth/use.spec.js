@@ -6,6 +6,7 @@ import { organization, siwe, username } from 'better-auth/plugins';
 import { expect, onTestFinished, test } from 'vitest';
 import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { IS_SERVER, startBackend } from '../backend.js';
+import { addJob } from '../examples/better-auth/adapter.ts';
 import { testReadme } from '../readme.js';
 import { createAuth, PASSWORD, signUp, signUpAtOnce } from './app.js';
 
@@ -132,6 +133,71 @@ test('a hook that writes without trx joins the transaction, and is rolled back w
   await signUp(auth, 'ada@example.com');
   await expect(signUp(auth, 'eve@example.com')).rejects.toThrow('not welcome');
   expect(await userNames(adapter)).toEqual(['friend-of-a', 'renamed']);
+});
+
+const waitingValues = (queue) => Array.fromAsync(queue.list('waiting'), ({ value }) => value);
+
+test("a hook's job is committed with the sign-up, and is rolled back with it", async () => {
+  const { store } = await setUp();
+  const [mail, audit] = [store.queue('mail'), store.namespace('inner/').queue('audit')];
+  const user = {
+    create: {
+      before: async ({ email }) => void (await addJob(mail, email, { id: email, group: 'welcome' })),
+      after: ({ email }) => addJob(audit, `after ${email}`),
+    },
+  };
+  let isWelcome = true;
+  const before = async () => {
+    void addJob(audit, 'account');
+    if (!isWelcome) throw new Error('not welcome');
+  };
+  const auth = createAuth(store, { databaseHooks: { user, account: { create: { before } } } });
+  const { id } = (await signUp(auth, 'ada@example.com')).user;
+  isWelcome = false;
+  await expect(signUp(auth, 'eve@example.com')).rejects.toThrow('not welcome');
+  expect(await waitingValues(mail)).toEqual(['ada@example.com']);
+  expect(await waitingValues(audit)).toEqual(['account', 'after ada@example.com']);
+  const [row, job] = await store.getMany([`auth/tables/user/${id}`, 'queue/mail/body/ada@example.com']);
+  expect(job.createRevision).toBe(row.createRevision);
+});
+
+test("a change to the hook's queue does not run it again, because options that read are refused", async () => {
+  const { store, adapter } = await setUp();
+  const queue = store.queue('mail');
+  const [added, changed] = [Promise.withResolvers(), Promise.withResolvers()];
+  let runs = 0;
+  const adding = adapter.transaction(async () => {
+    runs += 1;
+    for (const options of [{ debounceKey: 'k' }, { onDuplicate() {} }])
+      await expect(addJob(queue, 'refused', options)).rejects.toThrow('could make a hook run twice');
+    await expect(addJob(root.queue('mail'), 'outside')).rejects.toThrow('belongs to the whole store');
+    await addJob(queue, 'duplicate', { id: 'one', group: 'g' });
+    await addJob(queue, 'second', { group: 'g' });
+    added.resolve();
+    await changed.promise;
+  });
+  await Promise.race([added.promise, adding]);
+  await queue.add('first', { id: 'one', group: 'g' });
+  changed.resolve();
+  await adding;
+  expect([runs, (await waitingValues(queue)).sort()]).toEqual([1, ['first', 'second']]);
+});
+
+test('a task that outlives its transaction adds a job only after a commit', async () => {
+  const { store, adapter } = await setUp();
+  const queue = store.queue('mail');
+  const ended = Promise.withResolvers();
+  const tasks = [];
+  const startTask = (name) => void tasks.push(ended.promise.then(() => addJob(queue, name)));
+  await adapter.transaction(async () => startTask('committed'));
+  const failing = adapter.transaction(async () => {
+    startTask('failed');
+    throw new Error('rolled back');
+  });
+  await expect(failing).rejects.toThrow('rolled back');
+  ended.resolve();
+  expect((await Promise.allSettled(tasks))[1].reason.message).toMatch('its job was not added');
+  expect(await waitingValues(queue)).toEqual(['committed']);
 });
 
 test('a task that outlives its transaction can write after a commit, but not with trx after a rollback', async () => {
