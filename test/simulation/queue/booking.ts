@@ -49,7 +49,7 @@ export async function changeBooking(
     queue.in(tx).addMany(added);
     const calls = changes.map((change) => call(store, queue.in(tx), change, run, isAwaited));
     if (isAwaited) await Promise.all(calls);
-    await store.clock.wait(random.pick([0, 0, 100]));
+    await store.clock.wait(random.pick([0, 20, 300]));
     if (isDeclined) throw Object.assign(new Error('declined'), { code: 'declined' });
   });
   const outcome = await committing.then(() => 'committed', codeOf);

@@ -52,6 +52,13 @@ export class JobSource {
     return jobs.length === 0 ? undefined : random.pick(jobs).id;
   }
 
+  /** Returns the id of the oldest waiting job without a group, which a worker is likely to claim soon. */
+  nextId(): string | undefined {
+    const { history, groups } = this.#scenario;
+    const jobs = [...history.jobs.values()];
+    return jobs.find(({ serial, steps }) => steps.at(-1)?.state === 'waiting' && !groups.has(serial))?.id;
+  }
+
   job(id: string | undefined): NewJob<Value> {
     const { random, plan, groups } = this.#scenario;
     const kind = random.chance(plan.crashShare) ? 'crash' : 'normal';
@@ -197,10 +204,12 @@ export class Producer {
     );
   }
 
-  /** Changes a job whose id others use too, and often a delayed and an active or waiting one. */
+  /** Changes a job whose id others use too, and often a delayed one, an active one and the next to be claimed. */
   #transact(id: string): Promise<void> {
     const source = this.#source;
-    const ids = new Set([id, source.unfinishedId(), source.delayedId()].filter((each) => each !== undefined));
+    const ids = new Set(
+      [id, source.unfinishedId(), source.delayedId(), source.nextId()].filter((each) => each !== undefined),
+    );
     const added = [source.job(undefined), { ...source.job(undefined), delayMs: this.#scenario.random.integer(1_500) }];
     return changeBooking(this.#scenario, this.#store, this.#queue, [...ids], added);
   }

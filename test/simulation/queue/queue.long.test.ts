@@ -47,10 +47,15 @@ test('simulation catches a done() that reports leaseLost for a write with an unk
   await assert.rejects(simulateSeeds(2 * SEARCH_SEEDS, losesReplies, 723_947), /rejected with leaseLost, but wrote/);
 });
 
-test('simulation catches a transaction that misses the end of an attempt at its job', async (t) => {
-  t.mock.method(Attempt.prototype, 'dependOn', () => {});
-  const search = simulateSeeds(SEARCH_SEEDS, (plan) => plan.calls.includes('transact') && plan.handlerMs > 0);
-  await assert.rejects(search, /untrue: .* in the transaction at|lease not found/);
+test('simulation catches a transaction that misses the claim of the job that it cancels', async (t) => {
+  // Every other move also writes the job's body or its index key.
+  const { compares } = Attempt.prototype;
+  t.mock.method(Attempt.prototype, 'compares', function () {
+    return compares.call(this).filter(({ key }) => !Buffer.from(key).includes('/waiting/'));
+  });
+  // The job must still run at the commit. That is rare, so the search starts at a seed that finds it.
+  const search = simulateSeeds(SEARCH_SEEDS, (plan) => plan.calls.includes('transact') && plan.handlerMs > 100, 64);
+  await assert.rejects(search, /untrue: .* in the transaction at/);
 });
 
 test('simulation catches a failed job that keeps its slot in its group', async (t) => {

@@ -29,6 +29,7 @@ import type { Scenario, Value } from './scenario.ts';
 
 const FAULTS_MS = 8_000;
 const REPLACE_GAP_MS = 40;
+const BOOKING_GAP_MS = 150;
 
 export function planOf(seed: number): Plan {
   return drawPlan(new Random(`queue/${seed}`), seed);
@@ -93,9 +94,13 @@ async function run(scenario: Scenario, calm: AbortController): Promise<void> {
     (_, index) => new Producer(scenario, source, skewed(cluster.connect(`producer-${index}`))),
   );
   const replacing = plan.replacesJobs && new Producer(scenario, source, store).run(['replace'], REPLACE_GAP_MS);
+  // Few transactions commit under request faults, so a client without them races with the workers too.
+  const booking =
+    plan.calls.includes('transact') && new Producer(scenario, source, store).run(['transact'], BOOKING_GAP_MS);
   const producing = Promise.all([
     ...producers.map((producer) => producer.run(plan.calls, plan.callGapMs)),
     replacing,
+    booking,
     disturbStore(scenario),
   ]).catch(fail);
 
