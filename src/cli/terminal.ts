@@ -29,6 +29,8 @@ export interface Terminal {
   write(chunk: string | Uint8Array): Promise<void>;
   /** Like `write`, for output that is useless unless complete: rejects after a closed pipe too. Default: `write`. */
   writeChecked?(chunk: Uint8Array): Promise<void>;
+  /** Aborts when a `write` finds that the reader has gone, for an endless command whose `output` is a `result`. */
+  readonly closedByReader?: AbortSignal;
   /** Writes a line to stderr. Lines are dropped while its reader is megabytes behind. */
   warn(line: string): void;
   /** Replaces the progress line on stderr, or clears it if `line` is null. Does nothing unless stderr is a terminal. */

@@ -47,9 +47,10 @@ export function cliPage(sections: readonly Section[]): string {
       EXIT_CODES.map(([code, meaning]) => [String(code), prose(meaning)]),
     ),
     'If the reader of its output stops early, as `head` does, a command still runs to its end and exits with its own code.\n' +
-      `These commands stop quietly instead: ${streams.join(', ')}. \`backup -\` and \`collection export\` fail, because their output is incomplete.`,
+      `These commands stop quietly instead: ${streams.join(', ')}. \`backup -\` and \`collection export\` fail, because their output is incomplete.\n` +
+      '`backup --every` stops with an error.',
     'If the output cannot be written for another reason, such as a full disk, a command prints an error and does not exit with 0.\n' +
-      'Its changes still take effect. A server keeps running in both cases.',
+      'Its changes still take effect. A server and `backup --follow` keep running in both cases.',
     ...sections.flatMap(({ title, commands }) => [`## ${title}`, ...commands.flatMap(commandBlocks)]),
   );
 }

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { eventually } from '../../../test/support/until.ts';
 import { servedCollections, usersOf } from '../commands/collections/served-collections.fixture.ts';
 import { OutputError } from './stdout.ts';
 
@@ -47,6 +50,30 @@ test('after a closed pipe, a stream stops quietly', async () => {
     assert.equal(stdout.attempts, 1, line);
   }
   assert.equal(await store.count({ prefix: 'leader/' }), 0, 'the leader has resigned');
+});
+
+/** Repeats backups until the command ends, and interrupts it once it has saved three. */
+async function repeatBackups(directory: string, code: string) {
+  let hasEnded = false;
+  const saved = () => readdirSync(directory).filter((name) => !name.endsWith('.part')).length;
+  const interrupted = eventually(() => hasEnded || saved() >= 3).then(() => {});
+  const printed = await cli(`backup ${directory} --every 1s`, {
+    ...failing(code),
+    interrupted: () => interrupted,
+  });
+  hasEnded = true;
+  await interrupted;
+  return { ...printed, saved: saved() };
+}
+
+test('a closed pipe ends repeated backups, with an error', async (t) => {
+  const { code, stderr, saved } = await repeatBackups(temporaryDirectory(t), 'EPIPE');
+  assert.deepEqual([code, saved], [1, 1]);
+  assert.match(stderr, /^coterie: .* no further backups .*\n$/);
+});
+
+test('a full disk under its output does not end repeated backups', async (t) => {
+  assert.ok((await repeatBackups(temporaryDirectory(t), 'ENOSPC')).saved >= 3);
 });
 
 test('any other failure is reported once, and the exit code is not 0', async () => {

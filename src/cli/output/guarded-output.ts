@@ -25,6 +25,7 @@ export async function withGuardedOutput(
   if (output === 'log') return await execute({ ...terminal, write: (chunk) => terminal.write(chunk).catch(() => {}) });
 
   const stopped = Promise.withResolvers<void>();
+  const closedByReader = new AbortController();
   let failure = null as OutputError | null;
   let handlesInterruption = false;
 
@@ -32,12 +33,14 @@ export async function withGuardedOutput(
     if (!(error instanceof OutputError)) throw error;
     if (failure === null && !error.isClosedByReader) report(error);
     failure ??= error;
+    if (error.isClosedByReader) closedByReader.abort(error);
     if (output === 'result') return;
     if (!handlesInterruption) throw error;
     stopped.resolve();
   };
   const code = await execute({
     ...terminal,
+    closedByReader: closedByReader.signal,
     // Later writes might succeed, and would leave a gap in the output.
     write: async (chunk) => (failure === null ? await terminal.write(chunk).catch(fail) : fail(failure)),
     interrupted: (more) => {

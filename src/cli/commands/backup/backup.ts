@@ -104,14 +104,29 @@ Example:
     const target = await checkName(given, terminal);
     const once = (): Promise<void> => saveToPath(target, given, terminal, keep, signal);
     await once();
-    if (everyMs === null) return EXIT.ok;
-    await repeatBackups(once, everyMs, signal, (why) => {
-      const message = `backup failed, and older backups were kept: ${withProgramName(why)}`;
-      terminal.warn(given.has('json') ? JSON.stringify({ code: 'failed', message }) : `coterie: ${message}`);
-    });
+    if (everyMs !== null) await repeat(once, everyMs, given, terminal, signal);
     return EXIT.ok;
   },
 };
+
+/** A closed pipe ends the backups, so that the pipeline ends. That is an error, so that a supervisor notices. */
+async function repeat(
+  once: () => Promise<void>,
+  everyMs: number,
+  given: Arguments,
+  terminal: Terminal,
+  interrupted: AbortSignal,
+): Promise<void> {
+  const stopped = AbortSignal.any([interrupted, terminal.closedByReader ?? interrupted]);
+  await repeatBackups(once, everyMs, stopped, (why) => {
+    const message = `backup failed, and older backups were kept: ${withProgramName(why)}`;
+    terminal.warn(given.has('json') ? JSON.stringify({ code: 'failed', message }) : `coterie: ${message}`);
+  });
+  if (interrupted.aborted) return;
+  throw new CommandFailure(
+    'the reader of standard output has gone, so no further backups are taken: to run without one, redirect to a file',
+  );
+}
 
 function checkContinuousFlags(given: Arguments): void {
   const mode = given.has('follow') ? '--follow' : '--take-over';
