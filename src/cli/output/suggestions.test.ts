@@ -58,7 +58,7 @@ test('a suggested command that names its own store gets no second one', async (t
   }
   await setStarts(directory, INCARNATION_MAX);
   const { stderr } = await runRecorded(['get', 'key', '--data', directory]);
-  assert.ok(stderr.includes(` backup FILE --from ${directory}', and then`), stderr);
+  assert.ok(stderr.endsWith(` backup FILE --from ${shellLine([directory])}\n`), stderr);
 });
 
 function suggestions(typed: Record<string, string>, settings: Record<string, string> = {}): SuggestedCommands {
