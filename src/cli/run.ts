@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { errorMessage } from '../kernel/realms.ts';
 import { VERSION } from '../kernel/version.ts';
+import { quotedCommand } from '../runtimes/host/shell/words.ts';
 import type { ErrorCode } from '../store/client/kv/errors.ts';
 import { type Arguments, parse } from './arguments.ts';
 import { type Command, CommandFailure, EXIT, EXIT_OF, type ExitCode, UsageError } from './command.ts';
@@ -185,7 +186,7 @@ async function completeCommands(message: string, suggest: SuggestedCommands | nu
   for (const [, words = ''] of message.matchAll(SUGGESTED_COMMAND)) {
     const commands = await commandsOf(words.replace(/ .*/, ''));
     if (suggest === null || !commands.some(connectsToStore) || NEEDS_NO_FLAGS.test(words)) continue;
-    completed.set(words, `'${withAcceptedFlags(words, commands, suggest)}'`);
+    completed.set(words, quotedCommand(withAcceptedFlags(words, commands, suggest)));
   }
   return withProgramName(
     message.replaceAll(SUGGESTED_COMMAND, (quoted, words: string) => completed.get(words) ?? quoted),

@@ -12,6 +12,7 @@ import { ROOT } from '../support/paths.ts';
 import { freePorts } from '../support/ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { skipWithoutPosix } from '../support/tools.ts';
+import { eventually } from '../support/until.ts';
 
 const QUOTED = '"s3://id:hunter2@bucket/shop"';
 const skip = skipWithoutPosix();
@@ -79,6 +80,16 @@ test('a store with data backs up to a mistyped folder, warns at each start, and 
   assert.equal((await runRecorded(['restore', QUOTED, '--data', './restored', '--take-over'])).code, 0);
   await using restored = await open('./restored');
   assert.notEqual(await restored.get('second'), null);
+});
+
+test('the commands of a refusal keep the quotes of a path apart from their own', { skip }, async () => {
+  await using store = await open('old', { backup: { to: 'my backup' } });
+  await eventually(async () => (await store.status()).backup?.revision);
+  await assert.rejects(open('my data', { backup: { to: 'my backup' } }), {
+    code: 'directoryEmpty',
+    message:
+      /'coterie restore "my backup" --data "my data" --take-over'.*'coterie backup "my backup" --data "my data" /,
+  });
 });
 
 test('backup --follow creates ./NAME, and then continues in NAME with a warning', { skip }, async () => {

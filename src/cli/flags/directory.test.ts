@@ -67,6 +67,13 @@ describe('--data', () => {
     assert.match((await cli('get a --rev 99999 --data DIR')).stderr, /use an earlier revision/);
   });
 
+  test('keeps its quotes apart from those around a suggested command', async () => {
+    const spaced = join(root, 'my data');
+    await (await open(spaced)).close();
+    const { stderr } = await runRecorded(['cron', 'remove', 'none', '--data', spaced]);
+    assert.ok(stderr.includes(`'coterie cron list --data "${spaced}"'`), stderr);
+  });
+
   test('opens a stopped store, overrides the settings for a server, and is no setting itself', async () => {
     const config = join(root, 'config.json');
     await writeFile(config, JSON.stringify({ data }));

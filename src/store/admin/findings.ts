@@ -1,5 +1,6 @@
 /** Turns the members' status reports into problems and notes, each with advice. */
 
+import { quotedCommand } from '../../runtimes/host/shell/words.ts';
 import {
   CORRUPTION_ADVICE,
   DAMAGE_ADVICE,
@@ -129,7 +130,9 @@ function* checkReachability(members: readonly MemberReport[], suggest: Suggestio
     return;
   }
   const margin = describeMargin(members);
-  const risk = isSharded(members) ? `'${suggest.client('shards')}' shows which groups lack replicas` : margin;
+  const risk = isSharded(members)
+    ? `${quotedCommand(suggest.client('shards'))} shows which groups lack replicas`
+    : margin;
   const replace = suggest.join(reachableAddress(members), first.name);
   const remedy = `Restart ${names(unreachable)}, or check the log. To replace a lost member, run on the new machine:\n${replace}`;
   yield problem('noAnswer', `${what}; ${risk}`, remedy);

@@ -4,7 +4,7 @@ import { it } from 'node:test';
 import { skipWithoutPosix } from '../../../../test/support/tools.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { pretendWindows } from '../windows.fixture.ts';
-import { argumentWords, flagWords, programWord, shellLine, shellWord } from './words.ts';
+import { argumentWords, flagWords, programWord, quotedCommand, shellLine, shellWord } from './words.ts';
 
 function readBack(shell: string, words: readonly string[]): string[] {
   const line = shellLine(words);
@@ -46,4 +46,11 @@ it('on Windows, PowerShell expands nothing in a word, and control characters are
 it('Git Bash gets the quotes of a POSIX shell', (t) => {
   pretendWindows(t, { MSYSTEM: 'MINGW64' });
   assert.equal(shellWord('C:\\a'), "'C:\\a'");
+});
+
+it('a command within a sentence has the same words in a shell', { skip: skipWithoutPosix() }, () => {
+  const words = ['my dir', '', '$a ', ' b', "it's", "' c '", 'a"b', '`d`', 'e\\', 'f!', 'g\th', '*', 'i j'];
+  const line = quotedCommand(shellLine(['printf', '%s|', ...words])).slice(1, -1);
+  assert.equal(execFileSync('sh', ['-c', line], { encoding: 'utf8' }), `${words.join('|')}|`);
+  assert.equal(quotedCommand(shellLine(['ls', 'my dir'])), `'ls "my dir"'`);
 });

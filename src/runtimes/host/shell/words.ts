@@ -28,6 +28,15 @@ export function shellLine(words: readonly string[]): string {
   return words.map(shellWord).join(' ');
 }
 
+/**
+ * Puts single quotes around a line of `shellLine`, for use within a sentence. So that quotes do not nest, its words get
+ * double quotes wherever those mean the same.
+ */
+export function quotedCommand(line: string): string {
+  const requote = (part: string): string => part.replace(/^'([^"$`\\!]*)'$/, '"$1"');
+  return `'${hasWindowsShell() ? line : line.replace(/\\'|\$?'[^']*'/g, requote)}'`;
+}
+
 /** Returns a flag with its value. A value that starts with a dash is joined with `=`, or it would be read as a flag. */
 export function flagWords(flag: string, value: string): string[] {
   return value.startsWith('-') ? [`--${flag}=${value}`] : [`--${flag}`, value];

@@ -2,7 +2,7 @@
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { readIdentityFile } from '../../../runtimes/host/directory/directory.ts';
-import { argumentWords, flagWords, shellLine } from '../../../runtimes/host/shell/words.ts';
+import { argumentWords, flagWords, quotedCommand, shellLine } from '../../../runtimes/host/shell/words.ts';
 import { type ContinuousBackupOptions, INTERVAL_MS_MAX } from '../../api/backup-target.ts';
 import { refuseToCreate } from '../../backup/destinations/mistyped.ts';
 import { openDestination } from '../../backup/destinations/open.ts';
@@ -138,7 +138,7 @@ function remedies(destination: DestinationSettings, { directory, name, isInstanc
   const isRenewed = destination.kind === 'bucket' && !('accessKeyId' in destination.credentials);
   const common = ['--take-over', ...(isRenewed ? ['--aws-credentials'] : [])];
   const command = (verb: string, flags: readonly string[]): string =>
-    `'coterie ${verb} ${shellLine(argumentWords([destination.name], [...flags, ...common]))}'`;
+    quotedCommand(shellLine(['coterie', verb, ...argumentWords([destination.name], [...flags, ...common])]));
   const data = flagWords('data', directory.name);
   const restore = command('restore', name === 'a' ? data : [...data, ...flagWords('name', name)]);
   const takeOver = command('backup', isInstance ? flagWords('endpoints', 'HOST:PORT') : data);
