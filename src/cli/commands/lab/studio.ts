@@ -170,8 +170,7 @@ async function loadContent(given: Arguments, terminal: Terminal, external: Exter
     requireProtocolOrScenario(given);
     return seedContent(given, terminal, seed, external);
   }
-  if (existsSync(given.at(0))) refuseScenarioFile(given.at(0));
-  else requireProtocol(given);
+  if (!existsSync(given.at(0))) requireProtocol(given);
   const subject = subjectOf(given);
   const other = ['without', 'as-is'].find((flag) => given.has(flag));
   if (other !== undefined) throw new UsageError(`--${other} requires --seed`);
@@ -191,7 +190,10 @@ async function loadContent(given: Arguments, terminal: Terminal, external: Exter
   const trace = await readTrace(
     subject,
     `'${subject}', which is neither a module (.ts, .js) nor listed by 'coterie protocols'`,
-  );
+  ).catch((error) => {
+    refuseScenarioFile(subject); // not before reading it, because a trace may have any extension
+    throw error;
+  });
   if (trace.header.hasStates === true) {
     refuseModuleFlag(module, 'a trace with recorded states');
     return traceContent(trace, trace.header.subject, stemOf(subject));
