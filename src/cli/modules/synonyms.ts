@@ -30,7 +30,7 @@ export const PROTOCOL_SYNONYMS: Synonyms = {
   mailbox: ['bounded-buffer', 'producer-consumer'],
   'map-reduce': ['mr', 'hadoop', 'word-count'],
   'message-broker': ['amqp', 'rabbitmq', 'pub-sub'],
-  paxos: ['synod', 'consensus'],
+  paxos: ['synod', 'multi-paxos', 'consensus'],
   pbft: ['bft', 'byzantine-faults'],
   'phi-accrual': ['failure-detector'],
   'primary-backup': ['pb', 'view-service'],

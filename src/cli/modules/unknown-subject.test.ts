@@ -27,6 +27,7 @@ for (const [typed, expected] of [
   ['check byzantine', 'did you mean byzantine-generals?'],
   ['check bizantine', 'did you mean byzantine-generals?'],
   ['check multi-paxos', 'did you mean paxos?'],
+  ['check MultiPaxos', 'did you mean paxos?'],
   ['check vmware-ft', 'did you mean lockstep?'],
   ['check clock', 'did you mean hybrid-clock, lamport-clock or vector-clock?'],
   ['check zab', "unknown protocol 'zab': give a name that 'coterie protocols' lists"],
@@ -59,6 +60,12 @@ for (const [typed, expected] of [
     assert.ok(error.includes(expected), error);
   });
 }
+
+test('the studio is not recommended for the scenario that it cannot show', async () => {
+  for (const command of ['check', 'run', 'studio'])
+    for (const name of ['year-of-a-cluster', 'scenarios/year-of-a-cluster.jsonc'])
+      assert.ok((await errorOf(`${command} ${name}`)).endsWith(`: run 'coterie sim ${name}'\n`), `${command} ${name}`);
+});
 
 test('every synonym belongs to a name that exists', () => {
   const unknown = (synonyms, names) => Object.keys(synonyms).filter((name) => !names.includes(name));

@@ -30,7 +30,8 @@ export function refuseScenarioFile(file: string): void {
 
 function notAProtocol(scenario: string): UsageError {
   const word = shellLine([scenario]);
-  const commands = `'coterie sim ${word}' or 'coterie studio ${word} --seed 1'`;
+  const hasTrace = basename(scenario, '.jsonc') !== 'year-of-a-cluster';
+  const commands = `'coterie sim ${word}'${hasTrace ? ` or 'coterie studio ${word} --seed 1'` : ''}`;
   return new UsageError(`${scenario} is a scenario of the simulator, and not a protocol: run ${commands}`);
 }
 
