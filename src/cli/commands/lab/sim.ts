@@ -199,8 +199,7 @@ class Report {
 
   /** Returns the command that opens a seed's run in the studio, without the flags that only `sim` has. */
   #view(seed: number): string {
-    const omitted = { all: null, machines: null, days: null, report: null, groups: null, group: null };
-    return describeStudio(this.#retyped(seed, omitted));
+    return describeStudio(this.#retyped(seed, { all: null, machines: null, days: null, report: null }));
   }
 
   #retyped(seed: number, changes: Readonly<Record<string, null>> = {}): string {
