@@ -150,7 +150,8 @@ test('debounced jobs, and changing a delay', async (t) => {
   assert.equal(await printed('queue list q'), `${id}\tdelayed\t0\t2\n`);
   const { dueAt } = JSON.parse(await printed('queue list q --json'));
   assert.match(await printed(`queue get q ${id}`), new RegExp(`\ndue +${dueAt}\n$`));
-  assert.deepEqual((await printed('queue list q --long')).split('\t').slice(9), ['2', '', `${dueAt}\n`]);
+  // Scripts take whatever follows the value for the job's error.
+  assert.deepEqual((await printed('queue list q --long')).split('\t').slice(9), ['2\n']);
   assert.equal(await printed(`queue change-delay q ${id} 0 --json`), '{"delayMs":0}\n');
   await refused(`queue change-delay q ${id} 0`, 1, /its state is waiting/);
   await refused('queue change-delay q other 0', 4, /is not in queue/);

@@ -35,8 +35,7 @@ includes those that stay delayed or active only because no worker runs.
 
 With QUEUE, prints one line per job: ID, state, number of attempts, value, and the last error, if any. With
 --long, six fields precede the value: the group, when the job was added, and the start, end, host and pid of
-its latest attempt. A missing field is -. A job with a delay also gets its due time as the last field, after
-the error, which may then be empty. --json always includes them.
+its latest attempt. A missing field is -. --json always includes them, and the dueAt of a job with a delay.
 
 Example:
 
@@ -297,19 +296,18 @@ function historyOf({ group, addedAt, startedAt, finishedAt, host, pid }: JobDeta
   return { group, added, started, finished, host, pid };
 }
 
-/** The due time comes last, because scripts select the other fields by their position. */
+/** No field can be added: scripts select fields by position, and take whatever follows the value for the error. */
 function toLine(job: JobStatus<unknown>, isLong: boolean): string {
-  const { id, state, attempts, value, error, dueAt } = job;
+  const { id, state, attempts, value, error } = job;
   const cells = [
     printable(id),
     state,
     attempts,
     ...(isLong ? Object.values(historyOf(job)).map((field) => printable(String(field ?? '-'))) : []),
     JSON.stringify(value),
-    error === null ? '' : JSON.stringify(error),
-    isLong ? (dueAt?.toISOString() ?? '') : '',
+    ...(error === null ? [] : [JSON.stringify(error)]),
   ];
-  return `${cells.join('\t').trimEnd()}\n`;
+  return `${cells.join('\t')}\n`;
 }
 
 function describeJob(job: JobDetails<unknown>): string {
