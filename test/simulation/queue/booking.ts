@@ -19,9 +19,8 @@ interface JobChange {
 interface Answer extends JobChange {
   /** Null if the call was not awaited. */
   readonly isChanged: boolean | null;
-  /** When the call began and ended, on the producer's wall clock. */
+  /** When the call began, on the producer's wall clock. */
   readonly fromMs: number;
-  readonly toMs: number;
 }
 
 interface Run {
@@ -67,8 +66,7 @@ async function call(
 ): Promise<void> {
   const fromMs = clock.date().getTime();
   const answer = change.delayMs === null ? jobs.cancel(change.id) : jobs.changeDelay(change.id, change.delayMs);
-  if (isAwaited) run.answers.push({ ...change, isChanged: await answer, fromMs, toMs: clock.date().getTime() });
-  else run.answers.push({ ...change, isChanged: null, fromMs, toMs: Number.POSITIVE_INFINITY });
+  run.answers.push({ ...change, isChanged: isAwaited ? await answer : null, fromMs });
 }
 
 function checkRuns(history: History, runs: readonly Run[], outcome: string, added: readonly NewJob<Value>[]): void {
@@ -86,7 +84,7 @@ function checkRuns(history: History, runs: readonly Run[], outcome: string, adde
   }
 }
 
-function isTrueAt(history: History, { id, delayMs, isChanged, fromMs, toMs }: Answer, revision: number): boolean {
+function isTrueAt(history: History, { id, delayMs, isChanged, fromMs }: Answer, revision: number): boolean {
   const job = history.jobAt(id, revision - 1);
   if (job === undefined) return isChanged !== true;
   const canChange = delayMs === null ? isUnfinished(stateAt(job, revision - 1)) : hasDelayAt(job, revision - 1);
@@ -96,5 +94,5 @@ function isTrueAt(history: History, { id, delayMs, isChanged, fromMs, toMs }: An
   if (delayMs === null) return stateAt(job, revision) === 'cancelled';
   if (delayMs === 0) return written?.dueMs === null && stateAt(job, revision) === 'waiting';
   const calledAtMs = (written?.dueMs ?? Number.NaN) - delayMs;
-  return calledAtMs >= fromMs && calledAtMs <= toMs + CLOCK_SLACK_MS;
+  return calledAtMs >= fromMs && calledAtMs <= fromMs + CLOCK_SLACK_MS;
 }

@@ -29,10 +29,11 @@ export async function changeDelay(
   delayMs: number,
   { signal }: CallOptions,
 ): Promise<boolean> {
+  const calledMicros = wallMicros(store.clock);
   for (;;) {
     const found = await findJob(store, keys, id, { signal }, ['delayed']);
     if (found.type !== 'queued' || !hasDelay(found.stateKey)) return false;
-    const success = withDelay(store.clock, keys, found.stateKey, delayMs);
+    const success = withDelay(keys, found.stateKey, delayMs, calledMicros);
     if ((await store.commit({ compares: [isUnchanged(found.stateKey)], success }, { signal })).succeeded) return true;
   }
 }
@@ -45,14 +46,18 @@ export async function changingDelayIn(
   id: string,
   delayMs: number,
 ): Promise<Operation | null> {
+  const calledMicros = wallMicros(clock);
   const job = await findJobIn(transaction, keys, id);
-  return job !== null && hasDelay(job) ? op.txn({ success: withDelay(clock, keys, job, delayMs) }) : null;
+  return job !== null && hasDelay(job) ? op.txn({ success: withDelay(keys, job, delayMs, calledMicros) }) : null;
 }
 
-/** Workers of every release watch the keys that this writes, so it also wakes them. */
-function withDelay(clock: Clock, keys: JobKeys, job: StateKey, delayMs: number): Operation[] {
+/**
+ * Workers of every release watch the keys that this writes, so it also wakes them.
+ * @param calledMicros  the time from which the delay counts, taken before the reads so that a slow store does not add to it
+ */
+function withDelay(keys: JobKeys, job: StateKey, delayMs: number, calledMicros: number): Operation[] {
   const { key, id, progress } = job;
-  const dueMicros = wallMicros(clock) + 1_000 * delayMs;
+  const dueMicros = calledMicros + 1_000 * delayMs;
   // The key stays, because its create revision is the job's position in its group.
   if (job.isBlocked)
     return [op.put(key, progressFormat.write({ ...progress, dueMicros: delayMs === 0 ? undefined : dueMicros }))];

@@ -88,6 +88,26 @@ test('an answer is checked at the commit, also one that changes nothing', () =>
     assert.deepEqual(await runsOf(store, cancel, () => queue.retry('a')), [false, true]);
   }));
 
+test('a new delay counts from the call, however long the store takes to find the job', (t) =>
+  calm(async ({ store }) => {
+    const commit = store.commit.bind(store);
+    t.mock.method(store, 'commit', (...given) => store.clock.wait(1_000).then(() => commit(...given)));
+    const queue = store.queue('q');
+    const postpone = async (jobs, id) => {
+      const calledAtMs = store.clock.date().getTime();
+      await jobs.changeDelay(id, 2 * HOUR_MS);
+      return calledAtMs + 2 * HOUR_MS;
+    };
+    const calls = [(id) => store.transact((tx) => postpone(queue.in(tx), id)), (id) => postpone(queue, id)];
+    for (const options of [LATER, { group: 'g', ...LATER }]) {
+      for (const call of calls) {
+        const id = await queue.add(1, options);
+        const dueMs = await call(id);
+        assert.equal((await queue.get(id)).dueAt.getTime(), dueMs);
+      }
+    }
+  }));
+
 test('a job is read in the snapshot of the transaction, which starts again if that is compacted', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
