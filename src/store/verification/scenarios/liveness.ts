@@ -59,10 +59,10 @@ export function drawLastingFaults(liveness: Liveness, durationMs: number, random
 export const SHARD_PREFIXES: readonly string[] = ['a', 'b', ...ITEMS, 'z'];
 const UNUSED_LEASE = 1_000_000n;
 /**
- * Counts the keys of every shard, and returns the first ones. Some seeds read one key per round trip, so a read of all
- * that the probes have written could take longer than a call's timeout.
+ * Counts the keys of every shard, and returns the first. Some seeds read one key per round trip, and every hashed partition
+ * supplies one key more than the limit. Random message loss never heals, so a longer read could always exceed its timeout.
  */
-export const READ_PROBE: StoreRequest = range(EVERYTHING.key, { ...EVERYTHING, limit: 4 });
+export const READ_PROBE: StoreRequest = range(EVERYTHING.key, { ...EVERYTHING, limit: 1 });
 
 /** Returns the keys that a member may be asked to write in the liveness phase. */
 export function probeKeysOf(node: NodeId): string[] {
