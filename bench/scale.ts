@@ -46,19 +46,24 @@ import { printExtrapolation, printResults, type Result } from './scale/report.ts
 
 const LOAD_NAMES = LOADS.map(({ name }) => name);
 const USAGE = `scale [flags]
-  --nodes group,3,6,9,12        the sizes of the sharded store; "group" is one group of three nodes
-  --loads NAME,...              some of ${LOAD_NAMES.join(', ')}
-  --callers 864/node,648        callers for each node, or in all; checkouts get 1/${CHECKOUT_CALLERS_DIVISOR} of them
-  --seconds 1                   shortest measurement, by the members' clock
-  --slowdown FACTOR             each member gets 1/FACTOR of a core; by default, a cluster's main threads share 3/4 of one
-  --against COMMIT              also runs that commit's members, at the same time and with the same clients
-  --simulated-nodes 18,24|none  larger sizes at which to simulate puts, under the first of --callers
-  --svg FILE                    draws the curves of puts
-  --checkout-nodes NODES,...    also counts the commands for an order in ${NAMESPACES} namespaces, at these sizes
-  --only-checkouts              only counts those commands, by default at 3 and 16 nodes
-  --json
 
-All loads and sizes take about half an hour, and need two idle cores.`;
+Measures requests per second and their latency against the number of nodes. Each member is a real process with a fraction
+of a core, and a clock that is slower by the same factor. All figures are by that clock.
+
+  --nodes SIZE,...            sizes of the sharded store, or "group" for one group of three (default: group,3,6,9,12)
+  --loads NAME,...            some of ${LOAD_NAMES.join(', ')} (default: all)
+                              "grpc" loads use gRPC instead of connect(), and "hot" loads use a single shard
+  --callers N,N/node,...      callers in all, or for each node; checkouts get 1/${CHECKOUT_CALLERS_DIVISOR} of them (default: 864/node,648)
+  --seconds N                 shortest measurement (default: 1)
+  --slowdown FACTOR           gives each member 1/FACTOR of a core (default: a cluster's main threads share 3/4 of one)
+  --against COMMIT            also runs that commit's members, at the same time and with the same clients
+  --simulated-nodes SIZE,...  larger sizes at which to simulate puts under the first of --callers, or "none" (default: 18,24)
+  --svg FILE                  draws the curves of puts
+  --checkout-nodes SIZE,...   also counts the commands for an order in ${NAMESPACES} namespaces, at these sizes
+  --only-checkouts            only counts those commands, by default at 3 and 16 nodes
+  --json                      prints all figures as JSON instead of tables
+
+All loads and sizes take over an hour, most of it for the largest sizes, and need two idle cores.`;
 
 const ONE_GROUP: Layout = { nodes: 3, isSharded: false };
 const SIMULATED_NODES_MAX = 999;
@@ -83,9 +88,9 @@ const flags = parseFlags({
 const layouts = parseLayouts(flags.nodes.split(','));
 const plan = parsePlan();
 const simulatedWords = flags['simulated-nodes'] === 'none' ? [] : flags['simulated-nodes'].split(',');
-const simulatedSizes = parseSizes('--simulated-nodes', simulatedWords, 2, SIMULATED_NODES_MAX);
+const simulatedSizes = parseSizes('--simulated-nodes takes "none", or', simulatedWords, 2, SIMULATED_NODES_MAX);
 const countedWords = flags['checkout-nodes']?.split(',') ?? (flags['only-checkouts'] ? ['3', '16'] : []);
-const countedSizes = parseSizes('--checkout-nodes', countedWords, 1, NAMESPACES);
+const countedSizes = parseSizes('--checkout-nodes takes', countedWords, 1, NAMESPACES);
 if (flags.svg !== undefined && (flags['only-checkouts'] || !plan.loads.some(({ name }) => name === 'put')))
   usageError('--svg needs the load "put", and cannot be combined with --only-checkouts');
 if (flags.svg !== undefined && !existsSync(dirname(flags.svg)))
@@ -112,6 +117,7 @@ async function measureLayouts(): Promise<Result[]> {
       measured.push({ point, baseline });
     }
   }
+  console.error();
   return measured;
 }
 
@@ -136,19 +142,25 @@ function parsePlan(): Plan {
 }
 
 function parseConcurrency(word: string): Concurrency {
-  const count = word.replace(/\/node$/, '');
-  return { count: positiveInteger('each of --callers', count), isPerNode: count !== word };
+  if (!/^[1-9]\d*(\/node)?$/.test(word)) usageError(`--callers takes values such as 648 or 864/node (got "${word}")`);
+  return { count: Number.parseInt(word, 10), isPerNode: word.endsWith('/node') };
 }
 
 function parseLayouts(words: readonly string[]): Layout[] {
   const numbers = words.filter((word) => word !== 'group');
-  const sharded = parseSizes('--nodes', numbers, 2, MEMBERS_MAX).map((nodes) => ({ nodes, isSharded: true }));
+  const sharded = parseSizes('--nodes takes "group", and', numbers, 2, MEMBERS_MAX).map((nodes) => ({
+    nodes,
+    isSharded: true,
+  }));
   return words.includes('group') ? [ONE_GROUP, ...sharded] : sharded;
 }
 
-/** Returns the distinct numbers in ascending order. */
-function parseSizes(flag: string, words: readonly string[], least: number, most: number): number[] {
+/**
+ * Returns the distinct numbers in ascending order.
+ * @param usage  the start of the error message
+ */
+function parseSizes(usage: string, words: readonly string[], least: number, most: number): number[] {
   const wrong = words.find((word) => !/^\d+$/.test(word) || Number(word) < least || Number(word) > most);
-  if (wrong !== undefined) usageError(`${flag} takes whole numbers from ${least} to ${most} (got "${wrong}")`);
+  if (wrong !== undefined) usageError(`${usage} whole numbers from ${least} to ${most} (got "${wrong}")`);
   return [...new Set(words.map(Number))].sort((a, b) => a - b);
 }

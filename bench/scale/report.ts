@@ -14,8 +14,8 @@ type Measure = { [Name in keyof RealPoint]: RealPoint[Name] extends number ? Nam
 const TABLES: readonly (readonly [title: string, first: Measure, second: Measure])[] = [
   ['Per second (median ms)', 'perSecond', 'p50Ms'],
   ['99th percentile ms (seconds measured)', 'p99Ms', 'seconds'],
-  ['CPU µs of all main threads (of the busiest)', 'cpuUs', 'busiestCpuUs'],
-  ['Peer messages (MiB of a member)', 'peerMessages', 'mebibytes'],
+  ['CPU µs per request, of all main threads (of the busiest)', 'cpuUs', 'busiestCpuUs'],
+  ['Peer messages per request (memory of a member, MiB)', 'peerMessages', 'mebibytes'],
 ];
 /** A member makes up for short waits. Beyond this share of its time, it no longer gets its fraction of a core. */
 const RUN_QUEUE_SHARE_MAX = 0.25;
@@ -73,6 +73,6 @@ export function printExtrapolation({ costFactor, comparisons, points }: Extrapol
     ],
   );
   console.log(
-    `The simulated CPU costs are ${figure(costFactor)} times the estimates, fitted to the largest measured size.\n`,
+    `The simulator's CPU costs were multiplied by ${figure(costFactor)}, its first rate at the largest size divided by the measured one.\n`,
   );
 }

@@ -1,6 +1,7 @@
 import { scaledCosts } from '../../test/support/simulated-cpu.ts';
 import { boundsBetweenNamespaces } from '../checkout/coterie-shop.ts';
 import { numbersBelow } from '../checkout/shop.ts';
+import { figure } from '../markdown.ts';
 import { Callers } from './callers.ts';
 import { addClient, createStore } from './cluster-settings.ts';
 import { callersOf, describeSeries, type Point } from './load.ts';
@@ -18,7 +19,7 @@ const ROUNDS = { warmUp: 3, measured: 5 };
  * @param costFactor  multiplies the estimated CPU costs
  */
 export function simulate(measured: Point, nodes: number, costFactor: number): Promise<Point> {
-  console.error(`simulating ${nodes} nodes: ${describeSeries(measured)}`);
+  console.error(`simulating ${nodes} nodes: ${describeSeries(measured)}, CPU costs × ${figure(costFactor)}`);
   const { load, concurrency } = measured;
   const count = callersOf(load, concurrency, nodes);
   const store = createStore({ nodes, seed: 1, ...DELAYS });
