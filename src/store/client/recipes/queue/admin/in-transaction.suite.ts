@@ -194,4 +194,17 @@ export function changesInTransactionCases(current: () => Store): void {
     assert.deepEqual(await Array.fromAsync(queue.list('delayed'), ({ value }) => value), ['old', 'old']);
     assert.equal((await queue.counts()).waiting, 0);
   });
+
+  it('a transaction commits no part of a refused batch with a debounced job, even if it catches the refusal', async () => {
+    const store = current();
+    const queue = store.queue<string>('tx-refused-batch');
+    const id = await queue.add('old', { debounceKey: 'k', ...LATER });
+    const replacing = store.transact(async (tx) => {
+      await queue.in(tx).cancel(id);
+      const adding = queue.in(tx).addMany([{ value: 'plain' }, { value: 'new', debounceKey: 'k' }]);
+      await Promise.allSettled([adding]);
+    });
+    await assert.rejects(replacing, REFUSAL);
+    assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 1, active: 0, failed: 0 });
+  });
 }

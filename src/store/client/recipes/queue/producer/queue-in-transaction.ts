@@ -20,7 +20,7 @@ export interface QueueInTransaction<T> {
   add(value: T, options: AddOptions & DuplicateOption & DebounceOption): string | Promise<string>;
   /** Adds jobs, and returns their ids in the same order. Each counts as one of the transaction's 20,000 writes. */
   addMany(jobs: readonly (NewJob<T> & { readonly debounceKey?: undefined })[], options?: DuplicateOption): string[];
-  /** Returns a promise if any job has a `debounceKey`. */
+  /** Returns a promise if any job has a `debounceKey`. If it rejects, the transaction fails, even if you catch that. */
   addMany(jobs: readonly (NewJob<T> & DebounceOption)[], options?: DuplicateOption): string[] | Promise<string[]>;
   /**
    * Like `Queue.cancel`. It reads the job, so the transaction runs again if that job is claimed, ends or changes before
@@ -57,7 +57,11 @@ export function addManyInTransaction(
 ): string[] | Promise<string[]> {
   useIds(transaction, destination, additions);
   const ids = additions.map((addition) => bufferAddition(transaction, destination, addition, onDuplicate));
-  return ids.every((id) => typeof id === 'string') ? ids : transaction.waitFor(Promise.all(ids));
+  if (ids.every((id) => typeof id === 'string')) return ids;
+  const allIds = Promise.all(ids);
+  // Some jobs are buffered already, so an error must fail the transaction. The body cannot catch it on this promise.
+  void transaction.waitFor(allIds);
+  return transaction.waitFor(allIds);
 }
 
 /**
