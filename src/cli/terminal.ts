@@ -119,9 +119,9 @@ export const processTerminal: Terminal = {
   },
   input: async (bytesMax = TEXT_BYTES_MAX) => {
     if (process.stdin.isTTY) process.stderr.write('reading from the terminal; Ctrl-D ends the input\n');
-    return exactText(await collectLimited(process.stdin, 'stdin', bytesMax, UsageError), 'stdin');
+    return exactText(await collectLimited(readableStdin(), 'stdin', bytesMax, UsageError), 'stdin');
   },
-  inputChunks: () => (process.stdin.isTTY ? null : process.stdin),
+  inputChunks: () => (process.stdin.isTTY ? null : readableStdin()),
   isInputPiped: () => !fstatSync(0).isCharacterDevice(),
   askHidden: async (prompts) => (process.stdin.isTTY ? readHiddenLines(prompts, process.stdin, process.stderr) : null),
   interrupted: (more = []) => {
@@ -136,6 +136,12 @@ export const processTerminal: Terminal = {
   notifyParent: (event) => void process.send?.(event),
   exit: (code) => process.exit(code),
 };
+
+/** Node would read a directory as empty input. */
+function readableStdin(): NodeJS.ReadStream {
+  if (fstatSync(0).isDirectory()) throw new UsageError('stdin must be a pipe or a file, but is a directory');
+  return process.stdin;
+}
 
 export function warnLines(terminal: Terminal, text: string): void {
   for (const line of text.trimEnd().split(/\r?\n/)) terminal.warn(line);

@@ -48,6 +48,13 @@ test('put --stdin takes a pipe or a file, and only those make a dash suspect', a
   assert.equal((await shell('coterie put dash - < /dev/null')).stderr, '');
 });
 
+test('a directory as stdin is an error, and not empty input', async () => {
+  for (const line of ['put key --stdin', 'queue add jobs -', 'collection import things/ -']) {
+    const { code, stderr } = await shell(`coterie ${line} < .`);
+    assert.deepEqual([code, stderr], [2, 'coterie: stdin must be a pipe or a file, but is a directory\n'], line);
+  }
+});
+
 test('a closed pipe changes no verdict', async () => {
   await runRecorded(['lab', 'new', 'rpc', join(cwd, 'rpc')]);
   assert.deepEqual(await withClosedPipe('lab', 'test', 'rpc', '--fail-fast'), [1, '']);
