@@ -7,6 +7,7 @@ import type { Outcome, Plan } from './trial.ts';
 export class SeedScope {
   /** For each kind of fault, the number of seeds in which it occurred. */
   readonly #seedsByKind = new Map<FaultKind, number>();
+  #hasPlannedFaults = false;
   #nodesMax = 0;
   #crashesMax = 0;
   #faultPhaseMsMax = 0;
@@ -17,14 +18,20 @@ export class SeedScope {
     for (const kind of ALL_FAULT_KINDS) {
       if (occurred(kind, plan, outcome)) this.#seedsByKind.set(kind, (this.#seedsByKind.get(kind) ?? 0) + 1);
     }
+    this.#hasPlannedFaults ||= plan.faults.length > 0 || outcome.aimedFaults.length > 0;
     this.#nodesMax = Math.max(this.#nodesMax, nodes);
     this.#crashesMax = Math.max(this.#crashesMax, outcome.statistics.crashes);
     this.#faultPhaseMsMax = Math.max(this.#faultPhaseMsMax, Math.ceil(plan.durationMs));
     this.#healsWithinMs = plan.healsWithinMs;
   }
 
-  /** Reordering does not count, because a network without faults reorders messages too. */
+  /** Whether a seed had a fault, even one without an effect, such as a memory limit that no node reached. */
   get hasFaults(): boolean {
+    return this.#hasPlannedFaults || this.#hasEffects();
+  }
+
+  /** Reordering does not count, because a network without faults reorders messages too. */
+  #hasEffects(): boolean {
     return this.#tried().some((kind) => kind !== 'reordering');
   }
 
@@ -52,17 +59,24 @@ export class SeedScope {
 
   /** Returns indented lines for a text report. */
   describe(): string {
-    const notTried = this.#notTried();
-    const reordering = this.#seedsByKind.has('reordering') ? ', other than reordered messages' : '';
     const phases = `${grouped(this.#faultPhaseMsMax)} ms of workload and faults, then ${grouped(this.#healsWithinMs)} ms to recover`;
     const crashes =
       this.#crashesMax === 0 ? '' : `, ${grouped(this.#crashesMax)} ${this.#crashesMax === 1 ? 'crash' : 'crashes'}`;
     const lines = [
-      this.hasFaults ? `faults tried: ${this.#tried().join(', ')}` : `no faults were tried${reordering}`,
-      ...(this.hasFaults && notTried.length > 0 ? [`not tried: ${notTried.join(', ')}`] : []),
+      ...this.#describeFaults(),
       `bounds, per seed: up to ${counted(this.#nodesMax, 'node')}${crashes} and ${phases}`,
     ];
     return lines.map((line) => `  ${line}\n`).join('');
+  }
+
+  #describeFaults(): string[] {
+    if (!this.#hasEffects()) {
+      const reordering = this.#seedsByKind.has('reordering') ? ', other than reordered messages' : '';
+      return [`${this.#hasPlannedFaults ? 'no fault had an effect' : 'no faults were tried'}${reordering}`];
+    }
+    const notTried = this.#notTried();
+    const tried = `faults tried: ${this.#tried().join(', ')}`;
+    return notTried.length > 0 ? [tried, `not tried: ${notTried.join(', ')}`] : [tried];
   }
 }
 

@@ -90,3 +90,15 @@ test('a simulation without faults says so, and shows a command that adds them', 
   assert.match(stdout, /\n {2}no faults were tried/);
   assert.deepEqual(lastCommand(stdout), ['sim', NAIVE]);
 });
+
+test('a seed whose faults all had no effect says so, and does not ask for faults to be added', async () => {
+  const stdout = await printed('sim', 'bully', '--seed', '1');
+  assert.match(stdout, /\n {2}no fault had an effect\n.*\n {2}\d+ faults, of which/s);
+  assert.doesNotMatch(stdout, /to add faults/);
+});
+
+test('a simulation warns of the flags that only a year-of-a-cluster scenario takes', async () => {
+  const { code, stderr } = await runRecorded(['sim', 'bully', '--seed', '1', '--days', '3', '--report', 'x.html']);
+  assert.equal(code, 0);
+  assert.match(stderr, /--days is ignored: .*\n.*--report is ignored: /);
+});
