@@ -10,8 +10,11 @@ import {
   processTerminal,
 } from './terminal.ts';
 
-/** The commands whose output is only a log. Its reader must not keep them from exiting. */
-const SERVERS = ['serve', 'etcd', 'up'];
+/**
+ * The commands whose output is only a log. Its reader must not keep them from exiting. They are listed by name, because
+ * their signal handlers must be installed before their code has loaded.
+ */
+export const SERVERS: readonly string[] = ['serve', 'etcd', 'up'];
 
 /** Runs the command line of this process. This module has no top-level `await`, so that it can be bundled as CommonJS. */
 export async function start(): Promise<void> {
