@@ -2,8 +2,6 @@
 name: Hunt
 
 on:
-  schedule:
-    - cron: "23 2 * * *"
   workflow_dispatch:
 
 permissions:
