@@ -88,9 +88,9 @@ const flags = parseFlags({
 const layouts = parseLayouts(flags.nodes.split(','));
 const plan = parsePlan();
 const simulatedWords = flags['simulated-nodes'] === 'none' ? [] : flags['simulated-nodes'].split(',');
-const simulatedSizes = parseSizes('--simulated-nodes takes "none", or', simulatedWords, 2, SIMULATED_NODES_MAX);
+const simulatedSizes = parseSizes('--simulated-nodes', simulatedWords, 2, SIMULATED_NODES_MAX, 'none');
 const countedWords = flags['checkout-nodes']?.split(',') ?? (flags['only-checkouts'] ? ['3', '16'] : []);
-const countedSizes = parseSizes('--checkout-nodes takes', countedWords, 1, NAMESPACES);
+const countedSizes = parseSizes('--checkout-nodes', countedWords, 1, NAMESPACES);
 if (flags.svg !== undefined && (flags['only-checkouts'] || !plan.loads.some(({ name }) => name === 'put')))
   usageError('--svg needs the load "put", and cannot be combined with --only-checkouts');
 if (flags.svg !== undefined && !existsSync(dirname(flags.svg)))
@@ -148,7 +148,7 @@ function parseConcurrency(word: string): Concurrency {
 
 function parseLayouts(words: readonly string[]): Layout[] {
   const numbers = words.filter((word) => word !== 'group');
-  const sharded = parseSizes('--nodes takes "group", and', numbers, 2, MEMBERS_MAX).map((nodes) => ({
+  const sharded = parseSizes('--nodes', numbers, 2, MEMBERS_MAX, 'group').map((nodes) => ({
     nodes,
     isSharded: true,
   }));
@@ -157,10 +157,12 @@ function parseLayouts(words: readonly string[]): Layout[] {
 
 /**
  * Returns the distinct numbers in ascending order.
- * @param usage  the start of the error message
+ * @param keyword  a word that the flag also takes, for the error message
  */
-function parseSizes(usage: string, words: readonly string[], least: number, most: number): number[] {
+function parseSizes(flag: string, words: readonly string[], least: number, most: number, keyword?: string): number[] {
   const wrong = words.find((word) => !/^\d+$/.test(word) || Number(word) < least || Number(word) > most);
-  if (wrong !== undefined) usageError(`${usage} whole numbers from ${least} to ${most} (got "${wrong}")`);
+  const alternative = keyword === undefined ? '' : `"${keyword}" or `;
+  if (wrong !== undefined)
+    usageError(`${flag} takes ${alternative}whole numbers from ${least} to ${most} (got "${wrong}")`);
   return [...new Set(words.map(Number))].sort((a, b) => a - b);
 }

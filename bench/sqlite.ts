@@ -9,7 +9,8 @@
  *   turn. The bulk load runs once, with 250 orders in a transaction.
  * - SQLite's calls block, so its 48 callers commit one by one. Its best case groups the transactions of one turn of the
  *   event loop into one commit.
- * - The counts select the orders of one shop. By default, Coterie reads and checks each of them.
+ * - The counts select the orders of one shop. By default, Coterie reads and checks each of them. SQLite counts its
+ *   index, and in a second row also reads and checks each order.
  * - SQLite's queue has no leases, retries, outcomes or statistics. Coterie's worker does not batch completions.
  * - Memory is `RssAnon`, and files are in the page cache. Most of Coterie's memory at the end is garbage and free space
  *   that V8 keeps, because an embedded store does not tune the application's heap.
@@ -22,6 +23,7 @@ import { median } from '../test/support/quantile.ts';
 import { builtPackage } from './built-package.ts';
 import type { Turn } from './embedded/database-process.ts';
 import { type DatabaseProcess, parseEntries, parseRows, startDatabaseProcess } from './embedded/setup.ts';
+import type { Variant } from './embedded/sqlite-database.ts';
 import { BATCH_ORDERS, WORKLOADS, type WorkloadName } from './embedded/workloads.ts';
 import { parseFlags, positiveInteger, positiveNumber, usageError } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
@@ -150,9 +152,15 @@ async function measureLoad(): Promise<Pair<number>> {
   return [(1_000 * entries) / theirMs, (1_000 * entries) / ourMs];
 }
 
-/** With concurrent callers there is a second row, in which SQLite's transactions share commits. */
+function variantOf(name: WorkloadName): Variant | null {
+  if (WORKLOADS[name].callers > 1) return 'groups commits';
+  return name === 'count' ? 'checks each row' : null;
+}
+
+/** A workload with a variant has a second row. */
 async function measureWorkload(name: WorkloadName): Promise<string[][]> {
-  const { title, calls, callers } = WORKLOADS[name];
+  const { title, calls } = WORKLOADS[name];
+  const variant = variantOf(name);
   console.error(`${title} ...`);
   const rateOf = async (system: System): Promise<number> => {
     const { operations, elapsedMs } = await system.process.call('run', name, Math.ceil(calls * scale));
@@ -161,15 +169,15 @@ async function measureWorkload(name: WorkloadName): Promise<string[][]> {
   for (let turn = 0; turn < WARM_UP_TURNS; turn += 1) await inTurns(rateOf);
   const theirs: number[] = [];
   const ours: number[] = [];
-  const grouped: number[] = [];
+  const varied: number[] = [];
   for (let turn = 0; turn < turns; turn += 1) {
     theirs.push(await rateOf(sqlite));
     ours.push(await rateOf(coterie));
-    if (callers === 1) continue;
-    await sqlite.process.call('groupCommits', true);
-    grouped.push(await rateOf(sqlite));
-    await sqlite.process.call('groupCommits', false);
+    if (variant === null) continue;
+    await sqlite.process.call('setVariant', variant);
+    varied.push(await rateOf(sqlite));
+    await sqlite.process.call('setVariant', null);
   }
   const usual = row(title, [median(theirs), median(ours)]);
-  return callers === 1 ? [usual] : [usual, row('The same, if SQLite groups commits', [median(grouped), median(ours)])];
+  return variant === null ? [usual] : [usual, row(`The same, if SQLite ${variant}`, [median(varied), median(ours)])];
 }

@@ -5,7 +5,7 @@ import type * as Coterie from '../../src/exports/coterie.ts';
 import { mebibytesOf } from '../../test/support/process-usage.ts';
 import { serveParent } from '../child.ts';
 import { coterieDatabase } from './coterie-database.ts';
-import { SqliteDatabase } from './sqlite-database.ts';
+import { SqliteDatabase, type Variant } from './sqlite-database.ts';
 import { type WorkloadName, Workloads } from './workloads.ts';
 
 export interface Turn {
@@ -21,7 +21,7 @@ export interface DatabaseCalls {
   addOrders(): Promise<void>;
   run(name: WorkloadName, calls: number): Promise<Turn>;
   /** For SQLite only. */
-  groupCommits(isOn: boolean): Promise<void>;
+  setVariant(variant: Variant | null): Promise<void>;
   /** Resident memory without mapped files, which the kernel can take back. NaN except on Linux. */
   memoryBytes(): Promise<number>;
   audit(): Promise<void>;
@@ -48,10 +48,10 @@ serveParent<DatabaseCalls>({
     }),
   addOrders: () => opened().workloads.addOrders(),
   run: (name, calls) => measure(() => opened().workloads.run(name, calls)),
-  async groupCommits(isOn) {
+  async setVariant(variant) {
     const { system } = opened();
     assert(system instanceof SqliteDatabase);
-    system.groupsCommits = isOn;
+    system.variant = variant;
   },
   async memoryBytes() {
     if (process.platform !== 'linux') return Number.NaN;

@@ -28,10 +28,16 @@ const PAGE_OF_PAID = `
 
 type Row = Record<string, SQLOutputValue>;
 
+/**
+ * A second way for SQLite to do a workload:
+ * - `groups commits`: the transactions of one turn of the event loop share a commit, which is SQLite's best case.
+ * - `checks each row`: a count reads and parses each order, as Coterie's exact count does.
+ */
+export type Variant = 'groups commits' | 'checks each row';
+
 /** Its queue is minimal: a durable claim and a durable completion, without leases, retries or statistics. */
 export class SqliteDatabase implements Database {
-  /** Whether the transactions of one turn of the event loop share a commit, which is SQLite's best case. */
-  groupsCommits = false;
+  variant: Variant | null = null;
   readonly #connection: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
   /** Emits the name of a queue that has a new job. */
@@ -79,7 +85,13 @@ export class SqliteDatabase implements Database {
   }
 
   count(shop: string): number {
-    return this.#number('SELECT count(*) AS n FROM orders WHERE shop = ?', shop);
+    if (this.variant !== 'checks each row')
+      return this.#number('SELECT count(*) AS n FROM orders WHERE shop = ?', shop);
+    let count = 0;
+    for (const row of this.#sql('SELECT json FROM orders WHERE shop = ?').iterate(shop)) {
+      if (toOrder(row).shop === shop) count += 1;
+    }
+    return count;
   }
 
   scan(visit: (order: Order) => void): void {
@@ -143,7 +155,7 @@ export class SqliteDatabase implements Database {
   async #transact<R>(body: () => R): Promise<R> {
     if (this.#groupCommit === null) this.#sql('BEGIN IMMEDIATE').run();
     const result = body();
-    if (this.groupsCommits) this.#groupCommit ??= nextTurn().then(() => this.#commit());
+    if (this.variant === 'groups commits') this.#groupCommit ??= nextTurn().then(() => this.#commit());
     if (this.#groupCommit === null) this.#commit();
     else await this.#groupCommit;
     return result;
