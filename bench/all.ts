@@ -1,5 +1,5 @@
 /**
- * `npm run bench`: runs one benchmark by name, or all whose figures are in docs/reference/performance.md.
+ * `npm run bench`: runs one benchmark by name, or those of the main tables in docs/reference/performance.md.
  *
  * `--quick` only checks that a benchmark works, with less load and often a single member, so its figures mean nothing.
  */
@@ -25,7 +25,7 @@ const USAGE = `[NAME] [flags]
 ${LIST}
 
 NAME --help lists a benchmark's flags. etcd 3.7 is built with Go, unless the variable ETCD names a binary.
-Without a name, prints the tables of docs/reference/performance.md:
+Without a name, prints the main tables of docs/reference/performance.md:
 
   --prepare      only build the package and etcd, and install the peers' npm packages
   --minutes 45   time limit`;
