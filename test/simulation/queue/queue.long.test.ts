@@ -26,11 +26,16 @@ const MORE_SEEDS = seedCount(1, 8);
 test(`a queue keeps every property under faults, in ${MORE_SEEDS} more seeds`, () => simulateSeeds(MORE_SEEDS));
 
 test('simulation catches a worker that completes a job that it should hand back', async (t) => {
-  t.mock.method(HeldJob.prototype, 'abandon', function () {
+  const planted = t.mock.method(HeldJob.prototype, 'abandon', function () {
     this.done().catch(() => {});
   });
   const search = simulateSeeds(SEARCH_SEEDS, (plan) => plan.closesWorkers && plan.handlerMs > 100);
-  await assert.rejects(search, /completed after nothing|taken from a live worker|done\(\) wrote at/);
+  // The handler goes on after the planted completion, and the message names what it did then.
+  await assert.rejects(search, /completed after (nothing|release)|taken from a live worker|done\(\) wrote at/);
+  // Without the planted bug, the same seed passes.
+  planted.mock.restore();
+  const [, seed] = await search.catch((error) => error.message.match(/^seed (\d+):/));
+  await simulateQueue(Number(seed));
 });
 
 test('simulation catches a done() that reports leaseLost for a write with an unknown outcome', async (t) => {
