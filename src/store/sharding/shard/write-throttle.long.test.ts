@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
-import { LEASES } from '../../api/shard.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { put, txn } from '../../machine/requests.ts';
 import { ByHand } from '../by-hand.fixture.ts';
@@ -17,21 +16,28 @@ const LIMITS = {
 };
 const LINK_PAGES_PER_SECOND = 12;
 const GROUP = 2;
+const EMPTY_GROUP = 3;
 const TICKS_PER_SECOND = 4;
+const TIMING = { reportMs: 1_000, deadMs: 3_000 };
 
 function allowMoves(store: PlacedCluster, movesMax: number): void {
-  store.growBy({ movesMax, reportMs: 1_000, deadMs: 3_000 });
+  store.growBy({ ...TIMING, movesMax });
 }
 
 /** Returns a store whose groups are all on a, b and c. */
-function filled(pages: number, format?: number): PlacedCluster {
+function filled(pages: number, format?: number, bounds: readonly string[] = []): PlacedCluster {
   const network = { fifo: true, links: [{ to: 'd', bytesPerSecond: LINK_PAGES_PER_SECOND * PAGE }] };
   const store = new PlacedCluster([...'abc'], ['d'], { network, paranoid: false }, LIMITS, format);
-  allowMoves(store, 0);
+  store.growBy({ ...TIMING, movesMax: 0, bounds });
   for (const group of store.map.groups.keys()) store.move(group, [...'abc']);
   for (let page = 0; page < pages; page += 1) store.call(put(bytes(`old${page}`), new Uint8Array(PAGE)));
   store.wait(6_000); // until the groups may move again
   return store;
+}
+
+/** Adds an empty shard, because moving a store's only shard would not improve the balance. */
+function unbalanced(pages: number, format?: number): PlacedCluster {
+  return filled(pages, format, ['p']);
 }
 
 function drain(store: PlacedCluster): () => boolean {
@@ -93,7 +99,7 @@ test('a drain ends under writes that add no rows', () => {
 });
 
 test('a balancing move holds writes back while a member may be too old to abandon it', () => {
-  const store = filled(40, 8);
+  const store = unbalanced(40, 8);
   assert.equal(balance(store), GROUP);
   assert.deepEqual(
     writeUntil(store, () => store.map.groups.get(GROUP)?.move === null, [PAGE, PAGE, PAGE]),
@@ -127,7 +133,7 @@ function balance(store: PlacedCluster): number | undefined {
 }
 
 test('a balancing move that does not gain is abandoned, and tried again after a growing pause', () => {
-  const store = filled(40);
+  const store = unbalanced(40);
   for (const pauseMs of [60_000, 120_000]) {
     assert.equal(balance(store), GROUP);
     assert.deepEqual(
@@ -135,8 +141,8 @@ test('a balancing move that does not gain is abandoned, and tried again after a 
       [],
     );
     store.wait(pauseMs - 10_000);
-    assert.equal(balance(store), LEASES.group);
-    store.move(LEASES.group, [...'abc']);
+    assert.equal(balance(store), EMPTY_GROUP);
+    store.move(EMPTY_GROUP, [...'abc']);
     store.wait(10_000);
   }
   assert.equal(balance(store), GROUP);
@@ -148,7 +154,7 @@ test('a balancing move that does not gain is abandoned, and tried again after a 
 });
 
 test('a balancing move becomes a repair when one of the old nodes dies', () => {
-  const store = filled(100);
+  const store = unbalanced(100);
   assert.equal(balance(store), GROUP);
   allowMoves(store, 1);
   store.simulation.crash('c');
