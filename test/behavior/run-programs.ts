@@ -11,6 +11,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Store } from '../../src/exports/coterie.ts';
 import { releaseIn } from '../releases/archives.ts';
+import { suspend } from '../support/suspend.ts';
 import { eventually } from '../support/until.ts';
 import { type Context, type Mode, type Outcomes, PROGRAMS } from './programs.ts';
 
@@ -48,9 +49,9 @@ MessagePort.prototype.postMessage = function (message, transferred) {
 };
 
 /** Another process's disk is out of reach, so that process is paused instead. */
-function beginStall(): () => void {
+async function beginStall(): Promise<() => void> {
   if (mode !== 'embedded') {
-    process.kill(Number(serverPid), 'SIGSTOP');
+    await suspend(Number(serverPid));
     return () => void process.kill(Number(serverPid), 'SIGCONT');
   }
   const { promise, resolve } = Promise.withResolvers<void>();
@@ -89,7 +90,7 @@ const context: Context = {
   async stall(store) {
     await store.put('stall', 'before');
     readingMs = 0; // the stall may use up most of the timeout
-    const resume = beginStall();
+    const resume = await beginStall();
     let isWritten = false;
     const onWritten = () => {
       isWritten = true;

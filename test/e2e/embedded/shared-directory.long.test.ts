@@ -15,6 +15,7 @@ import { unpack } from '../../releases/archives.ts';
 import { ROOT } from '../../support/paths.ts';
 import { Program } from '../../support/program.ts';
 import { IS_WIDE, sample } from '../../support/seeds.ts';
+import { suspend } from '../../support/suspend.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 
@@ -36,16 +37,6 @@ async function opener(directory, source = KEEP_RUNNING) {
   ]);
   await program.line(/^opened/);
   return program;
-}
-
-/** Sends SIGSTOP, and waits until every thread has stopped. */
-async function suspend({ pid }) {
-  process.kill(pid, 'SIGSTOP');
-  const isStopped = (thread) => /^State:\s+T/m.test(readFileSync(`/proc/${pid}/task/${thread}/status`, 'utf8'));
-  await until(
-    () => readdirSync(`/proc/${pid}/task`).every(isStopped) || undefined,
-    () => `process ${pid} still runs`,
-  );
 }
 
 const identityOf = (directory) => JSON.parse(readFileSync(join(directory, 'identity.json'), 'utf8'));
@@ -109,7 +100,7 @@ test('a busy owner serves the others, and a stopped one keeps the lock and is na
   await store.increment('count');
   await store.status();
 
-  await suspend(owner);
+  await suspend(owner.pid);
   const calls = [store.get('count'), store.put('key', ''), store.status(), store.backup(join(directory, 'backup'))];
   const message = new RegExp(`process ${owner.pid} `);
   await Promise.all([...calls, open(directory, SHARED)].map((call) => assert.rejects(call, { message })));
@@ -123,7 +114,7 @@ test('after a stopped owner is killed, every kind of call waits for the takeover
   const directory = temporaryDirectory(t);
   const owner = await opener(directory);
   await using store = await open(directory, SHARED);
-  await suspend(owner);
+  await suspend(owner.pid);
   await assert.rejects(store.status(), { code: 'unavailable' });
   await owner.kill();
   const [status, backup] = await Promise.all([store.status(), store.backup(join(directory, 'backup'))]);
@@ -143,7 +134,7 @@ test('calls wait for a takeover that outlasts their usual timeout, unless their 
      console.log('waiting');`,
   );
   await client.line(/^waiting/);
-  await suspend(client);
+  await suspend(client.pid);
   await owner.close();
   const slowOwner = await DirectoryLock.take(directory, true);
   process.kill(client.pid, 'SIGCONT');
