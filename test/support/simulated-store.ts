@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { NodeId } from '../../src/kernel/address.ts';
 import type { NodeDefinition } from '../../src/kernel/process.ts';
+import { TICK_MS } from '../../src/runtimes/host/event-loop-watch.ts';
 import type { SimulationOptions } from '../../src/runtimes/sim/options.ts';
 import { Simulation } from '../../src/runtimes/sim/simulation.ts';
 import type { RunningMember } from '../../src/store/server/member/member.ts';
@@ -9,7 +10,7 @@ import type { StoreMap } from '../../src/store/sharding/map.ts';
 import type { AdminRequest } from '../../src/store/sharding/placement/messages.ts';
 import type { Settings } from '../../src/store/sharding/placement/settings.ts';
 import { Incarnation } from '../../src/store/simulated/incarnation.ts';
-import { hostingNode } from '../../src/store/simulated/machine.ts';
+import { type HostingMachine, hostingNode } from '../../src/store/simulated/machine.ts';
 import { simulatedMember } from '../../src/store/simulated/member.ts';
 import { Cpus } from './simulated-cpu.ts';
 import { VirtualTime } from './virtual-time.ts';
@@ -36,6 +37,7 @@ export class SimulatedStore {
   /** Work takes no time until their `costs` are set. */
   readonly cpus: Cpus = new Cpus();
   protected readonly running: Map<NodeId, { member: RunningMember; incarnation: Incarnation }> = new Map();
+  protected readonly machines: Map<NodeId, HostingMachine> = new Map();
   readonly #options: SimulatedStoreOptions;
   readonly #time: VirtualTime;
   readonly #wake = (): void => this.#time.wake();
@@ -43,9 +45,15 @@ export class SimulatedStore {
   constructor(options: SimulatedStoreOptions) {
     this.#options = options;
     this.initialMembers = options.initialMembers;
+    const { machines } = this;
     this.simulation = new Simulation({
       ...options.simulation,
-      machine: this.cpus.machine,
+      machine: class extends this.cpus.machine {
+        override boot(): void {
+          machines.set(this.id, this);
+          super.boot();
+        }
+      },
       nodes: new Map(this.initialMembers.map((name) => [name, this.defineMember(name)])),
       paranoid: false,
       checkDeterminism: false, // members and clients run outside the handlers
@@ -123,6 +131,7 @@ export class SimulatedStore {
       define: (options) => define(options, joins),
       onStart: (member, incarnation) => {
         this.running.set(name, { member, incarnation });
+        member.environment.repeat(TICK_MS, () => member.onTick());
         onStart?.(member, incarnation);
       },
     });

@@ -35,9 +35,9 @@ export class OverloadedError extends UnavailableError {
 
 /** The request was not executed because no leader accepted it before its timeout. */
 export class NoLeaderError extends UnavailableError {
-  constructor() {
-    const why =
-      'no leader was reached in time; check that a majority of the members is running and connected, and not overloaded, and allow a burst of calls a longer timeout';
+  constructor(
+    why = 'no leader was reached in time; check that a majority of the members is running and connected, and not overloaded, and allow a burst of calls a longer timeout',
+  ) {
     super(`not executed: ${why}`, { why });
   }
 }

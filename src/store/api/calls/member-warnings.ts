@@ -2,7 +2,7 @@
 import { DAY_MS, formatDuration, SECOND_MS } from '../../../kernel/duration.ts';
 import { formatBytes } from '../../../kernel/size.ts';
 import { LEASES_MAX, LEASES_WARNING } from '../lease-limit.ts';
-import type { CertificateExpiry, MemberDisk, MemberStatus, RetentionPolicy } from '../member-status.ts';
+import type { CertificateExpiry, MemberDisk, MemberStatus, RetentionPolicy, StalledDisk } from '../member-status.ts';
 
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
 const LISTED_GROUPS_MAX = 5;
@@ -78,6 +78,30 @@ export function describeLowDisks(disks: readonly MemberDisk[]): string {
     freeBytes === null ? member : `${member} (${formatBytes(freeBytes, 'MB')} free)`,
   );
   return `${names.sort().join(', ')} ${names.length === 1 ? 'is' : 'are'} low on disk space`;
+}
+
+/** Returns a text such as `the disk of a has held up writes for 12 s, so a has cut itself off from its peers`. */
+export function describeStall({ member, stalledMs, isCutOff }: StalledDisk): string {
+  const effect = isCutOff ? `, so ${member} has cut itself off from its peers` : '';
+  return `the disk of ${member} has held up writes for ${wholeSeconds(stalledMs)} s${effect}`;
+}
+
+/** Describes a stall to the user of a data directory, with advice. */
+export function describeHoldUp(directory: string, waitMs: number): string {
+  return `the disk of "${directory}" has held up writes for ${wholeSeconds(waitMs)} s: check the device and its free space`;
+}
+
+function wholeSeconds(ms: number): number {
+  return Math.round(ms / SECOND_MS);
+}
+
+export const STALL_ADVICE: string =
+  'Check the device, its free space and its I/O limits. The member recovers by itself once its disk has caught up. ' +
+  'Until then, do not stop another member.';
+
+/** Returns the stall of a member's disk, as the member that gave `status` knows it. */
+export function stallOf({ name, stalledDisks }: MemberStatus, member: string = name): StalledDisk | undefined {
+  return stalledDisks?.find((stalled) => stalled.member === member);
 }
 
 export function describeRetention(policy: RetentionPolicy): string {

@@ -117,12 +117,18 @@ export function withLeaseId<Request extends StoreRequest>(request: Request, rand
   return { ...request, id: (random.randomBytes(8).readBigUInt64BE() >> 1n) | 1n };
 }
 
-function unavailable(reason: 'noLeader' | 'overloaded'): UnavailableError {
+/** Returns the error for a call that has failed, with `why` in place of the usual cause. */
+export function explainFailure(outcome: CallOutcome, why: string): UnavailableError | UnknownOutcomeError {
+  if (outcome.type !== 'unavailable') return new UnknownOutcomeError(why);
+  return unavailable(outcome.reason === 'overloaded' ? 'overloaded' : 'noLeader', why);
+}
+
+function unavailable(reason: 'noLeader' | 'overloaded', why?: string): UnavailableError {
   switch (reason) {
     case 'noLeader':
-      return new NoLeaderError();
+      return new NoLeaderError(why);
     case 'overloaded':
-      return new OverloadedError("the leader's request queue is full, or too long for this call's timeout");
+      return new OverloadedError(why ?? "the leader's request queue is full, or too long for this call's timeout");
     default:
       return reason satisfies never;
   }

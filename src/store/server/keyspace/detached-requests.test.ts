@@ -14,7 +14,7 @@ for (const how of ['cancelled', 'timed out']) {
     await using served = await serveMember();
     const { node, core, lifecycle, environment } = served.member;
     const context = { node: { deliver() {}, inspect: (name) => node.inspect(name) }, core, lifecycle, environment };
-    const dispatcher = new Dispatcher(context, () => {});
+    const dispatcher = new Dispatcher(context, { onFailedWrite: () => {}, describeHoldUp: () => null });
     const keyspace = new ShardedKeyspace(context, dispatcher, null, 1);
     const send = (signal) => keyspace.execute(REQUEST, toGatewayMessage(REQUEST, {}), { signal });
     const sendAndAnswer = () => {

@@ -1,5 +1,5 @@
 import { renewed } from '../../../kernel/data/renewed.ts';
-import { OWN_PROCESS, PendingCalls } from '../../api/calls/pending-calls.ts';
+import { explainFailure, OWN_PROCESS, PendingCalls } from '../../api/calls/pending-calls.ts';
 import type { Blocker } from '../../api/shard.ts';
 import type { GatewayMessage } from '../../machine/node.ts';
 import { GATEWAY } from '../../machine/process-names.ts';
@@ -18,6 +18,12 @@ export const TIMEOUT_DEFAULT_MS = 5_000;
 /** A linearizable read whose result is ignored. Once it returns, the local core replica has applied every earlier write. */
 const READ_BARRIER = { type: 'query', query: range(EVERYTHING.key), consistency: 'linearizable' } as const;
 
+interface DispatcherHooks {
+  readonly onFailedWrite: () => void;
+  /** Returns a description of the member's disk while that holds up work, and otherwise null. */
+  readonly describeHoldUp: () => string | null;
+}
+
 /**
  * A promise interface to the two message-driven processes that execute a member's requests: the gateway, which submits
  * them to the core group, and the router, which sends them to the shards.
@@ -31,8 +37,10 @@ export class Dispatcher {
   readonly #node: MemberNode;
   readonly #core: MemberContext['core'];
   readonly #lifecycle: Lifecycle;
+  readonly #describeHoldUp: () => string | null;
 
-  constructor({ node, core, lifecycle }: MemberContext, onFailedWrite: () => void) {
+  constructor({ node, core, lifecycle }: MemberContext, { onFailedWrite, describeHoldUp }: DispatcherHooks) {
+    this.#describeHoldUp = describeHoldUp;
     this.#core = core;
     this.#node = node;
     this.#lifecycle = lifecycle;
@@ -97,10 +105,17 @@ export class Dispatcher {
   onOutcome(outcome: RouterOutput): void {
     if (outcome.type === 'blocked') return this.#blockedListeners.get(outcome.id)?.(outcome.blocker);
     this.#blockedListeners.delete(outcome.id);
-    this.#calls.settle(outcome);
+    this.#settle(outcome);
     if (outcome.isDetached) return;
     this.#releaseListeners.get(outcome.id)?.();
     this.#releaseListeners.delete(outcome.id);
+  }
+
+  /** While the disk holds up work, an error names the disk, and not a leader or a group that seems to be down. */
+  #settle(outcome: Exclude<RouterOutput, { readonly type: 'blocked' }>): void {
+    const why = outcome.type === 'answered' ? null : this.#describeHoldUp();
+    if (why === null) this.#calls.settle(outcome);
+    else this.#calls.settle({ ...outcome, blocker: undefined }, explainFailure(outcome, why));
   }
 
   /** Rejects all calls in flight: reads as not executed, writes with an unknown outcome. */

@@ -48,6 +48,7 @@ export class Maintenance {
   readonly #pins: CorePins;
   readonly #readPins: CorePins;
   readonly #compaction: AutoCompaction | null;
+  #reclaims = 0;
 
   constructor(parts: Parts, { keepHistory, quotaBytes, onLog }: MaintenanceOptions) {
     this.#parts = parts;
@@ -59,6 +60,11 @@ export class Maintenance {
         ? null
         : new AutoCompaction(parts, new Retention(keepHistory), parts.disk?.retentionFile ?? null);
     this.history = new HistoryUsage(parts, keepHistory !== undefined);
+  }
+
+  /** Whether the storage is being defragmented. Flushes wait meanwhile. */
+  get isReclaiming(): boolean {
+    return this.#reclaims > 0;
   }
 
   /** Applies the retention policy now. Only for a single member that is not sharded: others wait for the periodic check. */
@@ -85,7 +91,10 @@ export class Maintenance {
     await this.#waitFor(() => !replicas.isSweeping, SWEEP_TIMEOUT_MS);
     await this.#flushCore();
     await replicas.flush(0);
-    await node.reclaim();
+    this.#reclaims += 1;
+    await node.reclaim().finally(() => {
+      this.#reclaims -= 1;
+    });
   }
 
   /** Returns a snapshot with everything that this member has applied. */

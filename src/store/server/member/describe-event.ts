@@ -2,6 +2,8 @@ import type { Membership } from '../../../replication/membership/membership.ts';
 import type { ReplicaOutput } from '../../../replication/messages.ts';
 import { DEFAULT_TIMING, electionTimeoutMs, type Timing } from '../../../replication/options.ts';
 import type { LogFields } from '../../../runtimes/host/log.ts';
+import { describeHoldUp } from '../../api/calls/member-warnings.ts';
+import type { StalledDisk } from '../../api/member-status.ts';
 import { INDEX } from '../../machine/mvcc/index-nodes.ts';
 import { ROWS, rowPosition } from '../../machine/mvcc/row.ts';
 import { CORE } from '../../sharding/map.ts';
@@ -53,6 +55,31 @@ export function logTransferEvent(event: TransferEvent, { onLog }: MemberOptions)
       ? `sharding the store into ${to.length} groups`
       : `splitting group ${to.join(', ')} off group ${kept.group}`;
   onLog?.(`${verb} ${what}`, { ...fields, from: [kept.group], to });
+}
+
+/** Logs that a stall of this member's disk has begun or ended, and that the member has cut itself off or returned. */
+export function logStallChange(before: StalledDisk | null, after: StalledDisk | null, options: MemberOptions): void {
+  const { name, onLog } = options;
+  const directory = options.directory ?? name;
+  if (before === null && after !== null)
+    onLog?.(describeHoldUp(directory, after.stalledMs), { level: 'error', event: 'diskStalled', ms: after.stalledMs });
+  if (before !== null && after === null)
+    onLog?.(`the disk of "${directory}" has caught up`, { level: 'info', event: 'diskCaughtUp', ms: before.stalledMs });
+  if (!before?.isCutOff && after?.isCutOff)
+    onLog?.('has cut itself off from its peers, which go on without it while its disk is stalled', {
+      level: 'error',
+      event: 'cutOff',
+    });
+  if (before?.isCutOff && !after?.isCutOff)
+    onLog?.(`has returned to its peers${after === null ? '' : ', because they may need it despite its disk'}`, {
+      level: 'info',
+      event: 'returned',
+    });
+}
+
+export function logSlowClose(ms: number, { name, directory, onLog }: MemberOptions): void {
+  const line = `closing has waited ${ms / 1_000} s for the disk of "${directory ?? name}", and goes on waiting: check the device`;
+  onLog?.(line, { level: 'error', event: 'diskStalled', ms });
 }
 
 /** Returns the log message for an event. The message omits the member's name, which the logger puts in front. */

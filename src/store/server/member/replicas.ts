@@ -54,6 +54,10 @@ export class Replicas {
     });
   }
 
+  get all(): Replica[] {
+    return this.#all.map(([, replica]) => replica);
+  }
+
   /** Size of the log entries whose effects have not been flushed to storage yet. */
   get unflushedBytes(): number {
     return this.#all.reduce((sum, [, { acceptor, learner }]) => sum + acceptor.log.bytesAbove(learner.lowWater), 0);
@@ -110,7 +114,7 @@ export class Replicas {
    */
   async transferLeadership(transferee?: NodeId): Promise<void> {
     const { node, core } = this.#context;
-    const replicas = transferee === undefined ? this.#all.map(([, replica]) => replica) : [core];
+    const replicas = transferee === undefined ? this.all : [core];
     const leaders = replicas.filter(({ isLeader, learner }) => isLeader && learner.membership.voters.length > 1);
     if (transferee !== undefined) node.deliver(REPLICA, { type: 'abdicate', heir: transferee });
     // With a leader domain, followers must also know that their member closes, or they would accept leadership.

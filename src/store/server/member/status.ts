@@ -5,46 +5,56 @@ import type { Membership } from '../../../replication/membership/membership.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type {
   CertificateExpiry,
-  DiskStatus,
   MemberDescription,
   MemberDisk,
   MemberStatus,
   Reachability,
+  StalledDisk,
 } from '../../api/member-status.ts';
 import { activeCorruptAlarms } from '../../sharding/core/corrupt-alarms.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
 import { findFullGroups } from '../../sharding/placement/disk-budget.ts';
 import type { Overview } from '../../sharding/placement/messages.ts';
 import { findUnderReplicated } from '../../sharding/placement/under-replication.ts';
-import type { KeyspaceStats } from '../keyspace/keyspace.ts';
+import type { KeyspaceStats, MemberContext } from '../keyspace/keyspace.ts';
 import type { DataDisk, DiskSpaceMonitor } from '../maintenance/disk-space.ts';
 import type { HistoryUsage } from '../maintenance/history-usage.ts';
+import type { DiskReport } from './disk-stall.ts';
 import type { MemberOptions } from './options.ts';
 import type { Replicas } from './replicas.ts';
 
 interface StatusSources {
   readonly options: MemberOptions;
+  readonly node: MemberContext['node'];
   readonly replica: CoreReplica;
   readonly keyspace: KeyspaceStats;
   readonly disk: DataDisk | null;
   readonly diskSpace: DiskSpaceMonitor | null;
+  readonly stalledDisk: StalledDisk | null;
   readonly responseBytes: number;
   readonly history: HistoryUsage;
   readonly replicas: Pick<Replicas, 'damaged'>;
   readonly lastBackupServedAtMs: number | null;
   readonly backup: MemberStatus['backup'];
   readonly reachabilityOf: (peer: NodeId) => Reachability;
-  readonly reportedDiskOf: (peer: NodeId) => DiskStatus | undefined;
+  readonly reportedDiskOf: (peer: NodeId) => DiskReport | undefined;
+}
+
+/** Returns the core's leader. A member that has cut itself off has none, although its replica needs seconds to notice. */
+export function knownLeader({ node, core }: Pick<MemberContext, 'node' | 'core'>): NodeId | null {
+  return node.isCutOff ? null : core.election.leader;
 }
 
 export function memberStatus(sources: StatusSources): MemberStatus {
   const { options, replica, keyspace, disk, diskSpace, responseBytes, history, replicas } = sources;
   const { lastBackupServedAtMs, backup, reachabilityOf } = sources;
   const { name, joins = '', quotaBytes = 0, keepHistory } = options;
-  const { acceptor, learner, election, machine } = replica;
+  const { acceptor, learner, machine } = replica;
   const { membership } = learner;
   const { revision, compactRevision, bytes } = keyspace.stats();
-  const { leader } = election;
+  const leader = knownLeader({ node: sources.node, core: replica });
+  const peers = [...membership.voters, ...membership.learners].filter((node) => node !== name);
+  const stalledDisks = findStalledDisks(peers, sources);
   const { size: groups } = machine.state.map.groups;
   const unwritableGroups = findUnwritable(keyspace);
   const describe = (node: NodeId, isLearner: boolean): MemberDescription =>
@@ -84,6 +94,7 @@ export function memberStatus(sources: StatusSources): MemberStatus {
     ...describeUnderReplication(keyspace.overview),
     ...(machine.state.restore !== undefined && { isRestoring: true }),
     ...(machine.state.recovery !== undefined && { isRecovering: true }),
+    ...(stalledDisks.length > 0 && { stalledDisks }),
     version: VERSION,
     ...(keepHistory !== undefined && { keepHistory }),
     ...(lastBackupServedAtMs !== null && { lastBackupServedAtMs }),
@@ -108,10 +119,19 @@ export function memberStatus(sources: StatusSources): MemberStatus {
       return diskSpace?.status;
     },
     get otherDisks() {
-      const peers = [...membership.voters, ...membership.learners].filter((node) => node !== name);
       return peers.flatMap((peer) => findDisk(peer, sources) ?? []);
     },
   };
+}
+
+function findStalledDisks(peers: readonly NodeId[], sources: StatusSources): StalledDisk[] {
+  const { stalledDisk, reachabilityOf, reportedDiskOf } = sources;
+  const others = peers.flatMap((member) => {
+    const stall = reportedDiskOf(member)?.stall;
+    if (stall === undefined || reachabilityOf(member) === 'unreachable') return [];
+    return { member, stalledMs: stall.stalledMs, isCutOff: stall.isCutOff };
+  });
+  return stalledDisk === null ? others : [stalledDisk, ...others];
 }
 
 /** A release before 0.8 reports no figures, only whether it is low on space, and only to its leaders. */
@@ -119,7 +139,8 @@ function findDisk(member: NodeId, sources: StatusSources): MemberDisk | undefine
   const { replica, keyspace, reachabilityOf, reportedDiskOf } = sources;
   if (reachabilityOf(member) === 'unreachable') return undefined;
   const reported = reportedDiskOf(member);
-  if (reported !== undefined) return { member, freeBytes: reported.freeBytes, isLow: reported.isLow };
+  if (reported?.freeBytes !== undefined)
+    return { member, freeBytes: reported.freeBytes, isLow: reported.isLow === true };
   const isLow =
     replica.leader.term?.progress.get(member)?.isLowOnSpace ||
     keyspace.overview?.nodes.find(({ node }) => node === member)?.isLowOnSpace;

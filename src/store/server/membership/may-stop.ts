@@ -21,6 +21,8 @@ export interface MembershipView {
   readonly groups: readonly Pick<Placement, 'replicas' | 'move'>[];
   readonly leader: NodeId | null;
   readonly reachabilityOf: (node: NodeId) => Reachability;
+  /** The members whose disks are stalled. They answer, but cannot vote. */
+  readonly stalled: readonly NodeId[];
 }
 
 export type StopDecision =
@@ -69,9 +71,10 @@ function nextRequest(node: NodeId, awaited: readonly Pair[], running: readonly P
   return { type: 'handOver', node: newest.successor };
 }
 
-function isNeededForQuorum(node: NodeId, { membership, groups, reachabilityOf }: MembershipView): boolean {
+function isNeededForQuorum(node: NodeId, { membership, groups, reachabilityOf, stalled }: MembershipView): boolean {
   const leaving = new Set([node, ...pairsIn(membership).map(({ predecessor }) => predecessor)]);
-  const isAbsent = (replica: NodeId): boolean => leaving.has(replica) || reachabilityOf(replica) !== 'reachable';
+  const isAbsent = (replica: NodeId): boolean =>
+    leaving.has(replica) || stalled.includes(replica) || reachabilityOf(replica) !== 'reachable';
   const core = { replicas: membership.voters, move: null };
   return [core, ...groups].some(({ replicas, move }) => {
     // During a move, the voters may be any mixture of the old and the new ones.
@@ -87,5 +90,6 @@ export function viewFrom(member: RunningMember): MembershipView {
     groups: [...machine.state.map.groups.values()],
     leader: election.leader,
     reachabilityOf: (node) => (node === member.name ? 'reachable' : member.reachabilityOf(node)),
+    stalled: (member.status().stalledDisks ?? []).map((disk) => disk.member),
   };
 }

@@ -3,7 +3,7 @@ import type { Histogram } from '../../../runtimes/host/histogram.ts';
 import { droppedLogLines } from '../../../runtimes/host/log.ts';
 import { refusalCounts } from '../../../runtimes/host/net/refusals.ts';
 import { renderBackupMetrics } from '../../api/backup-metrics.ts';
-import { coreNeedsLowDisk, needsLowDisk } from '../../api/calls/member-warnings.ts';
+import { coreNeedsLowDisk, needsLowDisk, stallOf } from '../../api/calls/member-warnings.ts';
 import { electionService } from '../../api/election_pb.ts';
 import { healthService } from '../../api/health_pb.ts';
 import { kvService } from '../../api/kv_pb.ts';
@@ -162,7 +162,8 @@ function storageMetrics(member: MemberStatus, { sources: { host, machine, diskSp
   ];
 }
 
-function diskMetrics({ disk }: MemberStatus): Family[] {
+function diskMetrics(status: MemberStatus): Family[] {
+  const { disk } = status;
   if (disk === undefined) return [];
   return [
     ['coterie_disk_free_bytes', "Free space on the disk that holds this member's data, in bytes.", disk.freeBytes],
@@ -171,6 +172,11 @@ function diskMetrics({ disk }: MemberStatus): Family[] {
       'coterie_disk_low',
       'Whether this member is too short of disk space to count towards the majority that a write needs (1) or not (0).',
       Number(disk.isLow),
+    ],
+    [
+      'coterie_disk_stall_seconds',
+      "While this member's disk is stalled, the longest time for which it has held up a write, finished or not. Otherwise 0.",
+      (stallOf(status)?.stalledMs ?? 0) / 1000,
     ],
   ];
 }

@@ -5,6 +5,7 @@ import {
   describeExpiry,
   describeHistory,
   describeLeases,
+  describeStall,
   expiresSoon,
   LEASE_ADVICE,
   RENEWAL_ADVICE,
@@ -21,11 +22,12 @@ const RETENTION_ADVICE =
 
 /**
  * Logs once that history is most of the store, that the leases are near their limit, that a certificate expires soon or
- * has expired, that the CORRUPT alarms have changed, or that the leader domain has no voter.
+ * has expired, that the CORRUPT alarms have changed, that a peer's disk is stalled, or that the leader domain has no voter.
  */
 export class WarningLog {
   readonly #onLog: Log;
   readonly #loggedCertificates = new Set<string>();
+  #loggedStalls: readonly string[] = [];
   #isHistoryLogged = false;
   #areLeasesLogged = false;
   #isLeaderDomainLogged = false;
@@ -38,6 +40,7 @@ export class WarningLog {
 
   check(status: MemberStatus): void {
     this.#checkCorruption(status);
+    this.#checkPeerDisks(status);
     this.#checkHistory(status);
     this.#checkLeases(status);
     this.#checkCertificates(status);
@@ -56,6 +59,14 @@ export class WarningLog {
     const fields = { event: 'corrupt', replicas: status.corruptReplicas ?? [] } as const;
     if (corruption === null) this.#onLog('CORRUPT alarm cleared', { ...fields, level: 'info' });
     else this.#onLog(`CORRUPT alarm raised: ${corruption}. ${CORRUPTION_ADVICE}`, { ...fields, level: 'error' });
+  }
+
+  /** A peer whose disk hangs may be unable to write its own log. */
+  #checkPeerDisks({ name, stalledDisks = [] }: MemberStatus): void {
+    const stalls = stalledDisks.filter(({ member }) => member !== name);
+    for (const stall of stalls.filter(({ member }) => !this.#loggedStalls.includes(member)))
+      this.#onLog(describeStall(stall), { level: 'warn', event: 'peerDiskStalled', peer: stall.member });
+    this.#loggedStalls = stalls.map(({ member }) => member);
   }
 
   /** Only the leader warns, because only its retention setting applies. A single member need not wait to be elected. */

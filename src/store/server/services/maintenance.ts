@@ -1,7 +1,13 @@
 import { crc32 } from 'node:zlib';
 import { encode } from '../../../kernel/data/encode.ts';
 import { VERSION } from '../../../kernel/version.ts';
-import { CORRUPTION_ADVICE, describeUnwritable, isQuarantinedMember } from '../../api/calls/member-warnings.ts';
+import {
+  CORRUPTION_ADVICE,
+  describeStall,
+  describeUnwritable,
+  isQuarantinedMember,
+  stallOf,
+} from '../../api/calls/member-warnings.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';
 import { RangeRequest, RangeResponse } from '../../api/kv_pb.ts';
 import {
@@ -211,6 +217,8 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
   if (leaderlessGroups > 0) errors.push(`coterie: no leader in ${leaderlessGroups} of ${groups} groups`);
   const full = describeUnwritable(status, 'space');
   if (full !== null) errors.push(`coterie: writes are rejected in ${full}`);
+  const stall = stallOf(status);
+  if (stall !== undefined) errors.push(`coterie: ${describeStall(stall)}`);
   const { certificates = [], keepHistory } = status;
   const expiryOf = (wanted: CertificateExpiry['kind']): number =>
     certificates.find(({ kind }) => kind === wanted)?.expiresAtMs ?? 0;
@@ -241,6 +249,7 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
     hasNoQuota: !status.quotaBytes,
     disk: status.disk ?? null,
     otherDisks: (status.otherDisks ?? []).map((disk) => ({ ...disk, freeBytes: disk.freeBytes ?? -1 })),
+    stalledDisks: status.stalledDisks ?? [],
     lastBackupServedAtMs: status.lastBackupServedAtMs ?? 0,
     backup: backupStatus(status),
     leases: status.leases ?? 0,

@@ -1,0 +1,167 @@
+/**
+ * Cuts a member off from its peers while its disk stalls, if they can do without it.
+ *
+ * A member whose disk hangs still sends heartbeats, so it would stay the leader, and keep its clients. A member that is
+ * cut off looks like one behind a network partition, which the replicas, the placer and the clients already handle. The
+ * replicas get no other signal, so recordings replay, and peers of older releases need to know nothing.
+ *
+ *   1. The disk is *stalled* once it has held up work for `STALL_MS`.
+ *   2. The member is cut off for as long as each of its groups has a quorum of *fit* peers: reachable, not stalled
+ *      themselves, and with a much faster disk. So if all disks stall, or another member is down, it stays or returns.
+ *   3. It returns as soon as its disk has caught up. Only after a relapse does it wait longer, because a disk that is
+ *      too slow for the load catches up whenever the member is cut off.
+ *
+ * The monitor's pings go on meanwhile, and carry each member's `DiskReport`.
+ */
+import { type NodeId, nodeOf } from '../../../kernel/address.ts';
+import { isAcceptQuorum, isPrepareQuorum } from '../../../replication/membership/membership.ts';
+import type { Replica } from '../../../replication/replica.ts';
+import { TICK_MS } from '../../../runtimes/host/event-loop-watch.ts';
+import { describeHoldUp } from '../../api/calls/member-warnings.ts';
+import type { DiskStatus, Reachability, StalledDisk } from '../../api/member-status.ts';
+import type { MemberNode } from '../node.ts';
+import type { MemberOptions } from './options.ts';
+import { NO_WAITS, StallMeter, type Waits } from './stall-meter.ts';
+
+/** Leaves clients five seconds to recover, and cuts a member off for less than a call's timeout in a stall of 8 s. */
+const STALL_MS = 4_000;
+/** With an election timeout that the operator has chosen, a stall must also last this many of them. */
+const STALL_ELECTION_TIMEOUTS = 2;
+/** A peer's disk is fit if its longest wait in the last `PEAK_WINDOW_MS` was this many times shorter than the stall. */
+const FIT_FACTOR = 4;
+const PEAK_WINDOW_MS = 15_000;
+/** A stall is a relapse if it begins this soon after the last one has ended. */
+const RELAPSE_MS = 30_000;
+/** How long a member stays away after a relapse, once its disk has caught up. Each further relapse doubles it. */
+const BACKOFF_MS = { first: 10_000, max: 60_000 };
+/** A shorter wait is not worth naming in an error. */
+const HOLD_UP_MS_MIN = 500;
+
+/** The longest waits in the last `PEAK_WINDOW_MS`, finished or not. */
+type PeakWaits = Pick<Waits, 'logMs' | 'flushMs'>;
+
+/**
+ * What a member tells its peers about its disk. A member without a disk tells nothing, releases before 0.8 neither, and
+ * releases before 0.10 only its `DiskStatus`.
+ */
+export interface DiskReport extends Partial<DiskStatus>, Partial<PeakWaits> {
+  readonly stall?: Omit<StalledDisk, 'member'> | undefined;
+}
+
+interface Peers {
+  reachabilityOf(peer: NodeId): Reachability;
+  /** Undefined while the peer does not answer pings. */
+  reportedDiskOf(peer: NodeId): DiskReport | undefined;
+}
+
+/** Lasts from when the disk counts as stalled until the member may return. */
+interface Stall {
+  /** The longest time for which the disk has held up work. */
+  longestMs: number;
+  /** Whether the log has stalled, and not only a flush. */
+  isInLog: boolean;
+  /** For how long the disk has been caught up. */
+  caughtUpMs: number;
+}
+
+export class DiskStall {
+  /** The result of the last tick. */
+  waits: Waits = NO_WAITS;
+  readonly #node: MemberNode;
+  readonly #peers: Peers;
+  readonly #name: string;
+  readonly #directory: string;
+  readonly #thresholdMs: number;
+  readonly #meter = new StallMeter();
+  /** The waits of the last `PEAK_WINDOW_MS`, oldest first. */
+  readonly #recent: Waits[] = [];
+  #stall: Stall | null = null;
+  #backoffMs = 0;
+  #sinceLastStallMs = Number.POSITIVE_INFINITY;
+
+  constructor(node: MemberNode, peers: Peers, { name, directory, timing }: MemberOptions) {
+    this.#node = node;
+    this.#peers = peers;
+    this.#name = name;
+    this.#directory = directory ?? name;
+    this.#thresholdMs = Math.max(STALL_MS, STALL_ELECTION_TIMEOUTS * (timing?.toleratedStallMs ?? 0));
+  }
+
+  get peaks(): PeakWaits {
+    const peakOf = (kind: keyof PeakWaits): number => Math.max(0, ...this.#recent.map((waits) => waits[kind]));
+    return { logMs: peakOf('logMs'), flushMs: peakOf('flushMs') };
+  }
+
+  /** The part of the `DiskReport` that concerns stalls. */
+  get report(): DiskReport {
+    const { status } = this;
+    return { ...this.peaks, ...(status && { stall: { stalledMs: status.stalledMs, isCutOff: status.isCutOff } }) };
+  }
+
+  /** Null unless the disk is stalled, or the member is still cut off. */
+  get status(): StalledDisk | null {
+    if (this.#stall === null) return null;
+    return { member: this.#name, stalledMs: this.#stall.longestMs, isCutOff: this.#node.isCutOff };
+  }
+
+  /** Says what a call that has timed out has probably waited for. Null if that is not the disk. */
+  get holdUp(): string | null {
+    const waitMs = this.#stall?.longestMs ?? this.waits.diskMs;
+    return waitMs < HOLD_UP_MS_MIN ? null : describeHoldUp(this.#directory, waitMs);
+  }
+
+  /** Whether further ticks are needed, even if the node is idle. */
+  get needsTicks(): boolean {
+    return this.#stall !== null || this.#meter.isMeasuring;
+  }
+
+  /** @param isReclaiming  whether the storage is being defragmented */
+  onTick(replicas: readonly Replica[], isReclaiming: boolean): void {
+    this.waits = this.#meter.onTick(this.#node.logPositions, replicas, isReclaiming);
+    if (this.#recent.push(this.waits) > PEAK_WINDOW_MS / TICK_MS) this.#recent.shift();
+    this.#updateStall();
+    const stall = this.#stall;
+    this.#node.isCutOff = stall !== null && this.#isDispensable(replicas, stall);
+    // A replica without a leader repeats its pre-vote for ever, also to itself, and a hung log would hold them all.
+    if (this.#node.isCutOff) this.#node.dropHeld((to, { type }) => nodeOf(to) !== this.#name || type === 'preVote');
+  }
+
+  #updateStall(): void {
+    const { diskMs, logMs } = this.waits;
+    if (diskMs >= this.#thresholdMs) this.#stall ??= this.#beginStall();
+    const stall = this.#stall;
+    this.#sinceLastStallMs = stall === null ? this.#sinceLastStallMs + TICK_MS : 0;
+    if (stall === null) return;
+    stall.longestMs = Math.max(stall.longestMs, diskMs);
+    stall.isInLog ||= logMs >= this.#thresholdMs;
+    stall.caughtUpMs = diskMs === 0 ? stall.caughtUpMs + TICK_MS : 0;
+    // A member that has stayed keeps writing, so its disk may never catch up completely.
+    const isOver = this.#node.isCutOff ? stall.caughtUpMs > this.#backoffMs : diskMs < this.#thresholdMs / 2;
+    if (isOver) this.#stall = null;
+  }
+
+  #beginStall(): Stall {
+    const isRelapse = this.#sinceLastStallMs < RELAPSE_MS;
+    this.#backoffMs = isRelapse ? Math.min(2 * this.#backoffMs || BACKOFF_MS.first, BACKOFF_MS.max) : 0;
+    return { longestMs: 0, isInLog: false, caughtUpMs: 0 };
+  }
+
+  /** A replica that has just been created knows no voters yet, and no group counts on it. */
+  #isDispensable(replicas: readonly Replica[], stall: Stall): boolean {
+    const memberships = replicas.map(({ learner }) => learner.membership).filter(({ voters }) => voters.length > 0);
+    const fit = { has: (node: NodeId): boolean => this.#isFit(node, stall) };
+    return (
+      memberships.length > 0 &&
+      memberships.every((membership) => isPrepareQuorum(membership, fit) && isAcceptQuorum(membership, fit))
+    );
+  }
+
+  #isFit(peer: NodeId, { longestMs, isInLog }: Stall): boolean {
+    if (peer === this.#name || this.#peers.reachabilityOf(peer) !== 'reachable') return false;
+    const report = this.#peers.reportedDiskOf(peer);
+    if (report === undefined || report.stall !== undefined) return false;
+    const { logMs = 0, flushMs = 0 } = report;
+    // A healthy flush can take seconds, so it does not show that the peer's disk is as bad as a stalled log.
+    return FIT_FACTOR * Math.max(logMs, isInLog ? 0 : flushMs) < longestMs;
+  }
+}
