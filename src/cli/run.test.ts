@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { connect } from '../exports/coterie.ts';
 import { VERSION } from '../kernel/version.ts';
 import { UnavailableError, UnknownOutcomeError } from '../store/api/calls/errors.ts';
+import { RangeResponse } from '../store/api/kv_pb.ts';
 import { type EtcdServer, serveEtcd } from '../store/server/etcd.ts';
 import { FakeMember } from '../store/server/member/fake-member.fixture.ts';
 import { allCommands } from './commands/index.ts';
@@ -432,7 +433,8 @@ feedfacecafebeef  fake    127.0.0.1:2380  127.0.0.1:2379  voter
     member.instead = async () => {
       throw new UnavailableError('no leader');
     };
-    const lack = 'no quorum: 1 of 3 members reachable (fake), 2 required: restart b or c';
+    const lack =
+      'fake sees no quorum: 1 of 3 members reachable from here, 2 required. The others may have one: check b and c, and start those that are down';
     await refused(['put', 'a', 'b'], 1, `${lack}; nothing was changed`);
     member.instead = async () => {
       throw new UnknownOutcomeError('no answer');
@@ -440,5 +442,13 @@ feedfacecafebeef  fake    127.0.0.1:2380  127.0.0.1:2379  voter
     const meaning =
       'the write may have been executed, or may still be, so repeat it only if it is conditional or idempotent';
     await refused(['put', 'a', 'b'], 3, `the outcome is unknown: ${lack}; ${meaning}`);
+    // A member that serves a linearizable read has a quorum, whichever members this command reaches.
+    member.instead = async (request) => {
+      if (request.type === 'put') throw new UnavailableError('no leader');
+      return RangeResponse.of();
+    };
+    const { code, stderr } = await coterie(['put', 'a', 'b']);
+    assert.equal(code, 1);
+    assert.doesNotMatch(stderr, /quorum/);
   });
 });

@@ -1,3 +1,4 @@
+import { LOST_QUORUM_ADVICE } from '../../store/admin/findings.ts';
 import { type ConnectFailure, findConnectFailure, findQuorumLoss, type QuorumLoss } from '../../store/admin/outage.ts';
 import { probe } from '../../store/admin/status.ts';
 import { RejectedError } from '../../store/client/backends/remote.ts';
@@ -29,13 +30,14 @@ export async function diagnose(
   if (error instanceof UnavailableError)
     return new UnavailableError(`${problem}; nothing was changed`, { ...cause, why: problem });
   if (error instanceof UnknownOutcomeError) return new UnknownOutcomeError(problem, cause);
-  const recovery = responses.values().some(({ groups }) => groups) ? 'recover' : 'member force-new-cluster';
-  const remedy = `if a majority is permanently lost, see '${programName()} ${recovery} --help'`;
-  return new RejectedError(`${problem}; ${remedy}`, cause);
+  return new RejectedError(`${problem}. ${LOST_QUORUM_ADVICE}`, cause);
 }
 
 function describeQuorumLoss({ up, down, voters, quorum }: QuorumLoss): string {
-  return `no quorum: ${up.length} of ${voters} members reachable (${up.join(', ')}), ${quorum} required: restart ${down.join(' or ')}`;
+  return (
+    `${up.join(', ')} ${up.length === 1 ? 'sees' : 'see'} no quorum: ${up.length} of ${voters} members reachable from here, ` +
+    `${quorum} required. The others may have one: check ${down.join(' and ')}, and start those that are down`
+  );
 }
 
 function describeConnectFailure(failure: ConnectFailure, endpoints: readonly string[]): string {

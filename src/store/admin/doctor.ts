@@ -6,6 +6,7 @@ import {
   checkGroups,
   checkHistory,
   checkLeases,
+  checkReachability,
   type Finding,
   problem,
   type Suggestions,
@@ -30,6 +31,9 @@ export async function* examineCluster(
 ): AsyncGenerator<Measurement | Finding> {
   const members = await clusterStatus(endpoints, options);
   const statuses = members.flatMap(({ status }) => status ?? []);
+  // A member that has not advertised a client address yet is measured only at its peer port.
+  if (members.some(({ status, address }) => status === null && address !== ''))
+    yield* checkReachability(members, suggest);
   yield* checkGroups(statuses, suggest);
   yield* checkLeases(statuses);
   yield* checkDisks(members, suggest);

@@ -19,7 +19,17 @@ import {
 import { LEASES_MAX } from '../api/lease-limit.ts';
 import type { StoreStatus } from '../client/backends/backend.ts';
 import { CORE_VOTERS_MIN } from '../sharding/placement/under-replication.ts';
-import { failuresTolerated, isServing, isSharded, lowDisks, type MemberReport, spareVoters } from './status.ts';
+import {
+  failuresTolerated,
+  isDown,
+  isServing,
+  isSharded,
+  lowDisks,
+  type MemberReport,
+  majorityResponds,
+  spareVoters,
+  witnesses,
+} from './status.ts';
 
 export interface Finding {
   /** A problem makes the cluster unhealthy. A note does not. */
@@ -51,6 +61,13 @@ const LAG_REVISIONS_MAX = 100;
 const QUOTA_SHARE_MAX = 0.8;
 const UNUSED_BYTES_MAX = 256e6;
 
+/**
+ * A member that is cut off also believes that the others are down, and a recovery would then split the cluster. So no
+ * advice names a command that recovers. The page begins with what to check.
+ */
+export const LOST_QUORUM_ADVICE =
+  'If their machines show that they are lost for good, see docs/operations/lost-quorum.md';
+
 export function problem(code: string, what: string, remedy: string): Finding {
   return { level: 'problem', code, what, remedy };
 }
@@ -79,8 +96,7 @@ export function checkCluster(members: readonly MemberReport[], suggest: Suggesti
     ...checkCorruption(members, suggest),
     ...checkDamage(statuses, suggest),
     ...checkReachability(members, suggest),
-    ...checkHalfStoppedPairs(members),
-    ...(failuresTolerated(members) < 0 ? [] : checkReplication(members, statuses, suggest)),
+    ...(mayHaveQuorum(members) ? checkReplication(members, statuses, suggest) : []),
     ...checkGroups(statuses, suggest),
     ...checkReplicaCounts(members, statuses, suggest),
     ...checkQuota(statuses, suggest),
@@ -114,28 +130,54 @@ function* checkDamage(statuses: readonly StoreStatus[], suggest: Suggestions): G
     yield problem('damagedRow', what, remedy);
 }
 
-function* checkReachability(members: readonly MemberReport[], suggest: Suggestions): Generator<Finding> {
-  const unreachable = members.filter(
-    (member) => member.status === null && runningPartner(member, members) === undefined,
-  );
-  const [first] = unreachable;
-  if (first === undefined) return;
-  const tolerated = failuresTolerated(members);
-  const what = `no response from ${names(unreachable)}`;
-  if (tolerated < 0) {
-    const recovery = suggest.help(isSharded(members) ? 'recover' : 'member force-new-cluster');
-    const voters = names(unreachable.filter(({ learner }) => !learner));
-    const remedy = `Restart at least ${-tolerated} of the voters ${voters}. If they are permanently lost, see:\n${recovery}`;
-    yield problem('noQuorum', `${what}: without a quorum, reads and writes fail`, remedy);
+/** Reports the members that do not respond. Those may be down, or only out of reach, as through a tunnel. */
+export function* checkReachability(members: readonly MemberReport[], suggest: Suggestions): Generator<Finding> {
+  const silent = members.filter((member) => member.status === null && runningPartner(member, members) === undefined);
+  if (silent.length > 0 && !mayHaveQuorum(members)) {
+    yield noQuorum(silent, members);
     return;
   }
-  const margin = describeMargin(members);
+  const down = silent.filter((member) => isDown(member, members));
+  const outOfReach = silent.filter((member) => !down.includes(member));
+  if (down.length > 0) yield membersDown(down, members, suggest);
+  if (outOfReach.length > 0) yield membersOutOfReach(outOfReach, members);
+  yield* checkHalfStoppedPairs(members);
+}
+
+function mayHaveQuorum(members: readonly MemberReport[]): boolean {
+  return majorityResponds(members) || members.some(({ seesQuorum }) => seesQuorum);
+}
+
+function noQuorum(silent: readonly MemberReport[], members: readonly MemberReport[]): Finding {
+  const responding = members.filter(({ status }) => status !== null);
+  const sees = `${names(responding)} ${responding.length === 1 ? 'sees' : 'see'}`;
+  const what = `no response from ${names(silent)}, and ${sees} no quorum: reads and writes fail there`;
+  const remedy = `The others may have one. Check ${names(silent)} on their own machines, and start those that are down.`;
+  return problem('noQuorum', what, `${remedy}\n${LOST_QUORUM_ADVICE}`);
+}
+
+function membersDown(down: readonly MemberReport[], members: readonly MemberReport[], suggest: Suggestions): Finding {
   const risk = isSharded(members)
     ? `${quotedCommand(suggest.client('shards'))} shows which groups lack replicas`
-    : margin;
-  const replace = suggest.join(reachableAddress(members), first.name);
-  const remedy = `Restart ${names(unreachable)}, or check the log. To replace a lost member, run on the new machine:\n${replace}`;
-  yield problem('noAnswer', `${what}; ${risk}`, remedy);
+    : describeMargin(members);
+  const replace = suggest.join(reachableAddress(members), down[0]?.name);
+  const remedy = `Restart ${names(down)}, or check the log. To replace a lost member, run on the new machine:\n${replace}`;
+  return problem('noAnswer', `no response from ${names(down)}; ${risk}`, remedy);
+}
+
+function membersOutOfReach(silent: readonly MemberReport[], members: readonly MemberReport[]): Finding {
+  const quorum = members.some(({ seesQuorum }) => seesQuorum) ? ', but the cluster has a quorum' : '';
+  const what = `${names(silent)} ${silent.length === 1 ? 'is' : 'are'} not reachable from here${quorum}`;
+  const suspicions = silent.flatMap((member) => {
+    const failing = witnesses(member, 'unreachable', members);
+    return failing.length === 0
+      ? []
+      : `${names(failing)} cannot reach ${member.name} either: check that it is running.`;
+  });
+  const remedy =
+    'A tunnel, a proxy or a firewall may hide the addresses that the members advertise.\n' +
+    "For a full report, run this on a member's machine, or list an address of each member in --endpoints.";
+  return problem('noAnswer', what, [...suspicions, remedy].join('\n'));
 }
 
 function describeMargin(members: readonly MemberReport[]): string {
@@ -145,9 +187,9 @@ function describeMargin(members: readonly MemberReport[]): string {
   return failuresTolerated(members) === 0 ? 'one more failure stops the store' : 'one more failure stops writes';
 }
 
-/** Returns the running predecessor or successor of a member, provided that the cluster has the quorum to keep that one. */
+/** Returns the running predecessor or successor of a member that is down. */
 function runningPartner(member: MemberReport, members: readonly MemberReport[]): MemberReport | undefined {
-  if (failuresTolerated(members) < 0 || (member.predecessor !== undefined && !member.learner)) return undefined;
+  if (!isDown(member, members) || (member.predecessor !== undefined && !member.learner)) return undefined;
   return members
     .filter(isServing)
     .find(({ name, predecessor }) => name === member.predecessor || predecessor === member.name);
@@ -214,14 +256,16 @@ export function* checkGroups(statuses: readonly StoreStatus[], suggest: Suggesti
     const remedy = `Replicas move to nodes with room, if there are any. To see the free space: ${suggest.client('shards')}\nOtherwise add a node, free up disk space, or delete keys and compact.`;
     yield problem('noSpace', `writes are rejected in ${full}`, remedy);
   }
-  const status = statuses.find(({ leaderlessGroups }) => leaderlessGroups);
+  // A member that is cut off sees no leader in any group, so prefer the report of one that knows the core's leader.
+  const reports = statuses.filter(({ leaderlessGroups }) => leaderlessGroups);
+  const status = reports.find(({ leader }) => leader !== null) ?? reports[0];
   if (status === undefined) return;
   const which = describeUnwritable(status, 'leader');
   yield problem(
     'leaderlessGroups',
-    `no leader in ${status.leaderlessGroups} of ${status.groups} groups: their keys are unavailable${which === null ? '' : `: ${which}`}`,
-    `Restart the nodes that hold their replicas. To see which: ${suggest.client('shards')}\n` +
-      `If they are permanently lost, see: ${suggest.help('recover')}`,
+    `no leader in ${status.leaderlessGroups} of ${status.groups} groups, as ${status.name} sees it: their keys are unavailable there${which === null ? '' : `: ${which}`}`,
+    `Replicas that ${status.name} cannot reach may have a quorum. To see their nodes: ${suggest.client('shards')}\n` +
+      `Start those that are down. ${LOST_QUORUM_ADVICE}`,
   );
 }
 

@@ -149,7 +149,7 @@ export async function* measureMember({ name, address, peerAddress }: MemberRepor
     problem(
       'unreachable',
       `cannot reach ${name} at ${at}: ${errorMessage(error)}`,
-      'Check that the member is running and that no firewall blocks the port.',
+      "The address is not reachable from here. If this is a member's machine, check that the other member is running,\nand that no firewall blocks the port.",
     );
   if (peerAddress !== '') {
     const what = `network: connect to ${name} at ${peerAddress}`;

@@ -7,8 +7,9 @@ import type { ConnectOptions } from '../client/connect.ts';
 import { credentialsFor, toEndpoints } from '../client/connect.ts';
 import { UnavailableError } from '../client/kv/errors.ts';
 import { Members } from '../client/members.ts';
-import { PROBE_TIMEOUT_MS, probe } from './status.ts';
+import { PROBE_TIMEOUT_MS, probe, seesQuorum } from './status.ts';
 
+/** What is visible from here. The voters that do not respond may have a quorum among themselves. */
 export interface QuorumLoss {
   /** Names of the members that respond. */
   readonly up: readonly string[];
@@ -28,8 +29,8 @@ export type ConnectFailure =
   | { readonly type: 'nothingListens' };
 
 /**
- * Checks whether the cluster has lost its quorum, by probing the voters that have no status in `responses`. Returns
- * null if a quorum responds, or if `responses` is empty and the membership is therefore unknown.
+ * Checks whether the members in `responses` lack a quorum. Returns null if one of them serves a linearizable read, if a
+ * quorum responds, or if `responses` is empty and the membership is therefore unknown.
  */
 export async function findQuorumLoss(
   responses: ReadonlyMap<string, StoreStatus>,
@@ -39,9 +40,13 @@ export async function findQuorumLoss(
   if (status === undefined) return null;
   const voters = status.members.filter(({ learner }) => !learner);
   const others = voters.map(({ clientAddress }) => clientAddress).filter((at) => at !== '' && !responses.has(at));
-  const up = new Set([...responses.values(), ...(await probe(others, options, true)).values()].map(({ name }) => name));
+  const [more, ...reads] = await Promise.all([
+    probe(others, options, true),
+    ...responses.entries().map(([at, response]) => seesQuorum(at, response, options)),
+  ]);
+  const up = new Set([...responses.values(), ...more.values()].map(({ name }) => name));
   const quorum = Math.floor(voters.length / 2) + 1;
-  if (up.size >= quorum) return null;
+  if (up.size >= quorum || reads.includes(true)) return null;
   const down = voters.map(({ name }) => name).filter((name) => !up.has(name));
   return { up: [...up], down, voters: voters.length, quorum };
 }

@@ -1,10 +1,11 @@
 /** Collects the status of every member of a cluster. */
 import { diskOf, isQuarantinedMember } from '../api/calls/member-warnings.ts';
-import type { MemberDisk } from '../api/member-status.ts';
+import type { MemberDisk, Reachability } from '../api/member-status.ts';
 import type { StoreStatus } from '../client/backends/backend.ts';
 import { isUnconfirmed } from '../client/backends/login.ts';
 import { type ConnectOptions, connect } from '../client/connect.ts';
 import { RefusedError, UnavailableError } from '../client/kv/errors.ts';
+import { Members } from '../client/members.ts';
 
 export const PROBE_TIMEOUT_MS = 3_000;
 
@@ -16,10 +17,12 @@ export interface MemberReport {
   readonly learner: boolean;
   /** For a successor: the member whose vote it shares. */
   readonly predecessor?: string;
-  /** Null if the member is unreachable. */
+  /** Null if the member is not reachable from here, which does not mean that it is down. */
   readonly status: StoreStatus | null;
   /** Number of revisions by which this member lags behind the most advanced member. */
   readonly lag: number;
+  /** Whether the member served a linearizable read. Absent if all members respond, because none is then tried. */
+  readonly seesQuorum?: boolean;
 }
 
 /**
@@ -46,6 +49,33 @@ export async function probe(
   const responses = new Map((await Promise.all(endpoints.map(fetchStatus))).flat());
   if (responses.size === 0 && unconfirmed !== null && !isUserAccepted) throw unconfirmed;
   return responses;
+}
+
+/**
+ * Returns whether the member serves a linearizable read. That proves a quorum (of the core, in a sharded store), whichever
+ * members are reachable from here. A failure proves nothing about the others, because this member may be cut off.
+ */
+export async function seesQuorum(address: string, status: StoreStatus, options: ConnectOptions): Promise<boolean> {
+  const probeOptions = { ...options, timeoutMs: PROBE_TIMEOUT_MS };
+  try {
+    if (isEtcd(status)) {
+      // etcd 3.4 has no linearizable member list.
+      await using store = connect(address, probeOptions);
+      await store.get('health');
+    } else {
+      // Unlike a key, the member list needs no shard and no permission.
+      await using members = new Members([address], probeOptions);
+      await members.list({ linearizable: true });
+    }
+    return true;
+  } catch (error) {
+    // etcd checks permissions only after a quorum has confirmed the read.
+    return isEtcd(status) && error instanceof RefusedError && error.code === 'permissionDenied';
+  }
+}
+
+function isEtcd({ version, etcdVersion }: StoreStatus): boolean {
+  return version === undefined && etcdVersion !== undefined;
 }
 
 /**
@@ -76,17 +106,63 @@ export async function clusterStatus(endpoints: readonly string[], options: Conne
   const foreign = responses
     .filter(([, status]) => isForeign(status))
     .map(([address, status]) => ({ name: status.name, address, peerAddress: '', learner: false, status, lag: 0 }));
-  return [...members, ...foreign];
+  return [...(await checkQuorum(members, options)), ...foreign];
+}
+
+/** Sets `seesQuorum` if a member is silent. A healthy store is spared the reads, which would wake an idle group. */
+async function checkQuorum(members: MemberReport[], options: ConnectOptions): Promise<MemberReport[]> {
+  if (members.every(({ status }) => status !== null)) return members;
+  const check = async (member: MemberReport): Promise<MemberReport> =>
+    member.status === null
+      ? member
+      : { ...member, seesQuorum: await seesQuorum(member.address, member.status, options) };
+  return Promise.all(members.map(check));
 }
 
 export function isServing({ status }: MemberReport): boolean {
   return status !== null && !isQuarantinedMember(status);
 }
 
-/** Returns how many more voters may fail without losing the quorum. Negative if the quorum is already lost. */
+/** Whether a majority of the voters serve, and are reachable from here. */
+export function majorityResponds(members: readonly MemberReport[]): boolean {
+  return votersBeyondQuorum(members, isServing) >= 0;
+}
+
+/** Returns the members that respond, and report this reachability of `member`. */
+export function witnesses(
+  member: MemberReport,
+  reachability: Reachability,
+  members: readonly MemberReport[],
+): MemberReport[] {
+  return members.filter(({ status }) =>
+    status?.members.some((other) => other.name === member.name && other.reachability === reachability),
+  );
+}
+
+/**
+ * Whether a silent member is down for the cluster, and not just from here: a majority responds, and no member reaches it.
+ * etcd does not report whom it reaches.
+ */
+export function isDown(member: MemberReport, members: readonly MemberReport[]): boolean {
+  if (member.status !== null || !majorityResponds(members)) return false;
+  return !members.some(({ status }) => status && isEtcd(status)) && !isReachedByPeers(member, members);
+}
+
+function isReachedByPeers(member: MemberReport, members: readonly MemberReport[]): boolean {
+  const isQuarantined = members.some(({ status }) => status && isQuarantinedMember(status, member.name));
+  return !isQuarantined && witnesses(member, 'reachable', members).length > 0;
+}
+
+/** Returns how many more voters may fail without losing the quorum. A silent voter counts if other members reach it. */
 export function failuresTolerated(members: readonly MemberReport[]): number {
+  return votersBeyondQuorum(members, (voter) =>
+    voter.status === null ? isReachedByPeers(voter, members) : isServing(voter),
+  );
+}
+
+function votersBeyondQuorum(members: readonly MemberReport[], counts: (voter: MemberReport) => boolean): number {
   const voters = members.filter(({ learner }) => !learner);
-  return voters.filter(isServing).length - (Math.floor(voters.length / 2) + 1);
+  return voters.filter(counts).length - (Math.floor(voters.length / 2) + 1);
 }
 
 /** Like `failuresTolerated`, for writes: a voter that is low on disk space is no spare. */

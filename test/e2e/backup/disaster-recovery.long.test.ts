@@ -77,7 +77,7 @@ test('three of five nodes recover with authentication on, and the lost two stop 
   reachable = survivors.slice(0, 1);
   assert.match((await run('recover --confirm')).stderr, new RegExp(`${lost[0].name} (is|may) not (be )?lost`));
   await lost[0].kill();
-  assert.match((await run('status')).stdout, /recover --help/);
+  assert.match((await run('status')).stdout, /lost for good, see docs\/operations\/lost-quorum.md/);
   assert.notEqual((await run('recover --confirm', {})).stderr.match(/user|authentication/), null);
   const plan = await run('recover');
   t.diagnostic(plan.stdout + plan.stderr);

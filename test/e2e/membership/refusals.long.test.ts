@@ -183,7 +183,7 @@ describe('a cluster without a quorum', () => {
     const endpoint = survivor.client;
     const others = ['a', 'b', 'c'].filter((name) => name !== survivor.name);
     const message = new RegExp(
-      `^coterie: (?:the outcome is unknown: )?no quorum: 1 of 3 members reachable \\(${survivor.name}\\), 2 required: restart ${others.join(' or ')}`,
+      `^coterie: (?:the outcome is unknown: )?${survivor.name} sees no quorum: 1 of 3 members reachable from here, 2 required. The others may have one: check ${others.join(' and ')}`,
       'm',
     );
     const [remove, join, put, get, stale, status] = await Promise.all([
@@ -196,7 +196,7 @@ describe('a cluster without a quorum', () => {
     ]);
     for (const { stderr } of [remove, join]) {
       assert.match(stderr, message);
-      assert.match(stderr, /if a majority is permanently lost, see .*member force-new-cluster/);
+      assert.match(stderr, /lost for good, see docs\/operations\/lost-quorum.md/);
     }
     assert.match(put.stderr, message);
     assert(put.code === 1 || put.code === 3, `put ended with ${put.code}`);

@@ -17,6 +17,9 @@ its data. Acknowledged writes that it had not received are lost, so choose the s
 highest revision. Members of the old cluster cannot rejoin. The command refuses to run while another member
 responds. For a sharded store, see 'recover'.
 
+Members that are only cut off from this machine may still have a quorum, and two clusters would then accept
+writes. Check on their own machines that they have stopped.
+
 A backup may hold writes that the member lacks. So before you start the member, compare the revision that this
 command prints with the latest one in 'restore DESTINATION --list'. If the backup's is higher, restore it instead.
 Otherwise hand a continuous backup over with 'backup DESTINATION --take-over', or it refuses the new cluster.

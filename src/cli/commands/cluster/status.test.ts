@@ -7,6 +7,7 @@ import type { StoreStatus } from '../../../exports/coterie.ts';
 import { dataPath } from '../../../runtimes/host/directory/data-path.ts';
 import { checkCluster } from '../../../store/admin/findings.ts';
 import type { MemberReport } from '../../../store/admin/status.ts';
+import type { Reachability } from '../../../store/api/member-status.ts';
 import { put } from '../../../store/machine/requests.ts';
 import { FakeMember } from '../../../store/server/member/fake-member.fixture.ts';
 import { serveMember } from '../../../store/server/served.fixture.ts';
@@ -15,7 +16,7 @@ import { describeFindings } from '../../output/findings.ts';
 import { SuggestedCommands } from '../../output/suggestions.ts';
 import { runRecorded } from '../../recorded-terminal.fixture.ts';
 
-type State = (Partial<StoreStatus> & Partial<Pick<MemberReport, 'lag' | 'learner'>>) | null;
+type State = (Partial<StoreStatus> & Partial<Pick<MemberReport, 'lag' | 'learner' | 'seesQuorum'>>) | null;
 
 function described(...states: State[]): string {
   const members = states.map((state, at): MemberReport => {
@@ -27,6 +28,7 @@ function described(...states: State[]): string {
       peerAddress: '',
       learner: state?.learner ?? false,
       lag: state?.lag ?? 0,
+      seesQuorum: state?.seesQuorum ?? false,
       status,
     };
   });
@@ -39,7 +41,7 @@ test('status says what is wrong, with whom, and what to do', () => {
   assert.match(described({}, {}, {}, {}, null), /from e; 1 more may fail/);
   assert.match(
     described({ leader: null }, null, null, { learner: true }),
-    /from b, c: without a quorum.*at least 1 of the voters b, c.*force-new-cluster --help\n$/s,
+    /from b, c, and a, d see no quorum.*The others may have one. Check b, c .*lost-quorum.md\n$/s,
   );
   assert.match(described({}, {}, { leader: null, lag: 500 }), /no leader is known to c.*c by 500 revisions/s);
   assert.match(described({ isFull: true, revision: 9 }), /writes are rejected.*compact 9/s);
@@ -49,6 +51,49 @@ test('status says what is wrong, with whom, and what to do', () => {
   );
   assert.match(described({ storageBytesInUse: 90, quotaBytes: 100 }), /^note: 90% of the quota/);
   assert.match(described({ storageBytes: 1e9 }, {}), /^note: the files of a .*note: 2 voters/s);
+});
+
+/** The state of a member that serves reads, and reports the reachability of the others. */
+function reaching(others: Record<string, Reachability>): State {
+  const [self] = new FakeMember().status().members;
+  const members = Object.entries(others).map(([name, reachability]) => ({ ...self, name, reachability }));
+  return { seesQuorum: true, members };
+}
+
+test('status advises no recovery or replacement for members that are only out of its reach', () => {
+  const [all, withoutC] = [
+    reaching({ b: 'reachable', c: 'reachable' }),
+    reaching({ b: 'reachable', c: 'unreachable' }),
+  ];
+  const etcd = { seesQuorum: true, version: undefined, etcdVersion: '3.4.23' };
+  for (const [text, expected] of [
+    [described(all, null, null), /^problem: b, c are not reachable from here, but the cluster has a quorum/],
+    [described({ ...all, groups: 3 }, null, null), /^problem: b, c are not reachable from here, but/],
+    [described(all, all, null), /^problem: c is not reachable from here, but/],
+    [described(withoutC, all, null), /^problem: c is not reachable from here, but/],
+    [described(withoutC, null, null), /has a quorum\s+a cannot reach c either/],
+    [described(etcd, etcd, null), /^problem: c is not reachable from here, but/],
+  ] as const) {
+    assert.match(text, expected);
+    assert.doesNotMatch(text, /no quorum|lost|recover|replace|Restart/);
+  }
+});
+
+test('status advises a replacement only if a majority has lost the member, and counts the members that it reaches', () => {
+  const view = reaching({ d: 'reachable', e: 'unreachable' });
+  assert.match(described(view, view, view, null, null), /from e; 1 more may fail.*--replace e.*d is not reachable/s);
+});
+
+test('status names no command that recovers, because a member that sees no quorum may be cut off', () => {
+  const cutOff = { leader: null, groups: 3, leaderlessGroups: 3 };
+  for (const text of [
+    described({ leader: null }, null, null),
+    described(cutOff, null, null),
+    described(cutOff, {}, {}),
+  ]) {
+    assert.match(text, /a sees.*may have (one|a quorum)/s);
+    assert.doesNotMatch(text, /force-new-cluster|recover|replace/);
+  }
 });
 
 test('a voter that is low on disk space is no spare', () => {

@@ -21,6 +21,7 @@ export const status: Command = {
 Queries the endpoints and every other member that they know. Exits with 1 if a member is unreachable, has no
 leader or lags behind, if replicas differ, if a certificate has expired, or if any shard rejects writes.
 A member that is low on disk space is only a note, but does not count towards the failures tolerated.
+If a member does not respond, as through a tunnel, a linearizable read shows whether the others see a quorum.
 
 Example:
 

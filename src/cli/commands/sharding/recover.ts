@@ -36,6 +36,10 @@ const RESTORE_AGAIN = 'a restore has not finished, so reads and writes fail: run
 const BACKUP_FIRST =
   'A continuous backup may hold what is lost here. If the store has one, first restore it into a directory.';
 
+const MAY_BE_CUT_OFF =
+  'The survivors see no quorum, but nodes that are only cut off may have one, and a recovery would then split the store.\n' +
+  'Check each lost node on its own machine.';
+
 export const recover: Command = {
   name: 'recover',
   summary: 'Recover a sharded store in which groups have lost their majority for good',
@@ -78,7 +82,7 @@ Example:
     requireDisaster(plan);
     const command = confirmingCommand(plan, given);
     if (!given.has('confirm')) {
-      const next = `${BACKUP_FIRST}\nNothing was changed. If these nodes are lost for good, run:\n  ${command}\n`;
+      const next = `${BACKUP_FIRST}\n${MAY_BE_CUT_OFF}\nNothing was changed. If these nodes are lost for good, run:\n  ${command}\n`;
       const json = { recovered: false, ...toJson(plan), command };
       await printResult(given, terminal, json, `${describePlan(plan)}\n${next}`);
       return EXIT.failed;

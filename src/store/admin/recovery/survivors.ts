@@ -87,7 +87,9 @@ export class SurvivorConnections implements Survivors, AsyncDisposable {
     const checks = lost.map(async ({ node, client, peer }) => {
       const witness = this.#states.find(({ connected }) => connected.includes(node));
       if (witness !== undefined)
-        throw new AdminError(`${node} is not lost: ${witness.node} is connected to it. ${advice}`);
+        throw new AdminError(
+          `${node} is not lost: ${witness.node} is connected to it, but it is not reachable from here. Run this on a member's machine, or add its client address to --endpoints. If it hangs, restart or stop it`,
+        );
       const address = client || peer;
       if (await isListening(address))
         throw new AdminError(`${node} may not be lost: its address, ${address}, accepts connections. ${advice}`);

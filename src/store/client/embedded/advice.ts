@@ -17,7 +17,7 @@ function describeDifferingData(directory: string): string {
 export function describeUnfinishedHandover(directory: string): string {
   return (
     'this instance is closing before a handover to a new host has finished, and the store may have no quorum without it. ' +
-    `Keep "${directory}", and start the instance on it again if 'coterie status' reports a lost quorum`
+    `Keep "${directory}", and start the instance on it again if 'coterie status' reports no quorum`
   );
 }
 
