@@ -49,6 +49,11 @@ export interface Terminal {
   notifyParent(event: { readonly event: string; readonly name: string }): void;
   /** Ends the process at once. Absent if the command shares its process, as in a test. */
   exit?(code: number): void;
+  /**
+   * Ends the process by the signal that interrupted it, or else by SIGTERM. Unlike `exit`, this does not wait for threads
+   * that hang in the kernel. Absent like `exit`.
+   */
+  endBySignal?(): void;
 }
 
 /** How long a process that must stop waits for the readers of its output. */
@@ -58,7 +63,10 @@ const interruption = Promise.withResolvers<void>();
 /** Resolves when this process is interrupted, if its command has called `Terminal.interrupted`. */
 export const processInterrupted: Promise<void> = interruption.promise;
 
-function interrupt(): void {
+let endingSignal: NodeJS.Signals = 'SIGTERM';
+
+function interrupt(signal?: NodeJS.Signals): void {
+  if (signal === 'SIGINT' || signal === 'SIGHUP') endingSignal = signal;
   interruption.resolve();
 }
 
@@ -135,6 +143,10 @@ export const processTerminal: Terminal = {
   },
   notifyParent: (event) => void process.send?.(event),
   exit: (code) => process.exit(code),
+  endBySignal: () => {
+    process.removeAllListeners(endingSignal);
+    process.kill(process.pid, endingSignal);
+  },
 };
 
 /** Node would read a directory as empty input. */

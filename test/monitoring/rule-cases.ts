@@ -189,6 +189,21 @@ export const CASES: Readonly<Record<string, Case>> = {
   'a continuous backup fails': gaugeCase('CoterieContinuousBackupFailing', 'coterie_continuous_backup_failing', 0, 1),
   'a continuous backup lags': gaugeCase('CoterieContinuousBackupLagging', LAG, 30, 400),
   'a member has no leader': gaugeCase('CoterieNoLeader', 'etcd_server_has_leader', 1, 0),
+  'a member has cut itself off because its disk hangs': {
+    series: {
+      ...member('a', {
+        coterie_disk_stall_seconds: '0x9 60+60x9 0x9',
+        etcd_server_has_leader: '1x9 0x9 1x9',
+        coterie_groups_leaderless: '0x9 3x9 0x9',
+      }),
+      ...member('b', { coterie_disk_stall_seconds: '0x29', etcd_server_has_leader: '1x29' }),
+    },
+    firing: { '5m': [], '15m': ['CoterieDiskStalled'], '25m': [] },
+  },
+  'a disk stalls once': {
+    series: member('a', { coterie_disk_stall_seconds: '0x9 8 0x9' }),
+    firing: { '10m': [], '11m': [], '12m': [], '13m': [] },
+  },
   'a shard has no leader': gaugeCase('CoterieShardDown', 'coterie_groups_leaderless', 0, 1),
   'replicas differ': gaugeCase('CoterieReplicasDiffer', 'coterie_corrupt_replicas', 0, 1),
   'a disk fills up': gaugeCase('CoterieDiskAlmostFull', 'coterie_disk_free_bytes', 11, 9, {

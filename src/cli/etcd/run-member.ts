@@ -15,7 +15,7 @@ import { parseMemory } from '../flags/memory.ts';
 import { parseMonitoredNamespaces } from '../flags/namespace.ts';
 import { AUDIT_LEVELS } from '../flags/request-log.ts';
 import { READ_MODES } from '../flags/timing.ts';
-import { onStartError, runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
+import { endIfDiskHangs, onStartError, runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
 import { notifySystemd } from '../processes/systemd.ts';
 import type { Terminal } from '../terminal.ts';
 import { createEtcdLog } from './log.ts';
@@ -39,6 +39,7 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
 
   tuneGarbageCollector();
   const interrupted = terminal.interrupted();
+  void endIfDiskHangs(interrupted, config.directory, terminal, onLog);
   const failed = Promise.withResolvers<Error>();
   const server = await startEtcdMember(prepared, {
     memoryBytes,

@@ -9,8 +9,10 @@ for (const ownsProcess of [true, false]) {
     const events = [];
     const closed = Promise.withResolvers();
     const terminal = ownsProcess ? { exit: (code) => events.push(code) } : {};
-    const closing = closeInTime({ close: () => closed.promise }, terminal, (line) => events.push(line));
+    const close = () => closed.promise;
+    const closing = closeInTime({ close, member: { close } }, terminal, (line) => events.push(line));
     t.mock.timers.tick(11_500);
+    assert.deepEqual(events, ['has not stopped within 11.5 s'], 'an exit would hang with the disk');
     closed.resolve();
     await closing;
     assert.deepEqual(events, ['has not stopped within 11.5 s', ...(ownsProcess ? [1] : [])]);

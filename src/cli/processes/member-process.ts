@@ -1,4 +1,5 @@
 /** What the commands that run a member in this process have in common. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import type { Log } from '../../runtimes/host/log.ts';
 import { DrainedError } from '../../store/server/membership/admission/errors.ts';
@@ -7,10 +8,12 @@ import { NodeProcessMemory, shrinkHeapAtStart } from '../../store/server/memory/
 import { realEnvironment } from '../../store/server/real-environment.ts';
 import type { Server } from '../../store/server/start.ts';
 import { EXIT } from '../command.ts';
-import type { Terminal } from '../terminal.ts';
+import { OUTPUT_GRACE_MS, type Terminal } from '../terminal.ts';
 
 /** Shutdown timeout, after which the process exits anyway: 1.5 s to transfer leadership, and 10 s to drain and flush. */
 const CLOSE_MS_MAX = 11_500;
+/** After a signal, how long a member waits for its disk before it ends the process by that signal. */
+const STOP_MS_MAX = 30_000;
 
 /** Logged when a sharded store removes this node after all of its replicas have moved. */
 const DRAINED =
@@ -82,9 +85,30 @@ function governMemory({ member }: Server, onLog: Log): () => void {
 
 /** Waits for in-flight calls to finish, and exits the process if that takes longer than `CLOSE_MS_MAX`. */
 export async function closeInTime(server: Server, terminal: Terminal, onLog: Log): Promise<void> {
+  const exit = (): void => terminal.exit?.(EXIT.failed);
   const late = setTimeout(() => {
     onLog(`has not stopped within ${CLOSE_MS_MAX / 1000} s`, { level: 'error', event: 'failed' });
-    terminal.exit?.(EXIT.failed);
+    // An exit would wait for a thread whose disk hangs, and no timer or signal handler could end the process then.
+    server.member.close().then(exit, exit);
   }, CLOSE_MS_MAX);
   await server.close().finally(() => clearTimeout(late));
+}
+
+/**
+ * Ends the process by the signal if it still runs `STOP_MS_MAX` after that signal. The member may be starting or
+ * stopping, and loses nothing, as in any crash.
+ */
+export async function endIfDiskHangs(
+  interrupted: Promise<void>,
+  directory: string,
+  terminal: Terminal,
+  onLog: Log,
+): Promise<void> {
+  if (terminal.endBySignal === undefined) return;
+  await interrupted;
+  await sleep(STOP_MS_MAX, undefined, { ref: false });
+  const line = `has waited ${STOP_MS_MAX / 1000} s for the disk of "${directory}" since it was asked to stop, and ends by the signal: check the device`;
+  onLog(line, { level: 'error', event: 'diskStalled', ms: STOP_MS_MAX });
+  await sleep(OUTPUT_GRACE_MS, undefined, { ref: false });
+  terminal.endBySignal();
 }

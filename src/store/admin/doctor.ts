@@ -7,16 +7,27 @@ import {
   checkHistory,
   checkLeases,
   checkReachability,
+  checkStalls,
   type Finding,
+  note,
   problem,
   type Suggestions,
 } from './findings.ts';
 import { type Measurement, measureDisk, measureMember, measureSystem } from './measurements.ts';
 import { clusterStatus } from './status.ts';
 
-/** Measures the disk that holds `directory`, and then the CPU and system limits. */
-export async function* examineMachine(directory: string): AsyncGenerator<Measurement | Finding> {
-  yield* measureDisk(directory);
+/**
+ * Measures the disk that holds `directory`, and then the CPU and system limits.
+ * @param mayHang  whether a member reports a stalled disk, which may be this one
+ */
+export async function* examineMachine(directory: string, mayHang: boolean): AsyncGenerator<Measurement | Finding> {
+  if (mayHang)
+    yield note(
+      'diskNotMeasured',
+      'the disk was not measured, because a write to a stalled disk may never end',
+      'Run doctor again once the stall is over.',
+    );
+  else yield* measureDisk(directory);
   yield* measureSystem();
 }
 
@@ -31,6 +42,7 @@ export async function* examineCluster(
 ): AsyncGenerator<Measurement | Finding> {
   const members = await clusterStatus(endpoints, options);
   const statuses = members.flatMap(({ status }) => status ?? []);
+  yield* checkStalls(members);
   // A member that has not advertised a client address yet is measured only at its peer port.
   if (members.some(({ status, address }) => status === null && address !== ''))
     yield* checkReachability(members, suggest);

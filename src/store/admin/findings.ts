@@ -10,11 +10,14 @@ import {
   describeHistory,
   describeLeases,
   describeLowDisks,
+  describeStall,
   describeUnwritable,
   expiresSoon,
   isQuarantinedMember,
   LEASE_ADVICE,
   RENEWAL_ADVICE,
+  STALL_ADVICE,
+  stallOf,
 } from '../api/calls/member-warnings.ts';
 import { LEASES_MAX } from '../api/lease-limit.ts';
 import type { StoreStatus } from '../client/backends/backend.ts';
@@ -28,6 +31,7 @@ import {
   type MemberReport,
   majorityResponds,
   spareVoters,
+  stalledDisks,
   witnesses,
 } from './status.ts';
 
@@ -95,6 +99,7 @@ export function checkCluster(members: readonly MemberReport[], suggest: Suggesti
   return [
     ...checkCorruption(members, suggest),
     ...checkDamage(statuses, suggest),
+    ...checkStalls(members),
     ...checkReachability(members, suggest),
     ...(mayHaveQuorum(members) ? checkReplication(members, statuses, suggest) : []),
     ...checkGroups(statuses, suggest),
@@ -128,6 +133,22 @@ function* checkDamage(statuses: readonly StoreStatus[], suggest: Suggestions): G
   const remedy = `${DAMAGE_ADVICE}\nIf this persists, restore a backup, or see: ${suggest.help('member salvage')}`;
   for (const what of statuses.flatMap((status) => describeDamage(status) ?? []))
     yield problem('damagedRow', what, remedy);
+}
+
+export function* checkStalls(members: readonly MemberReport[]): Generator<Finding> {
+  const stalls = stalledDisks(members);
+  if (stalls.length === 0) return;
+  const margin = isSharded(members) ? [] : [describeMargin(members)];
+  yield problem(
+    'diskStalled',
+    [...stalls.map(describeStall), ...margin].join('; '),
+    STALL_ADVICE.replaceAll('. ', '.\n'),
+  );
+}
+
+/** A member that has cut itself off knows no leader, and lags. That says nothing about the network or the other members. */
+function isCutOff(status: StoreStatus | null): boolean {
+  return status !== null && stallOf(status)?.isCutOff === true;
 }
 
 /** Reports the members that do not respond. Those may be down, or only out of reach, as through a tunnel. */
@@ -183,6 +204,7 @@ function membersOutOfReach(silent: readonly MemberReport[], members: readonly Me
 function describeMargin(members: readonly MemberReport[]): string {
   const spares = spareVoters(members);
   if (spares > 0) return `${spares} more may fail`;
+  if (spares < 0 && stalledDisks(members).length > 0) return 'too few voters have a working disk, so writes may fail';
   if (spares < 0) return 'too few of the others have disk space, so writes may fail';
   return failuresTolerated(members) === 0 ? 'one more failure stops the store' : 'one more failure stops writes';
 }
@@ -222,7 +244,9 @@ function* checkReplication(
   suggest: Suggestions,
 ): Generator<Finding> {
   const doctor = `Run on that machine: ${suggest.client('doctor')}`;
-  const leaderless = statuses.filter((status) => status.leader === null && !isQuarantinedMember(status));
+  const leaderless = statuses.filter(
+    (status) => status.leader === null && !isQuarantinedMember(status) && !isCutOff(status),
+  );
   const isDamaged = ({ damagedReplicas }: StoreStatus) =>
     damagedReplicas?.some(({ group, isServing }) => group === 0 && !isServing);
   if (leaderless.length > 0) {
@@ -232,7 +256,7 @@ function* checkReplication(
     yield problem('noLeader', `no leader is known to ${names(leaderless)}`, remedy);
   }
   const lags = members
-    .filter((member) => member.lag > LAG_REVISIONS_MAX && isServing(member))
+    .filter((member) => member.lag > LAG_REVISIONS_MAX && isServing(member) && !isCutOff(member.status))
     .map(({ name, lag }) => `${name} by ${lag} revisions`);
   if (lags.length > 0) {
     const remedy = `Do not stop another member now. If this persists, the disk or the network is too slow.\n${doctor}`;
@@ -257,7 +281,7 @@ export function* checkGroups(statuses: readonly StoreStatus[], suggest: Suggesti
     yield problem('noSpace', `writes are rejected in ${full}`, remedy);
   }
   // A member that is cut off sees no leader in any group, so prefer the report of one that knows the core's leader.
-  const reports = statuses.filter(({ leaderlessGroups }) => leaderlessGroups);
+  const reports = statuses.filter((status) => status.leaderlessGroups && !isCutOff(status));
   const status = reports.find(({ leader }) => leader !== null) ?? reports[0];
   if (status === undefined) return;
   const which = describeUnwritable(status, 'leader');

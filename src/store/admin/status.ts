@@ -1,6 +1,6 @@
 /** Collects the status of every member of a cluster. */
-import { diskOf, isQuarantinedMember } from '../api/calls/member-warnings.ts';
-import type { MemberDisk, Reachability } from '../api/member-status.ts';
+import { diskOf, isQuarantinedMember, stallOf } from '../api/calls/member-warnings.ts';
+import type { MemberDisk, Reachability, StalledDisk } from '../api/member-status.ts';
 import type { StoreStatus } from '../client/backends/backend.ts';
 import { isUnconfirmed } from '../client/backends/login.ts';
 import { type ConnectOptions, connect } from '../client/connect.ts';
@@ -165,10 +165,19 @@ function votersBeyondQuorum(members: readonly MemberReport[], counts: (voter: Me
   return voters.filter(counts).length - (Math.floor(voters.length / 2) + 1);
 }
 
-/** Like `failuresTolerated`, for writes: a voter that is low on disk space is no spare. */
+/** Like `failuresTolerated`, for writes: a voter whose disk is low on space or stalled is no spare. */
 export function spareVoters(members: readonly MemberReport[]): number {
   const voters = members.filter(({ learner }) => !learner).map(({ name }) => name);
-  return failuresTolerated(members) - lowDisks(members).filter(({ member }) => voters.includes(member)).length;
+  const impaired = new Set([...lowDisks(members), ...stalledDisks(members)].map(({ member }) => member));
+  return failuresTolerated(members) - voters.filter((voter) => impaired.has(voter)).length;
+}
+
+/** Returns the stalled disks. A member's own report is the latest, and its peers speak for one that is out of reach. */
+export function stalledDisks(members: readonly MemberReport[]): StalledDisk[] {
+  return members.flatMap(({ name, status }) => {
+    const reporters = status === null ? members.flatMap((peer) => peer.status ?? []) : [status];
+    return reporters.flatMap((reporter) => stallOf(reporter, name) ?? []).slice(0, 1);
+  });
 }
 
 /** Returns the disks that are low on space, of the members that serve. */

@@ -11,6 +11,7 @@ import {
   diskOf,
   expiresSoon,
   RENEWAL_ADVICE,
+  stallOf,
 } from '../api/calls/member-warnings.ts';
 import type { MemberStatus } from '../api/member-status.ts';
 import { backupProblems, backupSection } from './backups.ts';
@@ -67,7 +68,13 @@ function findProblems(status: MemberStatus, nowMs: number): Problem[] {
       'Damaged row',
       'A row on the disk fails its checksum, so reads of it fail. Check the disk, and restore a backup.',
     );
-  if (leader === null || leaderlessGroups)
+  const stall = stallOf(status);
+  if (stall !== undefined)
+    add(
+      'The disk is stalled',
+      `It has held up writes for ${Math.round(stall.stalledMs / 1_000)} s. Check the device, its free space and its I/O limits.`,
+    );
+  else if (leader === null || leaderlessGroups)
     add('The store is not serving', "It may still be starting. If this lasts, see the program's warnings and errors.");
   if (disk?.isLow)
     add(

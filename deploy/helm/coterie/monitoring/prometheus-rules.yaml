@@ -57,8 +57,21 @@ groups:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has restarted {{ $value }} times in 30 minutes."
           runbook_url: docs/operations/alerts.md#coteriememberrestarting
 
+      # A disk that is too slow catches up whenever its member is cut off, so the gauge falls to 0 now and then.
+      - alert: CoterieDiskStalled
+        expr: max_over_time(coterie_disk_stall_seconds[1m]) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of {{ $labels.instance }} of {{ $labels.job }} has held up writes for {{ $value | humanizeDuration }}.
+          runbook_url: docs/operations/alerts.md#coteriediskstalled
+
+      # A member with a stalled disk cuts itself off, which is no fault of the network or of the other members.
       - alert: CoterieNoLeader
-        expr: etcd_server_has_leader == 0 and on (cluster, namespace, job, instance) coterie_build_info
+        expr: |
+          (etcd_server_has_leader == 0 and on (cluster, namespace, job, instance) coterie_build_info)
+          unless on (cluster, namespace, job, instance) coterie_disk_stall_seconds > 0
         for: 1m
         labels:
           severity: critical
@@ -85,7 +98,10 @@ groups:
           runbook_url: docs/operations/alerts.md#coteriefrequentelections
 
       - alert: CoterieShardDown
-        expr: max by (cluster, namespace, job) (coterie_groups_leaderless) > 0
+        expr: |
+          max by (cluster, namespace, job) (
+            coterie_groups_leaderless unless on (cluster, namespace, job, instance) coterie_disk_stall_seconds > 0
+          ) > 0
         for: 1m
         labels:
           severity: critical

@@ -29,7 +29,7 @@ export const doctor: Command = {
   notes: `
 Run it on a member's machine; the member may be running. The command writes a temporary 33 MB file next to the
 data and does not change any key. Each latency is the 99th percentile of up to 200 samples. Exits with 1 if a
-measurement misses its limit or a member is unreachable.
+measurement misses its limit, a member is unreachable, or its disk is stalled.
 
 Example:
 
@@ -53,10 +53,21 @@ Example:
   },
 };
 
+/** Asks the cluster first, because it knows whether a disk hangs. The machine comes first in the report. */
+async function* examine(given: Arguments, terminal: Terminal): AsyncGenerator<Measurement | Finding> {
+  const cluster: (Measurement | Finding)[] = [];
+  for await (const result of examineMembers(given, terminal)) {
+    terminal.progress(result.what);
+    cluster.push(result);
+  }
+  const mayHang = cluster.some(({ code }) => code === 'diskStalled');
+  yield* examineMachine(given.text('data') ?? './coterie-data', mayHang);
+  yield* cluster;
+}
+
 /** An unreachable cluster is a problem only if endpoints were given: doctor also runs before the first member starts. */
-async function* examine(given: Arguments, { env }: Terminal): AsyncGenerator<Measurement | Finding> {
+async function* examineMembers(given: Arguments, { env }: Terminal): AsyncGenerator<Measurement | Finding> {
   const [endpoints, options] = [parseEndpoints(given, env), parseConnectOptions(given, env)];
-  yield* examineMachine(given.text('data') ?? './coterie-data');
   try {
     yield* examineCluster(endpoints, options, new SuggestedCommands(given));
   } catch (error) {

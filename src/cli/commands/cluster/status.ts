@@ -2,7 +2,7 @@ import { formatBytes } from '../../../kernel/size.ts';
 import { printable } from '../../../kernel/text/printable.ts';
 import { checkCluster, isHealthy } from '../../../store/admin/findings.ts';
 import { clusterStatus, findDisk, isSharded, type MemberReport, spareVoters } from '../../../store/admin/status.ts';
-import { expiryDate, isQuarantinedMember } from '../../../store/api/calls/member-warnings.ts';
+import { expiryDate, isQuarantinedMember, stallOf } from '../../../store/api/calls/member-warnings.ts';
 import type { MemberDisk } from '../../../store/api/member-status.ts';
 import { type Command, EXIT } from '../../command.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
@@ -19,7 +19,8 @@ export const status: Command = {
   flags: ENDPOINT_FLAGS,
   notes: `
 Queries the endpoints and every other member that they know. Exits with 1 if a member is unreachable, has no
-leader or lags behind, if replicas differ, if a certificate has expired, or if any shard rejects writes.
+leader, lags behind or has a stalled disk, if replicas differ, if a certificate has expired, or if any shard
+rejects writes.
 A member that is low on disk space is only a note, but does not count towards the failures tolerated.
 If a member does not respond, as through a tunnel, a linearizable read shows whether the others see a quorum.
 
@@ -108,6 +109,7 @@ function toJson(member: MemberReport): Record<string, unknown> {
 function roleOf({ status, learner }: MemberReport): string {
   if (status === null) return 'unreachable';
   if (isQuarantinedMember(status)) return 'quarantined';
+  if (stallOf(status)?.isCutOff) return 'stalled';
   if (status.leaderId === status.memberId) return 'leader';
   return learner ? 'learner' : 'follower';
 }

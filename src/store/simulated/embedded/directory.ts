@@ -20,6 +20,8 @@ export interface DirectoryUser {
  * members of the same name.
  */
 export class SimulatedDirectory extends SimulatedMachine {
+  /** Stays false, because a member in a simulated program gets no ticks, and so never finds its disk stalled. */
+  isCutOff = false;
   readonly #host: HostingMachine;
   readonly #isInMemory: boolean;
   /** The options of `open()` may differ at each start. */
