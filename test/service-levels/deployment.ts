@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { type Address, address, type NodeId, nodeOf } from '../../src/kernel/address.ts';
 import type { Message } from '../../src/kernel/process.ts';
+import { TICK_MS } from '../../src/runtimes/host/event-loop-watch.ts';
 import type { DiskOptions } from '../../src/runtimes/sim/options.ts';
 import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { RemoteBackend } from '../../src/store/client/backends/remote.ts';
@@ -18,6 +19,7 @@ import { SimulatedEndpoint } from '../../src/store/simulated/grpc-transport.ts';
 import type { Incarnation } from '../../src/store/simulated/incarnation.ts';
 import { IO } from '../../src/store/simulated/machine.ts';
 import { clientAddress } from '../../src/store/simulated/member.ts';
+import { simulatePings } from '../support/simulated-pings.ts';
 import { SimulatedStore } from '../support/simulated-store.ts';
 import { Meter } from './meter.ts';
 
@@ -91,7 +93,13 @@ export class Deployment extends SimulatedStore {
       simulation: { seed, network: gigabit(isFullSize ? 2 ** 20 : MIB), disk, observer: meter },
       initialMembers: FOUNDERS,
       define: (options, joins) => defineMemberNode({ ...options, reads, announces: !joins }, joins, overrides),
-      onStart: (member, incarnation) => this.#checks?.push(this.#attachCheck(member, incarnation)),
+      onStart: (member, incarnation) => {
+        this.#checks?.push(this.#attachCheck(member, incarnation));
+        simulatePings(member, () => this.members);
+        member.environment.repeat(TICK_MS, () => {
+          if (member.node.isCutOff) meter.fired.add('cutting a member off');
+        });
+      },
       pollMs: POLL_MS,
       waitMsMax: WAIT_MS_MAX,
     });

@@ -2,6 +2,7 @@
 import type { NodeId } from '../../../src/kernel/address.ts';
 import { encode } from '../../../src/kernel/data/encode.ts';
 import { Replica } from '../../../src/replication/replica.ts';
+import { TICK_MS } from '../../../src/runtimes/host/event-loop-watch.ts';
 import type { Machine } from '../../../src/runtimes/sim/machine.ts';
 import { LEASES } from '../../../src/store/api/shard.ts';
 import type { RunningMember } from '../../../src/store/server/member/member.ts';
@@ -48,6 +49,8 @@ export class SickCluster extends SimulatedStore {
   readonly isSharded: boolean;
   /** The members that have won an election, in order. */
   readonly elected: { readonly member: NodeId; readonly atMs: number }[];
+  /** When each member first cut itself off. */
+  readonly cutOffAtMs = new Map<NodeId, number>();
   readonly #role: Role;
 
   static run<R>(options: ClusterOptions, body: (cluster: SickCluster) => Promise<R>): Promise<R> {
@@ -74,7 +77,12 @@ export class SickCluster extends SimulatedStore {
       initialMembers: [...'abcde'].slice(0, size ?? (isSharded ? 5 : 3)),
       define: (options, joins) =>
         defineMemberNode({ ...options, leaderDomain: role === 'preferred' ? 'c' : undefined }, joins, limits),
-      onStart: (member) => simulatePings(member, () => (hasRemedy ? this.members : [])),
+      onStart: (member) => {
+        simulatePings(member, () => (hasRemedy ? this.members : []));
+        member.environment.repeat(TICK_MS, () => {
+          if (member.node.isCutOff && !this.cutOffAtMs.has(member.name)) this.cutOffAtMs.set(member.name, this.nowMs);
+        });
+      },
       pollMs: 50,
       waitMsMax: 120_000,
     });

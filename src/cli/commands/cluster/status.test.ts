@@ -53,6 +53,20 @@ test('status says what is wrong, with whom, and what to do', () => {
   assert.match(described({ storageBytes: 1e9 }, {}), /^note: the files of a .*note: 2 voters/s);
 });
 
+test('status blames the disk of a member that has cut itself off, and counts it as no spare', () => {
+  const stalledDisks = [{ member: 'c', stalledMs: 12_000, isCutOff: true }];
+  const sick = { stalledDisks, leader: null, lag: 500 };
+  const finding = described({ stalledDisks }, {}, sick);
+  assert.match(
+    finding,
+    /^problem: the disk of c has held up writes for 12 s, so c .*; one more failure stops writes\n/,
+  );
+  assert.doesNotMatch(finding, /leader|network|lagging/);
+  assert.match(described({}, {}, sick, {}, {}), /; 1 more may fail/);
+  assert.match(described({}, null, sick), /too few voters have a working disk/);
+  assert.doesNotMatch(described({}, {}, { ...sick, groups: 3, leaderlessGroups: 3 }), /no leader/);
+});
+
 /** The state of a member that serves reads, and reports the reachability of the others. */
 function reaching(others: Record<string, Reachability>): State {
   const [self] = new FakeMember().status().members;

@@ -33,6 +33,8 @@ export class OwnerLink {
   connection: OwnerConnection | null = null;
   /** Why `connection` is null. */
   problem: string;
+  /** For how long the owner's disk has held up work, as the owner last reported. */
+  heldUpMs = 0;
   readonly #options: LinkOptions;
   readonly #stopChecks: () => void;
   /** Time without a connection or a takeover. It is counted in checks, so that a pause of this process does not count. */
@@ -72,6 +74,7 @@ export class OwnerLink {
           this.#options.ownership.onConnected();
           this.#options.onConnected?.();
         }
+        for (const message of messages) if (message[0] === 'view') this.heldUpMs = message[1].heldUpMs ?? 0;
         listener.onMessages(messages);
       },
       onClosed: () => {

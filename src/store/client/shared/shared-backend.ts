@@ -1,8 +1,8 @@
 import type { DataPath } from '../../../runtimes/host/directory/data-path.ts';
 import type { GivenPath } from '../../../runtimes/host/given-path.ts';
 import type { BackupPart } from '../../api/backup-target.ts';
-import { NoLeaderError, notExecuted } from '../../api/calls/errors.ts';
-import { describeHoldUp, stallOf } from '../../api/calls/member-warnings.ts';
+import { notExecuted } from '../../api/calls/errors.ts';
+import { describeHoldUp } from '../../api/calls/member-warnings.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
@@ -21,8 +21,6 @@ import type { Ownership } from './ownership.ts';
 
 const CONNECT_POLL_MS = 5;
 const BACKUP_ATTEMPTS_MAX = 5;
-/** How much later a call may fail, so that its error can name a stalled disk. */
-const STALL_QUERY_MS = 250;
 
 /**
  * A native client of a shared directory's owner. Unless the program sets a timeout, each call gets the time that a takeover
@@ -41,7 +39,6 @@ export class SharedBackend implements Backend {
   readonly #endpoint: OwnerEndpoint;
   readonly #native: NativeBackend;
   readonly #timeoutMs: number;
-  #stall: Promise<string | null> | null = null;
 
   constructor(directory: DataPath, ownership: Ownership, takesOver: boolean, timeoutMs?: number) {
     const onStalled = (): void => {
@@ -93,7 +90,7 @@ export class SharedBackend implements Backend {
     request: Request,
     signal: AbortSignal | undefined,
   ): Promise<ResponseTo<Request> | StoreRefusal> {
-    return this.#native.callNatively(request, signal, localClock.now() + this.#timeoutMs).catch(this.#explainCall);
+    return this.#native.callNatively(request, signal, localClock.now() + this.#timeoutMs).catch(this.#explain);
   }
 
   watch(request: WatchCreate, signal: AbortSignal, onOpen?: OnWatchOpen): AsyncIterable<WatchResponse> {
@@ -139,30 +136,11 @@ export class SharedBackend implements Backend {
     await this.#ownership.close().finally(releaseProcess);
   }
 
-  /** A call that the owner has left unanswered may have waited for the disk, which only the owner knows. */
-  readonly #explainCall = async (error: unknown): Promise<never> => {
-    const isUnanswered = error instanceof NoLeaderError || error instanceof UnknownOutcomeError;
-    const why = isUnanswered && this.#link.connection !== null ? await this.#askForStall() : null;
-    if (why === null) return this.#explain(error);
-    throw error instanceof UnknownOutcomeError ? new UnknownOutcomeError(why) : notExecuted(why);
-  };
-
-  /** Calls that fail together share one request. */
-  #askForStall(): Promise<string | null> {
-    this.#stall ??= this.#native
-      .status(AbortSignal.timeout(STALL_QUERY_MS))
-      .then(stallOf, () => undefined)
-      .then((stall) => {
-        this.#stall = null;
-        return stall === undefined ? null : describeHoldUp(this.#endpoint.address, stall.stalledMs);
-      });
-    return this.#stall;
-  }
-
-  /** Replaces the client's words about members and leaders with what is known about the owner. */
+  /** Replaces the client's words about members and leaders with what is known about the owner and its disk. */
   readonly #explain = (error: unknown): never => {
-    const { connection, problem } = this.#link;
-    if (connection !== null) throw error;
+    const { connection, heldUpMs } = this.#link;
+    if (connection !== null && heldUpMs === 0) throw error;
+    const problem = connection === null ? this.#link.problem : describeHoldUp(this.#endpoint.address, heldUpMs);
     if (error instanceof UnknownOutcomeError) throw new UnknownOutcomeError(problem);
     throw error instanceof UnavailableError ? notExecuted(problem) : error;
   };

@@ -17,7 +17,6 @@ import { type NodeId, nodeOf } from '../../../kernel/address.ts';
 import { isAcceptQuorum, isPrepareQuorum } from '../../../replication/membership/membership.ts';
 import type { Replica } from '../../../replication/replica.ts';
 import { TICK_MS } from '../../../runtimes/host/event-loop-watch.ts';
-import { describeHoldUp } from '../../api/calls/member-warnings.ts';
 import type { DiskStatus, Reachability, StalledDisk } from '../../api/member-status.ts';
 import type { MemberNode } from '../node.ts';
 import type { MemberOptions } from './options.ts';
@@ -70,7 +69,6 @@ export class DiskStall {
   readonly #node: MemberNode;
   readonly #peers: Peers;
   readonly #name: string;
-  readonly #directory: string;
   readonly #thresholdMs: number;
   readonly #meter = new StallMeter();
   /** The waits of the last `PEAK_WINDOW_MS`, oldest first. */
@@ -79,11 +77,10 @@ export class DiskStall {
   #backoffMs = 0;
   #sinceLastStallMs = Number.POSITIVE_INFINITY;
 
-  constructor(node: MemberNode, peers: Peers, { name, directory, timing }: MemberOptions) {
+  constructor(node: MemberNode, peers: Peers, { name, timing }: MemberOptions) {
     this.#node = node;
     this.#peers = peers;
     this.#name = name;
-    this.#directory = directory ?? name;
     this.#thresholdMs = Math.max(STALL_MS, STALL_ELECTION_TIMEOUTS * (timing?.toleratedStallMs ?? 0));
   }
 
@@ -104,10 +101,10 @@ export class DiskStall {
     return { member: this.#name, stalledMs: this.#stall.longestMs, isCutOff: this.#node.isCutOff };
   }
 
-  /** Says what a call that has timed out has probably waited for. Null if that is not the disk. */
-  get holdUp(): string | null {
+  /** For how long the disk has held up work, if that is long enough to explain a timeout. Otherwise 0. */
+  get heldUpMs(): number {
     const waitMs = this.#stall?.longestMs ?? this.waits.diskMs;
-    return waitMs < HOLD_UP_MS_MIN ? null : describeHoldUp(this.#directory, waitMs);
+    return waitMs < HOLD_UP_MS_MIN ? 0 : waitMs;
   }
 
   /** Whether further ticks are needed, even if the node is idle. */

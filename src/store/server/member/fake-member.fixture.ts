@@ -38,6 +38,7 @@ export class FakeMember implements Member {
   readonly clusterFormat = 7;
   diskSpace: Member['diskSpace'] = null;
   waits: Member['waits'] = { diskMs: 0, commandMs: 0 };
+  readonly heldUpMs = 0;
   readonly environment = realEnvironment;
   readonly watches: Member['watches'] = {
     responseSlicer: new TimeSlicer({ environment: realEnvironment }),

@@ -5,12 +5,12 @@ import { withPairs } from '../../../replication/membership/succession.ts';
 import { mayStop } from './may-stop.ts';
 
 /** Each member in `paired` has a successor, whose name is its own in upper case. */
-function decide(node: string, { voters = 'abc', paired = '', silent = '', groups = [], leader = 'b' }) {
+function decide(node: string, { voters = 'abc', paired = '', silent = '', stalled = '', groups = [], leader = 'b' }) {
   const learners = [...paired.toUpperCase()];
   const pairs = learners.map((successor) => ({ successor, predecessor: successor.toLowerCase(), isTakingOver: false }));
   const membership = withPairs({ ...membershipOf([...voters]), learners }, pairs);
   const reachabilityOf = (other: string) => (silent.includes(other) ? 'unreachable' : 'reachable');
-  return mayStop(node, { membership, groups, leader, reachabilityOf });
+  return mayStop(node, { membership, groups, leader, reachabilityOf, stalled: [...stalled] });
 }
 
 test('without a deploy, every member may stop, even the last', () => {
@@ -32,6 +32,11 @@ test('a silent successor lets its predecessor stop only if no quorum needs it', 
     { paired: 'a', silent: 'A', voters: 'a' },
   ])
     assert.partialDeepStrictEqual(decide('a', view), { isNeeded: true, request: null });
+});
+
+test('a member whose disk is stalled is no spare', () => {
+  assert.equal(decide('a', { paired: 'a', stalled: 'b' }).isNeeded, true);
+  assert.equal(decide('a', { paired: 'a', stalled: 'a' }).isNeeded, false);
 });
 
 test('a member without a successor needs a barrier, and a successor may be rolled back', () => {

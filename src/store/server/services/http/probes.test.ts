@@ -39,6 +39,22 @@ test('an instance is alive, and neither ready nor healthy, until it has opened',
   assert.doesNotMatch(await get('/readyz?verbose'), /open|503/);
 });
 
+test('a stall fails /health after ten seconds, and /readyz only once the member is cut off', async (t) => {
+  t.after(() => Object.assign(member, { standing: {}, waits: { diskMs: 0, commandMs: 0 } }));
+  member.waits = { diskMs: 9_750, commandMs: 9_750 };
+  assert.match(await get('/health'), /^200/);
+  member.waits = { diskMs: 0, commandMs: 10_000 };
+  assert.match(await get('/health'), /^503 .*STALL: fake has been executing one command for 10 s/);
+  member.waits = { diskMs: 10_000, commandMs: 0 };
+  member.standing = { stalledDisks: [{ member: 'fake', stalledMs: 10_000, isCutOff: false }] };
+  assert.match(await get('/health'), /^503 .*STALL: the disk of fake has held up writes for 10 s"/);
+  for (const path of ['/readyz', '/health?exclude=STALL']) assert.match(await get(path), /^200/);
+  member.standing = { leader: null, stalledDisks: [{ member: 'fake', stalledMs: 10_000, isCutOff: true }] };
+  assert.match(await get('/readyz'), /^503 .*\[-\]disk failed: the disk of fake .* has cut itself off/s);
+  assert.match(await get('/health?exclude=STALL'), /^503 .*has cut itself off/);
+  for (const path of ['/livez', '/health?serializable=true']) assert.match(await get(path), /^200/);
+});
+
 test('a joining member is not ready before it has learned of itself, even if its reads then succeed', async (t) => {
   t.after(() => (member.standing = {}));
   member.standing = { members: [] };

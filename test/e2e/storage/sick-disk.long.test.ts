@@ -1,0 +1,135 @@
+// Needs its own process: it sets LD_PRELOAD.
+/** Real members whose disk hangs. test/service-levels/sick-disks has the time limits, in virtual time. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { connect } from '../../../src/exports/coterie.ts';
+import { unpackRelease } from '../../releases/archives.ts';
+import { coterie } from '../../support/command.ts';
+import { MAIN } from '../../support/paths.ts';
+import { TestCluster, type TestNode } from '../../support/servers/cluster.ts';
+import { HangingDisk, NEEDS_HANGING_DISK } from '../../support/servers/hanging-disk.ts';
+import { eventually, PATIENCE_MS } from '../../support/until.ts';
+import { RELEASE_0_9 } from '../upgrades/released-data.ts';
+
+/** Keeps the leader on a busy machine, and leaves the threshold of a stall as it is. */
+const FLAGS = ['--memory', '256MiB', '--election-timeout', '2s'];
+const LARGE = 'x'.repeat(200_000);
+
+async function start(t: TestContext, count: number, program = MAIN) {
+  const disk = new HangingDisk(t);
+  const cluster = await TestCluster.start(count, FLAGS, program);
+  t.after(() => cluster.close());
+  const store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+  t.after(() => store.close());
+  await store.put('first', 'value');
+  return { disk, cluster, store };
+}
+
+async function get({ client }: TestNode, path: string): Promise<string> {
+  const response = await fetch(`http://${client}${path}`);
+  return `${response.status} ${await response.text()}`;
+}
+
+function untilReady(node: TestNode): Promise<boolean> {
+  return eventually(async () => (await get(node, '/readyz')).startsWith('200'));
+}
+
+/** Writes more than a leader's flush buffers hold. */
+async function fillBuffers(store): Promise<void> {
+  for (let index = 0; index < 300; index += 1) await store.put('large', LARGE);
+}
+
+test('a leader whose disk hangs cuts itself off, says why, and returns', NEEDS_HANGING_DISK, async (t) => {
+  const { disk, cluster, store } = await start(t, 3);
+  const sick = await cluster.leader();
+  disk.hang(sick.directory);
+  await fillBuffers(store);
+  await sick.complaint(/has cut itself off/);
+  const leader = await cluster.leader([sick]);
+
+  const stall = new RegExp(
+    `the disk of ${sick.name} has held up writes for \\d+ s, so ${sick.name} has cut itself off`,
+    'i',
+  );
+  for (const path of ['/livez', '/health?serializable=true']) assert.match(await get(sick, path), /^200/);
+  for (const path of ['/readyz', '/health', '/']) assert.match(await get(sick, path), stall);
+  assert.match(await get(sick, '/metrics'), /^coterie_disk_stall_seconds [1-9]/m);
+  assert.match(await get(leader, '/metrics'), /^coterie_disk_stall_seconds 0$/m);
+  await leader.complaint(new RegExp(`the disk of ${sick.name} has held up writes`));
+  await eventually(async () => stall.test(await get(leader, '/')));
+  for (const command of [['status'], ['doctor', '--data', sick.directory]]) {
+    const { code, stdout } = await coterie([...command, '--endpoints', leader.client]);
+    assert.equal(code, 1);
+    assert.match(stdout, stall);
+    assert.match(stdout, /one more failure stops writes/);
+    assert.doesNotMatch(stdout, /peer ports|no leader|tolerates/);
+  }
+  assert.doesNotMatch(sick.complaints.split('has cut itself off')[1], /cannot reach a quorum|no heartbeat/);
+
+  disk.recover();
+  await untilReady(sick);
+  assert.equal((await sick.status()).revision, (await leader.status()).revision);
+});
+
+test('a watch leaves a follower whose log hangs', NEEDS_HANGING_DISK, async (t) => {
+  const { disk, cluster, store } = await start(t, 3);
+  const sick = await cluster.follower();
+  await using watcher = connect(sick.client, { timeoutMs: PATIENCE_MS });
+  const changes = watcher.watch('key', { revision: 1 })[Symbol.asyncIterator]();
+  await store.put('key', 'before');
+  await changes.next();
+  disk.hang(join(sick.directory, 'wal'));
+  await store.put('other', 'value');
+  await sick.complaint(/has cut itself off/);
+  const { revision } = await store.put('key', 'after');
+  assert.equal((await changes.next()).value.revision, revision);
+  await changes.return();
+});
+
+test("a shard's leader whose flush hangs stops neither reads nor writes", NEEDS_HANGING_DISK, async (t) => {
+  const { disk, cluster, store } = await start(t, 3);
+  const endpoints = ['--endpoints', cluster.endpoints.join()];
+  assert.equal((await coterie(['shards', 'grow', ...endpoints])).code, 0);
+  await store.put('large', LARGE);
+  const { groups } = JSON.parse((await coterie(['shards', '--json', ...endpoints])).stdout);
+  const sick = cluster.node(groups.at(-1).leader);
+  disk.hang(join(sick.directory, 'storage'));
+  await fillBuffers(store);
+  await sick.complaint(/has cut itself off/);
+  const { revision } = await store.put('large', 'small');
+  assert.equal((await store.get('large')).modRevision, revision);
+});
+
+test('peers of 0.9 count as fit, and go on without the member', NEEDS_HANGING_DISK, async (t) => {
+  const { disk, cluster, store } = await start(t, 3, (await unpackRelease(RELEASE_0_9.commit)).main);
+  const sick = await cluster.follower();
+  await sick.stop();
+  sick.program = MAIN;
+  await sick.start();
+  await untilReady(sick);
+  disk.hang(sick.directory);
+  await store.put('key', 'value');
+  await sick.complaint(/has cut itself off/);
+  await fillBuffers(store);
+  const { members } = await (await cluster.leader([sick])).status();
+  assert.equal(members.find(({ name }) => name === sick.name).reachability, 'reachable', '0.9 reads its pings');
+  disk.recover();
+  await untilReady(sick);
+});
+
+test('a sole member stays ready, fails /health, and ends by the signal', NEEDS_HANGING_DISK, async (t) => {
+  const { disk, cluster } = await start(t, 1);
+  const [node] = cluster.nodes;
+  disk.hang(node.directory);
+  await using impatient = connect(node.client, { timeoutMs: 1_000 });
+  await assert.rejects(impatient.put('key', 'value'));
+  await eventually(async () => /^503 .*STALL: the disk of a has held up writes/.test(await get(node, '/health')));
+  for (const path of ['/livez', '/readyz', '/health?exclude=STALL']) assert.match(await get(node, path), /^200/);
+  await node.stop();
+  assert.equal(node.child.signalCode, 'SIGTERM');
+  assert.match(node.complaints, /has waited 30 s for the disk of .* ends by the signal/);
+  disk.recover();
+  await node.start();
+  assert.equal((await node.status()).revision >= 2, true);
+});
