@@ -93,6 +93,13 @@ const NOT_A_MEMBER_CERTIFICATE =
   "its certificate is not a member certificate for the host in that member's peer address";
 const PING = sealFrame([frameOf(new Uint8Array(0))]);
 
+/** This node has closed a connection, because nothing arrived on it. */
+export class SilenceError extends Error {
+  constructor() {
+    super(`timed out: nothing received for ${SILENCE_MS_MAX} ms`);
+  }
+}
+
 /**
  * A TCP connection to a peer. Performs the handshake (handshake.ts), and then carries frames, batching small ones into
  * one write.
@@ -123,7 +130,7 @@ export class Connection {
    * peer's configured address instead, and the real peer then closes this connection.
    */
   #isUnverified = false;
-  #lastReceived: number = performance.now();
+  #lastReceivedMs: number = performance.now();
   #lastSent: number = performance.now();
   #closed: { readonly reason: Error | null } | null = null;
 
@@ -137,6 +144,11 @@ export class Connection {
     socket.on('error', (error) => this.close(error));
     socket.on('close', () => this.close(null));
     if (options.dialled !== null) this.#greet(options.dialled);
+  }
+
+  /** When the last bytes arrived, also those of an incomplete frame. A `performance.now()` reading. */
+  get lastReceivedMs(): number {
+    return this.#lastReceivedMs;
   }
 
   /** Returns the number of buffered bytes that would be sent before this frame. */
@@ -188,8 +200,7 @@ export class Connection {
   /** Called periodically. Pings an idle connection, and closes one on which nothing has arrived for too long. */
   check(): void {
     const now = performance.now();
-    if (now - this.#lastReceived > SILENCE_MS_MAX)
-      this.close(new Error(`timed out: nothing received for ${SILENCE_MS_MAX} ms`));
+    if (now - this.#lastReceivedMs > SILENCE_MS_MAX) this.close(new SilenceError());
     else if (this.#peer !== null && now - this.#lastSent > PING_AFTER_MS) {
       this.send(PING);
       this.flush();
@@ -233,7 +244,7 @@ export class Connection {
     }
     this.#hasReceived = true;
     // Data received during the handshake does not reset the timeout, so a slow sender cannot hold the connection open.
-    if (this.#peer !== null) this.#lastReceived = performance.now();
+    if (this.#peer !== null) this.#lastReceivedMs = performance.now();
     const bytesMax = (): number => (this.#peer === null ? GREETING_BYTES_MAX : this.#options.frameBytesMax);
     try {
       for (const payload of this.#reader.read(chunk, bytesMax)) {
@@ -303,7 +314,7 @@ export class Connection {
 
   #accept({ from, history, format = FORMAT_UNNAMED }: Hello): void {
     this.#peer = from;
-    this.#lastReceived = performance.now();
+    this.#lastReceivedMs = performance.now();
     this.format = format;
     this.incarnation = currentIncarnation(history);
     this.#unconfirmed = history;

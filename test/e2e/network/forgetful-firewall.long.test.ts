@@ -1,0 +1,98 @@
+/** Real members, each of which its peers reach through a firewall. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
+import { connect } from '../../../src/exports/coterie.ts';
+import { unpackRelease } from '../../releases/archives.ts';
+import { freePorts } from '../../support/ports.ts';
+import { TestNode } from '../../support/servers/cluster.ts';
+import { Load } from '../../support/servers/load.ts';
+import { suspend } from '../../support/suspend.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { eventually, PATIENCE_MS } from '../../support/until.ts';
+import { RELEASE_0_9 } from '../upgrades/released-data.ts';
+import { Firewall } from './firewall.ts';
+
+/** @param released  the member that runs 0.9 */
+async function startCluster(t: TestContext, released?: string) {
+  const nodes: TestNode[] = [];
+  t.after(() => Promise.all(nodes.map((node) => node.kill())));
+  const directory = temporaryDirectory(t);
+  const [peerPorts, clientPorts] = [await freePorts(3), await freePorts(3)];
+  const firewalls = await Promise.all(peerPorts.map((port) => Firewall.open(port)));
+  t.after(() => Promise.all(firewalls.map((firewall) => firewall.close())));
+  const cluster = [...'abc'].map((name, at) => `${name}=127.0.0.1:${firewalls[at].port}`).join();
+  const endpoints = clientPorts.map((port) => `127.0.0.1:${port}`);
+  for (const [at, name] of [...'abc'].entries()) {
+    const flags = ['--peer', `127.0.0.1:${peerPorts[at]}`, '--cluster', cluster];
+    const node = new TestNode({ name, client: endpoints[at], calls: 0 }, join(directory, name), flags);
+    if (name === released) node.program = (await unpackRelease(RELEASE_0_9.commit)).main;
+    nodes.push(node);
+  }
+  await Promise.all(nodes.map((node) => node.start()));
+  for (const node of nodes)
+    await eventually(async () => {
+      const status = await node.status();
+      return status?.leader && status.members.every(({ reachability }) => reachability === 'reachable');
+    });
+  /** Returns a function that returns what the members have logged since. */
+  const markLogs = () => {
+    const lengths = nodes.map(({ complaints }) => complaints.length);
+    return () => nodes.map(({ complaints }, at) => complaints.slice(lengths[at])).join('');
+  };
+  return { nodes, firewalls, endpoints, markLogs };
+}
+
+for (const released of [undefined, 'a', 'c']) {
+  const members = released === undefined ? '' : `, while ${released} runs 0.9`;
+  test(`a default lock survives when firewalls forget all connections${members}`, async (t) => {
+    const { firewalls, endpoints, markLogs } = await startCluster(t, released);
+    await using store = connect(endpoints, { timeoutMs: PATIENCE_MS });
+    await using load = new Load(endpoints, 4);
+    await load.progress(50);
+    const logs = markLogs();
+    await using lock = await store.lock('lock');
+    for (const firewall of firewalls) firewall.forget();
+    const startMs = performance.now();
+    await store.put('key', 'value');
+    t.diagnostic(`writes stopped for ${Math.round(performance.now() - startMs)} ms`);
+    await setTimeout(11_000 - Math.min(11_000, performance.now() - startMs)); // beyond the TTL, and the timeout of a connection
+    assert.equal(lock.signal.aborted, false);
+    assert.doesNotMatch(logs(), /no connection to node/);
+    await load.stop();
+    await load.verify(endpoints);
+  });
+}
+
+test('a member that pauses for five seconds loses no peer and no write, and does not blame its peers', async (t) => {
+  const { nodes, endpoints, markLogs } = await startCluster(t);
+  await using load = new Load(endpoints, 4);
+  for (const node of nodes) {
+    await load.progress(50);
+    const logs = markLogs();
+    await suspend(node.pid);
+    await setTimeout(5_000);
+    node.resume();
+    await using store = connect(node.client, { timeoutMs: PATIENCE_MS, discover: false });
+    await store.put('key', 'value');
+    assert.doesNotMatch(logs(), new RegExp(`no connection to node|nothing received from node "[^${node.name}]"`));
+  }
+  await load.stop();
+  await load.verify(endpoints);
+});
+
+test('an idle sharded store dials nothing, and replaces forgotten connections before the next request', async (t) => {
+  const { firewalls, endpoints, markLogs } = await startCluster(t);
+  const grown = await runRecorded(['shards', 'grow', '--partitions', '4', `--endpoints=${endpoints}`]);
+  assert.equal(grown.code, 0, grown.stderr);
+  const logs = markLogs();
+  await setTimeout(15_000);
+  assert.doesNotMatch(logs(), /second connection|connected to node/);
+  for (const firewall of firewalls) firewall.forget();
+  await eventually(() => (logs().match(/connected to node/g)?.length ?? 0) >= 6);
+  assert.doesNotMatch(logs(), /no connection to node/);
+  await using store = connect(endpoints, { timeoutMs: PATIENCE_MS });
+  for (const key of 'abcdefgh') await store.put(key, 'value');
+});
