@@ -10,7 +10,7 @@ import type { Server } from '../../store/server/start.ts';
 import { EXIT } from '../command.ts';
 import { OUTPUT_GRACE_MS, type Terminal } from '../terminal.ts';
 
-/** Shutdown timeout, after which the process exits anyway: 1.5 s to transfer leadership, and 10 s to drain and flush. */
+/** Shutdown timeout, after which the process waits only for its disk: 1.5 s to transfer leadership, and 10 s to drain and flush. */
 const CLOSE_MS_MAX = 11_500;
 /** After a signal, how long a member waits for its disk before it ends the process by that signal. */
 const STOP_MS_MAX = 30_000;
@@ -83,7 +83,7 @@ function governMemory({ member }: Server, onLog: Log): () => void {
   };
 }
 
-/** Waits for in-flight calls to finish, and exits the process if that takes longer than `CLOSE_MS_MAX`. */
+/** Waits for in-flight calls to finish. After `CLOSE_MS_MAX`, closes only the member, and then exits the process. */
 export async function closeInTime(server: Server, terminal: Terminal, onLog: Log): Promise<void> {
   const exit = (): void => terminal.exit?.(EXIT.failed);
   const late = setTimeout(() => {
@@ -107,7 +107,9 @@ export async function endIfDiskHangs(
   if (terminal.endBySignal === undefined) return;
   await interrupted;
   await sleep(STOP_MS_MAX, undefined, { ref: false });
-  const line = `has waited ${STOP_MS_MAX / 1000} s for the disk of "${directory}" since it was asked to stop, and ends by the signal: check the device`;
+  // The kernel ignores a signal without a handler for the first process of a container.
+  const ending = process.pid === 1 ? 'needs SIGKILL, because it runs as PID 1' : 'ends by the signal';
+  const line = `has waited ${STOP_MS_MAX / 1000} s for the disk of "${directory}" since it was asked to stop, and ${ending}: check the device`;
   onLog(line, { level: 'error', event: 'diskStalled', ms: STOP_MS_MAX });
   await sleep(OUTPUT_GRACE_MS, undefined, { ref: false });
   terminal.endBySignal();

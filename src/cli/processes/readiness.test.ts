@@ -3,11 +3,19 @@ import { test } from 'node:test';
 import { reportReadiness } from './readiness.ts';
 
 /** Returns the reports of a member in virtual time, each after its second. */
-async function reportsOf({ leaderAtMs = 0, coreAtMs = 0, shardsAtMs = 0, failsAtMs = 300_000, outageMs = [0, 0] }) {
+async function reportsOf({
+  leaderAtMs = 0,
+  coreAtMs = 0,
+  shardsAtMs = 0,
+  failsAtMs = 300_000,
+  outageMs = [0, 0],
+  isDisk = false,
+}) {
   let nowMs = 0;
   const setTimer = (delayMs, callback) => {
     nowMs += delayMs;
     member.hasLeader = nowMs >= leaderAtMs && !(nowMs >= outageMs[0] && nowMs < outageMs[1]);
+    member.node.isCutOff = isDisk && !member.hasLeader;
     if (member.hasLeader) member.leaderLostAtMs = nowMs;
     if (nowMs >= failsAtMs) member.lifecycle.failure = new Error('failed');
     callback();
@@ -15,6 +23,7 @@ async function reportsOf({ leaderAtMs = 0, coreAtMs = 0, shardsAtMs = 0, failsAt
   const member = {
     environment: { now: () => nowMs, setTimer },
     lifecycle: { failure: null },
+    node: { isCutOff: false },
     hasLeader: false,
     leaderLostAtMs: Number.NEGATIVE_INFINITY,
     status: () => ({ leader: 'b' }),
@@ -45,6 +54,11 @@ test('the status follows a later loss of the quorum, but not an election', async
     '24.1 READY=1\nSTATUS=no quorum',
     '40 READY=1\nSTATUS=serving',
   ]);
+});
+
+test('a member that has cut itself off names its disk', async () => {
+  const reports = await reportsOf({ outageMs: [20_000, 40_000], isDisk: true });
+  assert.deepEqual(reports.slice(1), ['20.1 READY=1\nSTATUS=disk stalled', '40 READY=1\nSTATUS=serving']);
 });
 
 test('a member that fails is never ready', async () => {

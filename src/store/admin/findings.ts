@@ -138,12 +138,10 @@ function* checkDamage(statuses: readonly StoreStatus[], suggest: Suggestions): G
 export function* checkStalls(members: readonly MemberReport[]): Generator<Finding> {
   const stalls = stalledDisks(members);
   if (stalls.length === 0) return;
-  const margin = isSharded(members) ? [] : [describeMargin(members)];
-  yield problem(
-    'diskStalled',
-    [...stalls.map(describeStall), ...margin].join('; '),
-    STALL_ADVICE.replaceAll('. ', '.\n'),
-  );
+  const margin = isSharded(members)
+    ? 'each group with a replica there tolerates fewer failures'
+    : describeMargin(members);
+  yield problem('diskStalled', [...stalls.map(describeStall), margin].join('; '), STALL_ADVICE.replaceAll('. ', '.\n'));
 }
 
 /** A member that has cut itself off knows no leader, and lags. That says nothing about the network or the other members. */

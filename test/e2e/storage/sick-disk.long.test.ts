@@ -1,7 +1,7 @@
 // Needs its own process: it sets LD_PRELOAD.
 /** Real members whose disk hangs. test/service-levels/sick-disks has the time limits, in virtual time. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect } from '../../../src/exports/coterie.ts';
 import { unpackRelease } from '../../releases/archives.ts';
@@ -16,9 +16,9 @@ import { RELEASE_0_9 } from '../upgrades/released-data.ts';
 const FLAGS = ['--memory', '256MiB', '--election-timeout', '2s'];
 const LARGE = 'x'.repeat(200_000);
 
-async function start(t: TestContext, count: number, program = MAIN) {
+async function start(t: TestContext, count: number, program = MAIN, flags = FLAGS) {
   const disk = new HangingDisk(t);
-  const cluster = await TestCluster.start(count, FLAGS, program);
+  const cluster = await TestCluster.start(count, flags, program);
   t.after(() => cluster.close());
   const store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
   t.after(() => store.close());
@@ -72,7 +72,7 @@ test('a leader whose disk hangs cuts itself off, says why, and returns', NEEDS_H
   assert.equal((await sick.status()).revision, (await leader.status()).revision);
 });
 
-test('a watch leaves a follower whose log hangs', NEEDS_HANGING_DISK, async (t) => {
+test('a follower whose log hangs takes in no more writes, and a watch leaves it', NEEDS_HANGING_DISK, async (t) => {
   const { disk, cluster, store } = await start(t, 3);
   const sick = await cluster.follower();
   await using watcher = connect(sick.client, { timeoutMs: PATIENCE_MS });
@@ -85,6 +85,9 @@ test('a watch leaves a follower whose log hangs', NEEDS_HANGING_DISK, async (t) 
   const { revision } = await store.put('key', 'after');
   assert.equal((await changes.next()).value.revision, revision);
   await changes.return();
+  const before = await eventually(() => sick.status());
+  await fillBuffers(store);
+  assert.equal((await eventually(() => sick.status())).revision, before.revision);
 });
 
 test("a shard's leader whose flush hangs stops neither reads nor writes", NEEDS_HANGING_DISK, async (t) => {
@@ -100,6 +103,29 @@ test("a shard's leader whose flush hangs stops neither reads nor writes", NEEDS_
   const { revision } = await store.put('large', 'small');
   assert.equal((await store.get('large')).modRevision, revision);
 });
+
+test(
+  'a leader stays if the disk of an idle follower hangs too, and the probes of the log survive a rollback',
+  NEEDS_HANGING_DISK,
+  async (t) => {
+    // A threshold of ten seconds leaves a busy machine time to hang the other disks.
+    const { disk, cluster, store } = await start(t, 3, MAIN, ['--election-timeout', '5s']);
+    const leader = await cluster.leader();
+    disk.hang(leader.directory);
+    await store.put('key', 'value');
+    disk.hang(dirname(leader.directory));
+    await leader.complaint(/has held up writes/);
+    for (const node of cluster.nodes) await node.complaint(/the disk of ".*" has held up writes/);
+    for (const node of cluster.nodes) await untilReady(node);
+    disk.recover();
+    await store.put('key', 'later');
+    await cluster.killAll();
+    const { main } = await unpackRelease(RELEASE_0_9.commit);
+    for (const node of cluster.nodes) node.program = main;
+    await cluster.startAll();
+    assert.equal((await store.get('key')).valueText, 'later');
+  },
+);
 
 test('peers of 0.9 count as fit, and go on without the member', NEEDS_HANGING_DISK, async (t) => {
   const { disk, cluster, store } = await start(t, 3, (await unpackRelease(RELEASE_0_9.commit)).main);
@@ -119,11 +145,10 @@ test('peers of 0.9 count as fit, and go on without the member', NEEDS_HANGING_DI
 });
 
 test('a sole member stays ready, fails /health, and ends by the signal', NEEDS_HANGING_DISK, async (t) => {
-  const { disk, cluster } = await start(t, 1);
+  const { disk, cluster, store } = await start(t, 1);
   const [node] = cluster.nodes;
   disk.hang(node.directory);
-  await using impatient = connect(node.client, { timeoutMs: 1_000 });
-  await assert.rejects(impatient.put('key', 'value'));
+  store.put('key', 'value').catch(() => {});
   await eventually(async () => /^503 .*STALL: the disk of a has held up writes/.test(await get(node, '/health')));
   for (const path of ['/livez', '/readyz', '/health?exclude=STALL']) assert.match(await get(node, path), /^200/);
   await node.stop();
@@ -131,5 +156,5 @@ test('a sole member stays ready, fails /health, and ends by the signal', NEEDS_H
   assert.match(node.complaints, /has waited 30 s for the disk of .* ends by the signal/);
   disk.recover();
   await node.start();
-  assert.equal((await node.status()).revision >= 2, true);
+  assert.equal((await store.get('first')).valueText, 'value');
 });

@@ -118,6 +118,9 @@ export function testPassingStall(role: Role, fault: FaultName, rounds: number): 
         cure();
         await cluster.sleep(round < rounds ? 120_000 - PASSING_STALL_MS : 2 * RECOVERY_MS);
       }
+      // Within 8 s, a flush may not fall far enough behind, and a slow disk may have little to write.
+      if (fault === 'disk' || fault === 'log')
+        assert(cluster.cutOffAtMs.has(sick.name), 'the member must have been cut off');
       assert.deepEqual(failedReads(load, cluster.nowMs - RECOVERY_MS), []);
       assert.deepEqual(load.lostLocks, []);
       assert.deepEqual(placement(), before);

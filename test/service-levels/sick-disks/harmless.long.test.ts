@@ -1,10 +1,16 @@
 /** Stalls in which no member may cut itself off, or in which that must harm nobody. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { put } from '../../../src/store/machine/requests.ts';
+import { changeCorruptAlarms } from '../../../src/store/server/maintenance/corrupt-alarms.ts';
+import { CORE } from '../../../src/store/sharding/map.ts';
 import { FAULT_NAMES, failedReads, leads, probes, testPassingStall, withLoad } from './cases.suite.ts';
-import { FAULTS, ROLES } from './cluster.ts';
+import { FAULTS, ROLES, SickCluster } from './cluster.ts';
+import { PINNED } from './load.ts';
 
-for (const role of ROLES) for (const fault of FAULT_NAMES) testPassingStall(role, fault, 1);
+for (const role of ROLES) testPassingStall(role, 'disk', 1);
+for (const role of ['leader', 'shard'] as const)
+  for (const fault of ['log', 'flush', 'slow'] as const) testPassingStall(role, fault, 1);
 for (const role of ['follower', 'shard'] as const) testPassingStall(role, 'disk', 3);
 
 for (const role of ['leader', 'shard'] as const) {
@@ -47,6 +53,67 @@ test('if all disks hang in turn, the first member returns, and reads go on every
     },
     1,
   ));
+
+for (const seed of [1, 2, 8])
+  test(`a second disk that hangs in a quiet store stops no reads (seed ${seed})`, () =>
+    SickCluster.run({ role: 'leader', seed }, async (cluster) => {
+      const members = cluster.byRole;
+      cluster.sicken(members[0], FAULTS.disk);
+      await members[0].call(put('key', 'value'));
+      await cluster.sleep(1_500);
+      cluster.sicken(members[1], FAULTS.disk);
+      await cluster.sleep(30_000);
+      for (const member of members) assert.deepEqual((await probes(member)).slice(0, 3), [200, 200, 200]);
+    }));
+
+test('a member does not count on a quarantined peer', () =>
+  withLoad(
+    { role: 'leader', seed: 1 },
+    async (cluster, [sick, healthy, quarantined]) => {
+      const { node, core } = sick;
+      const verdict = { suspects: [quarantined.name], majority: [sick.name, healthy.name] };
+      const command = { type: 'raiseCorrupt', cluster: core.learner.membership.cluster, group: CORE, ...verdict };
+      await changeCorruptAlarms({ node, core, sleep: (ms) => cluster.sleep(ms) }, command);
+      await cluster.until('the peer is quarantined', () => quarantined.lifecycle.isQuarantined);
+      cluster.sicken(sick, FAULTS.disk);
+      await cluster.sleep(20_000);
+      assert.deepEqual([sick.node.isCutOff, await healthy.catchUp(5_000)], [false, true]);
+    },
+    0.5,
+  ));
+
+// The first member cannot catch up from peers whose logs hang. The manual states this limit.
+test('if the other disks stall while a member is cut off, only the clients that know no other member lose reads', () =>
+  withLoad(
+    { role: 'leader', seed: 1 },
+    async (cluster, [first, ...others], load) => {
+      const cureFirst = cluster.sicken(first, FAULTS.disk);
+      await cluster.sleep(6_000);
+      const cures = others.map((member) => cluster.sicken(member, FAULTS.disk));
+      await cluster.sleep(2_000);
+      cureFirst();
+      await cluster.sleep(6_000);
+      for (const cure of cures) cure();
+      await cluster.sleep(20_000);
+      const failedGets = failedReads(load, cluster.nowMs - 10_000).filter((read) => read.startsWith('get'));
+      assert.deepEqual(failedGets.sort(), PINNED.map((client) => `get of ${client}`).sort());
+      assert.deepEqual(await probes(first), [200, 200, 200, 200]);
+    },
+    0.5,
+  ));
+
+test('a defragmentation for which writes wait cuts nobody off', () =>
+  withLoad({ role: 'leader', seed: 1 }, async (cluster, [leader]) => {
+    leader.node.reclaim = async () => {
+      const resumeFlushes = cluster.sicken(leader, FAULTS.flush);
+      await cluster.sleep(30_000);
+      assert(leader.core.learner.isFlushBehind(leader.core.limits));
+      resumeFlushes();
+    };
+    await leader.reclaim();
+    await cluster.sleep(5_000);
+    assert.deepEqual([...cluster.cutOffAtMs], []);
+  }));
 
 test('a member returns once another is down, and reads go on', () =>
   withLoad({ role: 'follower', seed: 1 }, async (cluster, [sick, ...others]) => {

@@ -20,8 +20,11 @@ const READ_BARRIER = { type: 'query', query: range(EVERYTHING.key), consistency:
 
 interface DispatcherHooks {
   readonly onFailedWrite: () => void;
-  /** Returns a description of the member's disk while that holds up work, and otherwise null. */
-  readonly describeHoldUp: () => string | null;
+  /**
+   * Returns a description of the member's disk while that holds up work, and otherwise null.
+   * @param isBlocked  whether the call has waited for a group that seems to be down
+   */
+  readonly describeHoldUp: (isBlocked: boolean) => string | null;
 }
 
 /**
@@ -37,7 +40,7 @@ export class Dispatcher {
   readonly #node: MemberNode;
   readonly #core: MemberContext['core'];
   readonly #lifecycle: Lifecycle;
-  readonly #describeHoldUp: () => string | null;
+  readonly #describeHoldUp: DispatcherHooks['describeHoldUp'];
 
   constructor({ node, core, lifecycle }: MemberContext, { onFailedWrite, describeHoldUp }: DispatcherHooks) {
     this.#describeHoldUp = describeHoldUp;
@@ -113,7 +116,7 @@ export class Dispatcher {
 
   /** While the disk holds up work, an error names the disk, and not a leader or a group that seems to be down. */
   #settle(outcome: Exclude<RouterOutput, { readonly type: 'blocked' }>): void {
-    const why = outcome.type === 'answered' ? null : this.#describeHoldUp();
+    const why = outcome.type === 'answered' ? null : this.#describeHoldUp(outcome.blocker !== undefined);
     if (why === null) this.#calls.settle(outcome);
     else this.#calls.settle({ ...outcome, blocker: undefined }, explainFailure(outcome, why));
   }

@@ -16,12 +16,18 @@ function replicaOf(voters: string) {
 
 /** The member `a`, with a replica of each group. */
 function member({ groups = ['abc'], timing = {} } = {}) {
-  const node = { logPositions: { written: 0, durable: 0 }, isCutOff: false, dropHeld: () => {} };
+  const node = {
+    logPositions: { written: 0, durable: 0 },
+    isCutOff: false,
+    dropHeld: () => {},
+    probeLog: () => self.write(),
+  };
   const reports = new Map([...'bcde'].map((peer) => [peer, HEALTHY]));
   const down = new Set<string>();
   const peers = {
     reachabilityOf: (peer) => (down.has(peer) ? 'unreachable' : 'reachable'),
     reportedDiskOf: (peer) => reports.get(peer),
+    isQuarantined: () => false,
   };
   const stall = new DiskStall(node, peers, { name: 'a', timing });
   const replicas = groups.map(replicaOf);
@@ -85,6 +91,30 @@ test('each relapse within 30 s doubles the absence, up to a minute, and a later 
   assert.equal(absenceAfterStall(), 0);
 });
 
+test('a stall in which the member has stayed makes the next one no relapse', () => {
+  const a = member();
+  a.down.add('b');
+  a.hang();
+  a.sync();
+  a.after(TICK_MS);
+  a.down.clear();
+  assert.equal(a.hang(), true);
+  a.sync();
+  assert.equal(a.after(TICK_MS), false);
+});
+
+test('an idle member tries its log while a peer waits for a disk that is much slower', () => {
+  const a = member();
+  a.after(5_000);
+  assert.equal(a.stall.peaks.logMs, 0);
+  a.reports.set('b', { logMs: 1_000, flushMs: 0, heldUpMs: 1_000 });
+  a.after(1_250);
+  assert.equal(a.stall.peaks.logMs, 1_000);
+  a.sync();
+  a.after(2_000);
+  assert.equal(a.stall.waits.logMs, 0, 'equally slow disks would keep each other busy');
+});
+
 test('a peer is fit only if it is reachable, answers, is not stalled and is much faster', () => {
   const unfit = [undefined, { logMs: 2_000, flushMs: 0 }, { ...HEALTHY, stall: { stalledMs: 4_000, isCutOff: true } }];
   for (const report of unfit) {
@@ -138,9 +168,9 @@ test('a disk counts as unfit for 15 s after it has recovered', () => {
   a.hang(3_250);
   a.sync();
   a.after(14_750);
-  assert.deepEqual(a.stall.report, { logMs: 3_000, flushMs: 0 });
+  assert.deepEqual(a.stall.peaks, { logMs: 3_000, flushMs: 0 });
   a.after(TICK_MS);
-  assert.deepEqual(a.stall.report, HEALTHY);
+  assert.deepEqual(a.stall.peaks, HEALTHY);
 });
 
 test('the age of a command starts over with the next command', () => {

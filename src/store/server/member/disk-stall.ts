@@ -11,7 +11,8 @@
  *   3. It returns as soon as its disk has caught up. Only after a relapse does it wait longer, because a disk that is
  *      too slow for the load catches up whenever the member is cut off.
  *
- * The monitor's pings go on meanwhile, and carry each member's `DiskReport`.
+ * The monitor's pings go on meanwhile, and carry each member's `DiskReport`. A disk that hangs while it is idle would look
+ * fit, so a member that hears of a peer's wait writes to its own log.
  */
 import { type NodeId, nodeOf } from '../../../kernel/address.ts';
 import { isAcceptQuorum, isPrepareQuorum } from '../../../replication/membership/membership.ts';
@@ -29,11 +30,11 @@ const STALL_ELECTION_TIMEOUTS = 2;
 /** A peer's disk is fit if its longest wait in the last `PEAK_WINDOW_MS` was this many times shorter than the stall. */
 const FIT_FACTOR = 4;
 const PEAK_WINDOW_MS = 15_000;
-/** A stall is a relapse if it begins this soon after the last one has ended. */
+/** A stall is a relapse if it begins this soon after the member has returned. */
 const RELAPSE_MS = 30_000;
 /** How long a member stays away after a relapse, once its disk has caught up. Each further relapse doubles it. */
 const BACKOFF_MS = { first: 10_000, max: 60_000 };
-/** A shorter wait is not worth naming in an error. */
+/** A shorter wait is neither named in an error nor reported to the peers. */
 const HOLD_UP_MS_MIN = 500;
 
 /** The longest waits in the last `PEAK_WINDOW_MS`, finished or not. */
@@ -44,6 +45,7 @@ type PeakWaits = Pick<Waits, 'logMs' | 'flushMs'>;
  * releases before 0.10 only its `DiskStatus`.
  */
 export interface DiskReport extends Partial<DiskStatus>, Partial<PeakWaits> {
+  readonly heldUpMs?: number | undefined;
   readonly stall?: Omit<StalledDisk, 'member'> | undefined;
 }
 
@@ -51,6 +53,8 @@ interface Peers {
   reachabilityOf(peer: NodeId): Reachability;
   /** Undefined while the peer does not answer pings. */
   reportedDiskOf(peer: NodeId): DiskReport | undefined;
+  /** Whether the peer's replica of the same group has been stopped. Such a peer answers pings, but does not vote. */
+  isQuarantined(peer: NodeId, replica: Replica): boolean;
 }
 
 /** Lasts from when the disk counts as stalled until the member may return. */
@@ -75,7 +79,7 @@ export class DiskStall {
   readonly #recent: Waits[] = [];
   #stall: Stall | null = null;
   #backoffMs = 0;
-  #sinceLastStallMs = Number.POSITIVE_INFINITY;
+  #sinceCutOffMs = Number.POSITIVE_INFINITY;
 
   constructor(node: MemberNode, peers: Peers, { name, timing }: MemberOptions) {
     this.#node = node;
@@ -91,8 +95,12 @@ export class DiskStall {
 
   /** The part of the `DiskReport` that concerns stalls. */
   get report(): DiskReport {
-    const { status } = this;
-    return { ...this.peaks, ...(status && { stall: { stalledMs: status.stalledMs, isCutOff: status.isCutOff } }) };
+    const { status, heldUpMs } = this;
+    return {
+      ...this.peaks,
+      heldUpMs,
+      ...(status && { stall: { stalledMs: status.stalledMs, isCutOff: status.isCutOff } }),
+    };
   }
 
   /** Null unless the disk is stalled, or the member is still cut off. */
@@ -112,10 +120,15 @@ export class DiskStall {
     return this.#stall !== null || this.#meter.isMeasuring;
   }
 
-  /** @param isReclaiming  whether the storage is being defragmented */
+  /**
+   * @param replicas  all replicas of this member, beginning with the core's
+   * @param isReclaiming  whether the storage is being defragmented
+   */
   onTick(replicas: readonly Replica[], isReclaiming: boolean): void {
+    if (this.#isProbeNeeded(replicas)) this.#node.probeLog();
     this.waits = this.#meter.onTick(this.#node.logPositions, replicas, isReclaiming);
     if (this.#recent.push(this.waits) > PEAK_WINDOW_MS / TICK_MS) this.#recent.shift();
+    this.#sinceCutOffMs = this.#node.isCutOff ? 0 : this.#sinceCutOffMs + TICK_MS;
     this.#updateStall();
     const stall = this.#stall;
     this.#node.isCutOff = stall !== null && this.#isDispensable(replicas, stall);
@@ -123,11 +136,20 @@ export class DiskStall {
     if (this.#node.isCutOff) this.#node.dropHeld((to, { type }) => nodeOf(to) !== this.#name || type === 'preVote');
   }
 
+  /** Whether a peer may soon count on this member's disk, of which an idle log would show nothing. */
+  #isProbeNeeded([core]: readonly Replica[]): boolean {
+    const { voters = [], learners = [] } = core?.learner.membership ?? {};
+    const waitsMs = [...voters, ...learners].map((peer) => this.#peers.reportedDiskOf(peer)?.heldUpMs ?? 0);
+    const longestMs = Math.max(0, ...waitsMs);
+    if (longestMs === 0 || FIT_FACTOR * this.peaks.logMs >= longestMs) return false;
+    const { written, durable } = this.#node.logPositions;
+    return written <= durable;
+  }
+
   #updateStall(): void {
     const { diskMs, logMs } = this.waits;
     if (diskMs >= this.#thresholdMs) this.#stall ??= this.#beginStall();
     const stall = this.#stall;
-    this.#sinceLastStallMs = stall === null ? this.#sinceLastStallMs + TICK_MS : 0;
     if (stall === null) return;
     stall.longestMs = Math.max(stall.longestMs, diskMs);
     stall.isInLog ||= logMs >= this.#thresholdMs;
@@ -138,19 +160,21 @@ export class DiskStall {
   }
 
   #beginStall(): Stall {
-    const isRelapse = this.#sinceLastStallMs < RELAPSE_MS;
+    const isRelapse = this.#sinceCutOffMs < RELAPSE_MS;
     this.#backoffMs = isRelapse ? Math.min(2 * this.#backoffMs || BACKOFF_MS.first, BACKOFF_MS.max) : 0;
     return { longestMs: 0, isInLog: false, caughtUpMs: 0 };
   }
 
   /** A replica that has just been created knows no voters yet, and no group counts on it. */
   #isDispensable(replicas: readonly Replica[], stall: Stall): boolean {
-    const memberships = replicas.map(({ learner }) => learner.membership).filter(({ voters }) => voters.length > 0);
-    const fit = { has: (node: NodeId): boolean => this.#isFit(node, stall) };
-    return (
-      memberships.length > 0 &&
-      memberships.every((membership) => isPrepareQuorum(membership, fit) && isAcceptQuorum(membership, fit))
-    );
+    const known = replicas.filter(({ learner }) => learner.membership.voters.length > 0);
+    return known.length > 0 && known.every((replica) => this.#hasFitQuorum(replica, stall));
+  }
+
+  #hasFitQuorum(replica: Replica, stall: Stall): boolean {
+    const { membership } = replica.learner;
+    const fit = { has: (node: NodeId) => this.#isFit(node, stall) && !this.#peers.isQuarantined(node, replica) };
+    return isPrepareQuorum(membership, fit) && isAcceptQuorum(membership, fit);
   }
 
   #isFit(peer: NodeId, { longestMs, isInLog }: Stall): boolean {

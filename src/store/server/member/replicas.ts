@@ -30,6 +30,10 @@ const FLUSH_AFTER_REPLAY_BYTES_MIN = 16 * 1024;
  */
 const FLUSH_TIMEOUT_MS = 3_000;
 
+export function groupOf({ learner: { machine } }: Replica): number {
+  return machine instanceof GroupMachine ? machine.shard.group : CORE;
+}
+
 /** Operations on all Paxos replicas of a member: the core's, and those of the groups that it currently hosts. */
 export class Replicas {
   readonly #context: MemberContext;
@@ -54,6 +58,7 @@ export class Replicas {
     });
   }
 
+  /** The core's comes first, because the node creates it at boot. */
   get all(): Replica[] {
     return this.#all.map(([, replica]) => replica);
   }
@@ -78,18 +83,7 @@ export class Replicas {
     if (this.#context.lifecycle.failure !== null || this.#context.lifecycle.isClosing) return [];
     return this.#all
       .filter(([, { catchUp, repair }]) => catchUp.damage !== null || repair.pending.size > 0)
-      .map(
-        ([
-          ,
-          {
-            catchUp,
-            learner: { machine },
-          },
-        ]) => ({
-          group: machine instanceof GroupMachine ? machine.shard.group : CORE,
-          isServing: catchUp.receiving === null,
-        }),
-      );
+      .map(([, replica]) => ({ group: groupOf(replica), isServing: replica.catchUp.receiving === null }));
   }
 
   /** Whether any replica is still deleting compacted history. */

@@ -1,3 +1,4 @@
+import { describeStall, stallOf } from '../../api/calls/member-warnings.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import type { JoinRuntime } from './cluster-client.ts';
 
@@ -13,6 +14,9 @@ export async function leaderStatus(known: MemberStatus, runtime: JoinRuntime): P
   throw new Error(describeNoLeader(known));
 }
 
-export function describeNoLeader({ members }: MemberStatus): string {
-  return `there is no leader: a majority of ${members.map(({ name }) => name).join(', ')} must be running`;
+export function describeNoLeader(status: MemberStatus): string {
+  const { name, members } = status;
+  const stall = stallOf(status);
+  if (stall?.isCutOff) return `${name} knows no leader: ${describeStall(stall)}`;
+  return `there is no leader: a majority of ${members.map((member) => member.name).join(', ')} must be running`;
 }

@@ -8,10 +8,11 @@
  * A request that has started may be a write, and "no leader" would tell its client that it had no effect. It times out
  * instead, however far off the client's deadline is, so that the client can try another member.
  */
+import { describeHoldUp } from '../../api/calls/member-warnings.ts';
 import { watchService } from '../../api/watch_pb.ts';
 import type { Member } from '../api.ts';
 import type { Interceptor } from '../transport/call.ts';
-import { NO_LEADER, timedOut } from './failure.ts';
+import { type Failure, NO_LEADER, timedOut } from './failure.ts';
 import type { InFlightCall } from './in-flight-calls.ts';
 
 /** Streams end when two consecutive checks find no leader, so that they survive an ordinary election. */
@@ -58,6 +59,10 @@ export function endCallsWithoutLeader(member: Member, { inFlight, streamsRequiri
     hadLeader = hasLeader;
     const waiting = hasLeader ? [] : [...inFlight].filter(({ waitsForLeader }) => waitsForLeader);
     waited = new Map(waiting.map((call) => [call, (waited.get(call) ?? 0) + 1]));
-    for (const [call, checks] of waited) if (checks >= TIMEOUT_CHECKS) call.fail(TIMED_OUT);
+    for (const [call, checks] of waited) if (checks >= TIMEOUT_CHECKS) call.fail(timeoutOf(member));
   });
+}
+
+function timeoutOf({ name, heldUpMs }: Member): Failure {
+  return heldUpMs > 0 ? timedOut(`the member has no leader, and ${describeHoldUp(name, heldUpMs)}`) : TIMED_OUT;
 }
