@@ -5,7 +5,7 @@ import type { Method } from '../../api/codec.ts';
 import { WatchCreate, type WatchResponse, watchService } from '../../api/watch_pb.ts';
 import { put } from '../../machine/requests.ts';
 import { MemoryClient } from '../transport/memory.fixture.ts';
-import { enableAuth, LAYOUTS, startServices } from './services.fixture.ts';
+import { enableAuth, LAYOUTS, methodsOf, startServices } from './services.fixture.ts';
 
 const KEY = Buffer.from('key');
 const PUT = put(KEY, Buffer.from('value'));
@@ -70,6 +70,18 @@ for (const layout of LAYOUTS) {
       const stream = client.request(watch, { ...CREATE, progressNotify: true });
       await stream.read();
       assert.partialDeepStrictEqual(await stream.read(), { watchId: 0n, created: false, canceled: false });
+    });
+
+    it('sends the first progress notification within one interval', async (t) => {
+      const { member } = await startServices(t, layout);
+      const repeat = t.mock.method(member.environment, 'repeat', () => () => {});
+      const client = new MemoryClient(methodsOf(t, member));
+      const [, onInterval] = repeat.mock.calls.find(({ arguments: [ms] }) => ms === 60_000).arguments;
+      repeat.mock.restore();
+      const stream = client.request(watch, { ...CREATE, progressNotify: true });
+      await stream.read();
+      onInterval();
+      assert.partialDeepStrictEqual(await stream.read(), { watchId: 0n, created: false, events: [] });
     });
 
     it('refuses each watch of a caller without a valid token, and reveals nothing to it', async (t) => {

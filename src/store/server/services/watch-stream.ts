@@ -65,7 +65,7 @@ export class WatchStream implements WatchStreamState {
   readonly #postponed: WatchResponse[] = [];
   /** Ids of the watches that have something to read, in the order in which they are read. */
   readonly #ready = new Set<bigint>();
-  /** Ids of the watches with `progressNotify` that have had no events since the last interval. */
+  /** Ids of the watches with `progressNotify` that have had no events since the last interval or their creation. */
   readonly #idle = new Set<bigint>();
   /** The caller when a watch was last created. Its open watches outlive the token, but not the user's permissions. */
   #principal: string = UNAUTHENTICATED;
@@ -162,6 +162,8 @@ export class WatchStream implements WatchStreamState {
     this.#engine.onOpened(id);
     this.highestSentRevision = Math.max(this.highestSentRevision, revision);
     this.watches.set(id, watch);
+    // As in etcd, the first notification comes within one interval. A proxy may cut the stream before the second.
+    if (request.progressNotify) this.#idle.add(id);
     this.#budget.remaining -= 1;
     this.#call.hold(watchBytes(request));
     this.#write({ watchId: id, revision, created: true });
