@@ -28,6 +28,7 @@ const DEBIAN_PACKAGES: Readonly<Record<string, string>> = {
   javac: 'default-jdk-headless',
   mvn: 'maven',
   nghttp: 'nghttp2-client',
+  nginx: 'nginx-light',
   patronictl: 'patroni',
   postgres: 'postgresql-15',
   promtool: 'prometheus',

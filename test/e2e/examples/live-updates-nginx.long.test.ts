@@ -1,30 +1,15 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { open } from '../../../src/exports/coterie.ts';
 import { freePorts } from '../../support/ports.ts';
 import { Program } from '../../support/program.ts';
+import { startNginx } from '../../support/servers/nginx.ts';
 import { CHROMIUM, skip as skipBrowser } from '../../support/servers/studio-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { skipWithout, tool } from '../../support/tools.ts';
+import { skipWithout } from '../../support/tools.ts';
 import { eventually } from '../../support/until.ts';
-
-/** Only the paths differ from nginx's defaults. */
-const configOf = (port: number, upstream: number) => `
-daemon off;
-master_process off;
-pid nginx.pid;
-events {}
-http {
-  access_log off;
-  ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`).join('\n')}
-  server {
-    listen 127.0.0.1:${port};
-    location / { proxy_pass http://127.0.0.1:${upstream}; }
-  }
-}`;
 
 const skip = skipWithout('nginx') || skipBrowser;
 
@@ -39,8 +24,10 @@ test('behind nginx, a page gets live updates, and resumes after the 502 of a res
     await server.line(/^open /);
     return server;
   };
-  await writeFile(join(directory, 'nginx.conf'), configOf(port, upstream));
-  await using _nginx = new Program(tool('nginx'), ['-p', directory, '-c', 'nginx.conf', '-e', 'stderr']);
+  await using _nginx = await startNginx(
+    directory,
+    `listen 127.0.0.1:${port}; location / { proxy_pass http://127.0.0.1:${upstream}; }`,
+  );
   await using first = await serve();
   await eventually(async () => (await fetch(url).catch(() => null))?.ok);
 

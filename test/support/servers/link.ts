@@ -1,23 +1,54 @@
-import { connect, createServer, type Server, type Socket } from 'node:net';
-import { close, listen } from '../ports.ts';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import type { Endpoint } from '../../../src/runtimes/host/net/endpoint.ts';
+import { close } from '../ports.ts';
 
-/** Relays from one member to another's port: it can be cut, and healed. What is on its way then waits. */
-export class Link {
+/** Relays to a member's port: it can be cut, and healed. What is on its way then waits. */
+export class Link implements AsyncDisposable {
   readonly port: number;
+  readonly address: string;
+  /** Number of connections accepted so far. */
+  accepted = 0;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
+  readonly #forgotten = new WeakSet<Socket>();
   #held: (() => void)[] | null = null;
 
-  private constructor(server: Server, port: number) {
+  private constructor(server: Server) {
+    const { address, port } = server.address() as AddressInfo;
     this.#server = server;
     this.port = port;
+    this.address = `${address}:${port}`;
   }
 
-  static async open(target: number): Promise<Link> {
-    const server = createServer();
-    const link = new Link(server, await listen(server, 0));
-    server.on('connection', (near) => link.#relay(near, connect(target, '127.0.0.1')));
+  /** @param target  a port, or a function that chooses one for each connection, as a load balancer does */
+  static async open(
+    target: number | (() => number),
+    { host = '127.0.0.1', port = 0 }: Partial<Endpoint> = {},
+  ): Promise<Link> {
+    const server = createServer().listen(port, host);
+    await once(server, 'listening');
+    const link = new Link(server);
+    server.on('connection', (near) => {
+      link.accepted += 1;
+      link.#relay(near, connect(typeof target === 'number' ? target : target(), '127.0.0.1'));
+    });
     return link;
+  }
+
+  /** Number of connections that their callers have not closed. */
+  get openConnections(): number {
+    return [...this.#sockets].filter(({ localPort }) => localPort === this.port).length;
+  }
+
+  /** Like a NAT that has lost its table: the present connections carry nothing more, and neither end is told. */
+  forget(): void {
+    for (const socket of this.#sockets) this.#forgotten.add(socket);
+  }
+
+  /** Closes the present connections. */
+  reset(): void {
+    for (const socket of this.#sockets) socket.destroy();
   }
 
   /** From now on nothing gets through, in either direction, and neither end is told. */
@@ -32,8 +63,12 @@ export class Link {
   }
 
   close(): Promise<void> {
-    for (const socket of this.#sockets) socket.destroy();
+    this.reset();
     return close(this.#server);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   #relay(near: Socket, far: Socket): void {
@@ -44,15 +79,16 @@ export class Link {
   #forward(from: Socket, to: Socket): void {
     this.#sockets.add(from);
     from.setNoDelay(true);
-    from.on('data', (chunk) => this.#deliver(() => to.write(chunk)));
+    from.on('data', (chunk) => this.#deliver(from, () => to.write(chunk)));
     from.on('error', () => {}); // 'close' follows
     from.on('close', () => {
       this.#sockets.delete(from);
-      this.#deliver(() => to.destroy());
+      this.#deliver(from, () => to.destroy());
     });
   }
 
-  #deliver(deliver: () => void): void {
+  #deliver(from: Socket, deliver: () => void): void {
+    if (this.#forgotten.has(from)) return;
     if (this.#held === null) deliver();
     else this.#held.push(deliver);
   }
