@@ -17,7 +17,8 @@ import { storeSuite } from '../store.suite.ts';
 import { GrpcEndpoint } from './grpc-endpoint.ts';
 
 storeSuite('the remote store', async () => {
-  const member = new FakeMember();
+  // Without the native protocol, a watch's progress comes only from the periodic notifications.
+  const member = Object.assign(new FakeMember(), { watchProgressIntervalMs: 100 });
   const server = await serveEtcd({ member, host: '127.0.0.1', port: 0 });
   const store = connect(server.address);
   return {
